@@ -8,7 +8,10 @@ import typescript from 'typescript-eslint';
 export default defineConfig(
     js.configs.recommended,
     { ignores: ['console/**'], languageOptions: { globals: globals.node } },
-    { files: ['console/**', 'test/clients/console/**'], languageOptions: { globals: globals.browser } },
+    {
+        files: ['console/**', 'test/clients/console/**'],
+        languageOptions: { globals: globals.browser },
+    },
     {
         files: ['**/*.ts'],
         extends: [typescript.configs.recommendedTypeChecked],

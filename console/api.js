@@ -50,7 +50,11 @@ const TIMEOUT_MS = 30000;
 
 /** @type {[RegExp, string, string][]} */
 const REFUSALS = [
-  [/user name is empty|invalid auth token|revision of auth store is old/, 'login', 'You are not logged in.'],
+  [
+    /user name is empty|invalid auth token|revision of auth store is old/,
+    'login',
+    'You are not logged in.',
+  ],
   [/authentication failed/, 'password', 'The user or the password is wrong.'],
   [/permission denied/, 'denied', 'Your user has no permission for this.'],
   [/has been compacted/, 'compacted', 'This revision has been compacted.'],
@@ -71,7 +75,9 @@ export const isError = (error, kind) => error instanceof ApiError && error.kind 
 /** @param {string} text what the gateway has said */
 function refusal(text) {
   const known = REFUSALS.find(([pattern]) => pattern.test(text));
-  return known ? new ApiError(known[1], known[2]) : new ApiError('other', `The member says: ${text.replace(/^etcdserver: /, '')}`);
+  return known
+    ? new ApiError(known[1], known[2])
+    : new ApiError('other', `The member says: ${text.replace(/^etcdserver: /, '')}`);
 }
 
 /** @returns {never} */
@@ -88,8 +94,10 @@ async function post(path, request, signal) {
   const token = sessionStorage.getItem('token');
   const response = await fetch(`../v3/${path}`, {
     method: 'POST',
-    headers: { 'pg-quorum-console': '1', ...token === null ? {} : { authorization: token } },
-    body: JSON.stringify(request, (_, value) => typeof value === 'bigint' ? String(value) : value),
+    headers: { 'pg-quorum-console': '1', ...(token === null ? {} : { authorization: token }) },
+    body: JSON.stringify(request, (_, value) =>
+      typeof value === 'bigint' ? String(value) : value,
+    ),
     signal,
   }).catch(unreachable);
   if (response.ok) return response;
@@ -107,14 +115,21 @@ async function call(path, request = {}, timeout = TIMEOUT_MS) {
 }
 
 /** The text of a page that needs no login, whatever its status. @param {string} path */
-export const page = path => fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).then(response => response.text()).catch(unreachable);
+export const page = path =>
+  fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) })
+    .then(response => response.text())
+    .catch(unreachable);
 
 /** @param {number} timeout @returns {Promise<Diagnosis>} */
 export async function diagnose(timeout) {
   const response = await post('pg_quorum/diagnose', {}, AbortSignal.timeout(timeout));
   const text = await response.text().catch(unreachable);
   // A double would round numbers with so many digits, so they become strings.
-  return JSON.parse(text.replace(/"(?:[^"\\]|\\.)*"|[-+.\de]+/g, token => /^-?\d{16,}$/.test(token) ? `"${token}"` : token));
+  return JSON.parse(
+    text.replace(/"(?:[^"\\]|\\.)*"|[-+.\de]+/g, token =>
+      /^-?\d{16,}$/.test(token) ? `"${token}"` : token,
+    ),
+  );
 }
 
 /** What the member says of itself to anybody; empty if it is well. */
@@ -127,7 +142,10 @@ export async function whyUnhealthy() {
 export async function clientUrls() {
   /** @type {{members?: {name?: string, clientURLs?: string[]}[]}} */
   const { members = [] } = await call('cluster/member/list');
-  return members.map(({ name = '', clientURLs = [] }) => ({ name, url: clientURLs.find(url => /^https?:\/\//.test(url)) }));
+  return members.map(({ name = '', clientURLs = [] }) => ({
+    name,
+    url: clientURLs.find(url => /^https?:\/\//.test(url)),
+  }));
 }
 
 // ---------- keys ----------
@@ -143,7 +161,10 @@ const toPair = kv => ({
 });
 
 /** @param {Range} range */
-const toWire = ({ start, end }) => ({ key: btoa(start || '\0'), range_end: btoa(end === NO_END ? '\0' : end) });
+const toWire = ({ start, end }) => ({
+  key: btoa(start || '\0'),
+  range_end: btoa(end === NO_END ? '\0' : end),
+});
 
 /**
  * Reads from this member's own copy, which needs no quorum.  Revision 0 is the latest.
@@ -151,12 +172,17 @@ const toWire = ({ start, end }) => ({ key: btoa(start || '\0'), range_end: btoa(
  */
 export async function range(keys, options) {
   /** @type {{kvs?: WirePair[], more?: boolean}} */
-  const { kvs = [], more = false } = await call('kv/range', { ...toWire(keys), ...options, serializable: true });
+  const { kvs = [], more = false } = await call('kv/range', {
+    ...toWire(keys),
+    ...options,
+    serializable: true,
+  });
   return { pairs: kvs.map(toPair), more };
 }
 
 /** @param {Bytes} key @param {bigint} revision */
-export const get = async (key, revision, keys_only = false) => (await range(keyRange(key), { limit: 1, revision, keys_only })).pairs[0];
+export const get = async (key, revision, keys_only = false) =>
+  (await range(keyRange(key), { limit: 1, revision, keys_only })).pairs[0];
 
 /**
  * Writes a key, or with the value null deletes it, if it is still as it was read.  It keeps its lease.
@@ -167,9 +193,11 @@ export async function swap(key, old, value) {
   /** @type {{succeeded?: boolean}} */
   const { succeeded = false } = await call('kv/txn', {
     compare: [{ ...named, target: 'MOD', result: 'EQUAL', mod_revision: old?.modified ?? 0n }],
-    success: [value === null
-      ? { request_delete_range: named }
-      : { request_put: { ...named, value: btoa(value), ignore_lease: old !== undefined } }],
+    success: [
+      value === null
+        ? { request_delete_range: named }
+        : { request_put: { ...named, value: btoa(value), ignore_lease: old !== undefined } },
+    ],
   });
   return succeeded;
 }
@@ -204,7 +232,11 @@ async function* lines(response) {
  * @returns {AsyncGenerator<{changes: Change[], next: bigint, lost?: boolean}>}
  */
 export async function* watch(keys, start, signal) {
-  const response = await post('watch', { create_request: { ...toWire(keys), start_revision: start } }, signal);
+  const response = await post(
+    'watch',
+    { create_request: { ...toWire(keys), start_revision: start } },
+    signal,
+  );
   /** @type {Change[]} */
   let changes = [];
   let began = 0n;
@@ -223,11 +255,19 @@ export async function* watch(keys, start, signal) {
     began ||= BigInt(result.header.revision ?? 0);
     for (const { type, kv } of result.events ?? []) {
       const pair = toPair(kv);
-      changes.push({ deleted: type === 'DELETE', pair, seen: new Date(), isPast: pair.modified <= began });
+      changes.push({
+        deleted: type === 'DELETE',
+        pair,
+        seen: new Date(),
+        isPast: pair.modified <= began,
+      });
     }
     if (result.fragment) continue;
     const last = changes.at(-1);
-    yield { changes, next: last ? last.pair.modified + 1n : start || BigInt(result.header.revision ?? 0) + 1n };
+    yield {
+      changes,
+      next: last ? last.pair.modified + 1n : start || BigInt(result.header.revision ?? 0) + 1n,
+    };
     changes = [];
   }
 }
@@ -244,7 +284,11 @@ export async function leases() {
 /** Asks the leader.  `left` is negative if the lease has ended. @param {bigint} id @param {boolean} withKeys */
 export async function timeToLive(id, withKeys) {
   /** @type {{TTL?: string, grantedTTL?: string, keys?: string[]}} */
-  const { TTL = '0', grantedTTL = '0', keys = [] } = await call('lease/timetolive', { ID: id, keys: withKeys });
+  const {
+    TTL = '0',
+    grantedTTL = '0',
+    keys = [],
+  } = await call('lease/timetolive', { ID: id, keys: withKeys });
   return { left: Number(TTL), granted: Number(grantedTTL), keys: keys.map(key => atob(key)) };
 }
 
@@ -294,7 +338,10 @@ export async function permissionsOf(role) {
   return perm.map(({ permType = 'READ', key = '', range_end = '' }) => {
     const [start, end] = [atob(key), atob(range_end)];
     return {
-      range: end === '' ? keyRange(start) : { start: start === '\0' ? '' : start, end: end === '\0' ? NO_END : end },
+      range:
+        end === ''
+          ? keyRange(start)
+          : { start: start === '\0' ? '' : start, end: end === '\0' ? NO_END : end },
       read: permType !== 'WRITE',
       write: permType !== 'READ',
     };

@@ -16,9 +16,12 @@ export const NO_END = '\u0100';
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 // Valid UTF-8, or else one byte
-const UTF8 = new RegExp('((?:[^\\x80-\\xff]|[\\xc2-\\xdf][\\x80-\\xbf]|'
-  + '(?:\\xe0[\\xa0-\\xbf]|[\\xe1-\\xec\\xee\\xef][\\x80-\\xbf]|\\xed[\\x80-\\x9f])[\\x80-\\xbf]|'
-  + '(?:\\xf0[\\x90-\\xbf]|[\\xf1-\\xf3][\\x80-\\xbf]|\\xf4[\\x80-\\x8f])[\\x80-\\xbf]{2}){1,4096})|[^]', 'g');
+const UTF8 = new RegExp(
+  '((?:[^\\x80-\\xff]|[\\xc2-\\xdf][\\x80-\\xbf]|' +
+    '(?:\\xe0[\\xa0-\\xbf]|[\\xe1-\\xec\\xee\\xef][\\x80-\\xbf]|\\xed[\\x80-\\x9f])[\\x80-\\xbf]|' +
+    '(?:\\xf0[\\x90-\\xbf]|[\\xf1-\\xf3][\\x80-\\xbf]|\\xf4[\\x80-\\x8f])[\\x80-\\xbf]{2}){1,4096})|[^]',
+  'g',
+);
 
 // Characters that are invisible or reorder their neighbours.  Persian and emoji need the joiners.
 const HIDDEN = /(?!\u200c|\u200d)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
@@ -52,15 +55,20 @@ export function toHex(bytes, before) {
 /** @param {string} digits @returns {Bytes} */
 export function fromHex(digits) {
   const packed = digits.replace(/\s/g, '');
-  if (packed.length % 2 !== 0 || /[^0-9a-f]/i.test(packed)) throw new Error('Hex needs two digits, 0 to f, for each byte.');
+  if (packed.length % 2 !== 0 || /[^0-9a-f]/i.test(packed))
+    throw new Error('Hex needs two digits, 0 to f, for each byte.');
   return packed.replace(/../g, pair => String.fromCharCode(parseInt(pair, 16)));
 }
 
 /** @param {Bytes} bytes @param {string} kept the control characters that stay as they are */
 function visible(bytes, kept) {
-  return bytes.replace(UTF8, (run, /** @type {string | undefined} */ valid) => valid === undefined
-    ? toHex(run, '\\x')
-    : decoder.decode(toArray(run)).replace(HIDDEN, c => kept.includes(c) ? c : toHex(fromText(c), '\\x')));
+  return bytes.replace(UTF8, (run, /** @type {string | undefined} */ valid) =>
+    valid === undefined
+      ? toHex(run, '\\x')
+      : decoder
+          .decode(toArray(run))
+          .replace(HIDDEN, c => (kept.includes(c) ? c : toHex(fromText(c), '\\x'))),
+  );
 }
 
 /** A value as text, with \xNN for each byte that cannot be seen. @param {Bytes} bytes */
@@ -71,15 +79,21 @@ export const showKey = bytes => visible(bytes.replaceAll('\\', '\\\\'), '');
 
 /** @param {string} text @returns {Bytes} */
 export function parseKey(text) {
-  return fromText(text).replace(/\\(?:\\|x([0-9a-fA-F]{2}))/g,
-    (_, /** @type {string | undefined} */ digits) => digits === undefined ? '\\' : fromHex(digits));
+  return fromText(text).replace(
+    /\\(?:\\|x([0-9a-fA-F]{2}))/g,
+    (_, /** @type {string | undefined} */ digits) =>
+      digits === undefined ? '\\' : fromHex(digits),
+  );
 }
 
 /** @param {Bytes} prefix @returns {Range} */
 export function prefixRange(prefix) {
   const stem = prefix.replace(/\xff+$/, '');
   if (stem === '') return { start: prefix, end: NO_END };
-  return { start: prefix, end: stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) };
+  return {
+    start: prefix,
+    end: stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1),
+  };
 }
 
 /** @param {Bytes} key @returns {Range} */
@@ -89,7 +103,7 @@ export const keyRange = key => ({ start: key, end: `${key}\0` });
 export function union(ranges) {
   /** @type {Range[]} */
   const merged = [];
-  for (const range of ranges.toSorted((a, b) => a.start < b.start ? -1 : 1)) {
+  for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {
     const last = merged.at(-1);
     if (last === undefined || last.end < range.start) merged.push({ ...range });
     else if (last.end < range.end) last.end = range.end;
@@ -100,6 +114,9 @@ export function union(ranges) {
 /** The parts of the ranges that are within another. @param {Range[]} ranges @param {Range} within */
 export function intersect(ranges, within) {
   return ranges
-    .map(({ start, end }) => ({ start: start > within.start ? start : within.start, end: end < within.end ? end : within.end }))
+    .map(({ start, end }) => ({
+      start: start > within.start ? start : within.start,
+      end: end < within.end ? end : within.end,
+    }))
     .filter(({ start, end }) => start < end);
 }

@@ -27,7 +27,8 @@ function align(a, b) {
     const common = (x, y) => cells[x * width + y] ?? 0;
     for (let x = a.length - 1; x >= 0; x--) {
       for (let y = b.length - 1; y >= 0; y--) {
-        cells[x * width + y] = a[x] === b[y] ? common(x + 1, y + 1) + 1 : Math.max(common(x + 1, y), common(x, y + 1));
+        cells[x * width + y] =
+          a[x] === b[y] ? common(x + 1, y + 1) + 1 : Math.max(common(x + 1, y), common(x, y + 1));
       }
     }
     while (i < a.length && j < b.length) {
@@ -46,8 +47,10 @@ function compare(a, b) {
   let [head, tail] = [0, 0];
   while (head < shorter && a[head] === b[head]) head++;
   while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
-  return tagged('span', a.slice(0, head))
-    .concat(align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)), tagged('span', a.slice(a.length - tail)));
+  return tagged('span', a.slice(0, head)).concat(
+    align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)),
+    tagged('span', a.slice(a.length - tail)),
+  );
 }
 
 /** @param {import('./bytes.js').Bytes} before @param {import('./bytes.js').Bytes} after */
@@ -56,19 +59,33 @@ export function differences(before, after) {
   const [was, is] = [formsOf(before)[0], formsOf(after)[0]];
   const form = was === is ? is : was === 'Hex' || is === 'Hex' ? 'Hex' : 'Text';
   /** @param {string} value Long lines are divided, so that a change at their end is seen. */
-  const split = value => value === '' ? [] : render(value, form).match(new RegExp(`.{1,${MAX_COLUMNS}}|^$`, 'gmu')) ?? [];
+  const split = value =>
+    value === ''
+      ? []
+      : (render(value, form).match(new RegExp(`.{1,${MAX_COLUMNS}}|^$`, 'gmu')) ?? []);
   const lines = compare(split(before), split(after));
 
   /** @type {Line[]} */
   const shown = [];
   let skipping = false;
   lines.forEach((line, i) => {
-    const near = lines.slice(Math.max(i - CONTEXT, 0), i + CONTEXT + 1).some(({ tag }) => tag !== 'span');
+    const near = lines
+      .slice(Math.max(i - CONTEXT, 0), i + CONTEXT + 1)
+      .some(({ tag }) => tag !== 'span');
     if (near || !skipping) shown.push(near ? line : { tag: 'span', text: '…' });
     skipping = !near;
   });
-  if (shown.every(({ tag }) => tag === 'span')) return note('The values differ only in white space or escapes.');
-  return h('div', {},
-    h('pre', { class: `value diff ${form.toLowerCase()}`, tabindex: 0 }, ...shown.slice(0, MAX_LINES).map(({ tag, text }) => h(tag, {}, text))),
-    shown.length > MAX_LINES && note(`Not shown: ${plural(shown.length - MAX_LINES, 'further line')}.`));
+  if (shown.every(({ tag }) => tag === 'span'))
+    return note('The values differ only in white space or escapes.');
+  return h(
+    'div',
+    {},
+    h(
+      'pre',
+      { class: `value diff ${form.toLowerCase()}`, tabindex: 0 },
+      ...shown.slice(0, MAX_LINES).map(({ tag, text }) => h(tag, {}, text)),
+    ),
+    shown.length > MAX_LINES &&
+      note(`Not shown: ${plural(shown.length - MAX_LINES, 'further line')}.`),
+  );
 }

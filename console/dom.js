@@ -26,7 +26,8 @@ function build(element, attributes, children) {
 }
 
 /** @template {keyof HTMLElementTagNameMap} T @param {T} tag @param {Attributes} attributes @param {Child[]} children */
-export const h = (tag, attributes = {}, ...children) => build(document.createElement(tag), attributes, children);
+export const h = (tag, attributes = {}, ...children) =>
+  build(document.createElement(tag), attributes, children);
 
 /** @param {string} tag @param {Attributes} attributes @param {Child[]} children */
 export const svg = (tag, attributes, ...children) =>
@@ -38,14 +39,17 @@ export const svg = (tag, attributes, ...children) =>
  * @param {Element} element @param {Child[]} children
  */
 export function patch(element, ...children) {
-  const wanted = present(children).map(child => typeof child === 'string' ? new Text(child) : child);
+  const wanted = present(children).map(child =>
+    typeof child === 'string' ? new Text(child) : child,
+  );
   while (element.childNodes.length > wanted.length) element.lastChild?.remove();
   wanted.forEach((next, i) => {
     const old = element.childNodes[i];
     if (old === undefined) element.append(next);
     else if (old.isEqualNode(next)) return;
     else if (old instanceof Element && next instanceof Element && old.tagName === next.tagName) {
-      for (const name of old.getAttributeNames()) if (!next.hasAttribute(name)) old.removeAttribute(name);
+      for (const name of old.getAttributeNames())
+        if (!next.hasAttribute(name)) old.removeAttribute(name);
       for (const { name, value } of next.attributes) old.setAttribute(name, value);
       patch(old, ...next.childNodes);
     } else old.replaceWith(next);
@@ -53,7 +57,8 @@ export function patch(element, ...children) {
 }
 
 /** @param {string} title @param {Child[]} children */
-export const card = (title, ...children) => h('section', { class: 'card', 'aria-label': title }, h('h2', {}, title), ...children);
+export const card = (title, ...children) =>
+  h('section', { class: 'card', 'aria-label': title }, h('h2', {}, title), ...children);
 
 /** @param {Child[]} children */
 export const note = (...children) => h('p', { class: 'note' }, ...children);
@@ -62,50 +67,84 @@ export const note = (...children) => h('p', { class: 'note' }, ...children);
 export const badge = (text, tone = '') => h('span', { class: `badge ${tone}` }, text);
 
 /** @param {string} text @param {() => void} onclick */
-export const button = (text, onclick, tone = '') => h('button', { type: 'button', class: tone, onclick }, text);
+export const button = (text, onclick, tone = '') =>
+  h('button', { type: 'button', class: tone, onclick }, text);
 
 /** @param {string} label @param {HTMLElement} input */
 export const field = (label, input) => h('label', {}, h('span', {}, label), input);
 
 /** An input for keys and other things that are not prose. @param {Attributes} attributes */
-export const input = attributes => h('input', { spellcheck: 'false', autocapitalize: 'none', autocomplete: 'off', ...attributes });
+export const input = attributes =>
+  h('input', { spellcheck: 'false', autocapitalize: 'none', autocomplete: 'off', ...attributes });
 
 /** @param {string} kind its class @param {() => void} submit @param {Child[]} children */
 export const form = (kind, submit, ...children) =>
-  h('form', { class: kind, onsubmit: event => { event.preventDefault(); submit(); } }, ...children);
+  h(
+    'form',
+    {
+      class: kind,
+      onsubmit: event => {
+        event.preventDefault();
+        submit();
+      },
+    },
+    ...children,
+  );
 
 /** @param {unknown} error */
-export const failure = error => h('p', { class: 'failure', role: 'alert' }, error instanceof Error ? error.message : String(error));
+export const failure = error =>
+  h(
+    'p',
+    { class: 'failure', role: 'alert' },
+    error instanceof Error ? error.message : String(error),
+  );
 
 /** Fills an element with the result of some work, or with why that failed. @param {Element} element @param {() => Promise<Child[]>} work */
 export async function load(element, work) {
   element.setAttribute('aria-busy', 'true');
-  fill(element, ...await work().catch(error => [failure(error)]));
+  fill(element, ...(await work().catch(error => [failure(error)])));
   element.removeAttribute('aria-busy');
 }
 
 /** Each part is isolated, so that right-to-left text does not reorder the path. @param {import('./bytes.js').Bytes} key */
 export const keyName = key =>
-  h('span', { class: 'key' }, ...showKey(key).split(/(\/)/).map(part => part === '/' ? part : part !== '' && h('bdi', {}, part)));
+  h(
+    'span',
+    { class: 'key' },
+    ...showKey(key)
+      .split(/(\/)/)
+      .map(part => (part === '/' ? part : part !== '' && h('bdi', {}, part))),
+  );
 
 /** The address of a view.  Empty parameters are left out. @param {string} view @param {Record<string, string>} parameters */
 export function address(view, parameters) {
-  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== '')).toString();
+  const query = new URLSearchParams(
+    Object.entries(parameters).filter(([, value]) => value !== ''),
+  ).toString();
   return `#${view}${query === '' ? '' : '?'}${query}`;
 }
 
 /** @param {import('./bytes.js').Bytes} key */
-export const keyLink = (key, revision = '') => h('a', { href: address('keys', { key: showKey(key), revision }) }, keyName(key));
+export const keyLink = (key, revision = '') =>
+  h('a', { href: address('keys', { key: showKey(key), revision }) }, keyName(key));
 
 /** On a narrow screen, each cell shows its heading itself. @param {string[]} headings @param {Child[]} cells */
-export const row = (headings, cells) => h('tr', {}, ...cells.map((cell, i) => h('td', { 'data-heading': headings[i] ?? '' }, cell)));
+export const row = (headings, cells) =>
+  h('tr', {}, ...cells.map((cell, i) => h('td', { 'data-heading': headings[i] ?? '' }, cell)));
 
 /** @param {string[]} headings @param {HTMLTableSectionElement} body */
 export const tableOf = (headings, body) =>
-  h('table', {}, h('thead', {}, h('tr', {}, ...headings.map(text => h('th', { scope: 'col' }, text)))), body);
+  h(
+    'table',
+    {},
+    h('thead', {}, h('tr', {}, ...headings.map(text => h('th', { scope: 'col' }, text)))),
+    body,
+  );
 
 /** @param {string[]} headings @param {Child[][]} rows */
-export const table = (headings, rows) => tableOf(headings, h('tbody', {}, ...rows.map(cells => row(headings, cells))));
+export const table = (headings, rows) =>
+  tableOf(headings, h('tbody', {}, ...rows.map(cells => row(headings, cells))));
 
 /** @param {[string, Child][]} pairs */
-export const facts = pairs => h('dl', {}, ...pairs.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));
+export const facts = pairs =>
+  h('dl', {}, ...pairs.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));

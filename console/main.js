@@ -47,7 +47,12 @@ function showView() {
   if (phase !== 'views') return;
   const [, id, query] = /^#([^?]*)(.*)/.exec(location.hash) ?? [];
   const view = VIEWS.find(candidate => candidate.id === id) ?? HOME;
-  patch(part('nav'), ...VIEWS.map(other => h('a', { href: `#${other.id}`, 'aria-current': other === view && 'page' }, other.title)));
+  patch(
+    part('nav'),
+    ...VIEWS.map(other =>
+      h('a', { href: `#${other.id}`, 'aria-current': other === view && 'page' }, other.title),
+    ),
+  );
   const root = clear(view.title);
   view.show(root, new URLSearchParams(query), shown.signal);
   if (document.activeElement === document.body) part('main').focus({ preventScroll: true });
@@ -66,25 +71,52 @@ function showLogin() {
 function showBanner() {
   const { diagnosis, trouble } = state;
   const member = diagnosis?.member ?? 'this member';
-  const others = consoles.flatMap(other => other.url === undefined || other.name === member
-    ? [] : [' ', h('a', { href: `${other.url}/console/` }, name(other.name))]);
-  patch(part('#banner'), trouble !== null
-    ? h('p', { class: 'critical' }, h('strong', {}, trouble), ' What you see is out of date.', others.length > 0 && ' Other members:', ...others)
-    : diagnosis?.leader === null && h('p', { class: 'warning' }, h('strong', {}, 'No quorum at the moment.'),
-      ' You see the data that ', name(member), ' has, which may be out of date. Nothing can be changed.'));
+  const others = consoles.flatMap(other =>
+    other.url === undefined || other.name === member
+      ? []
+      : [' ', h('a', { href: `${other.url}/console/` }, name(other.name))],
+  );
+  patch(
+    part('#banner'),
+    trouble !== null
+      ? h(
+          'p',
+          { class: 'critical' },
+          h('strong', {}, trouble),
+          ' What you see is out of date.',
+          others.length > 0 && ' Other members:',
+          ...others,
+        )
+      : diagnosis?.leader === null &&
+          h(
+            'p',
+            { class: 'warning' },
+            h('strong', {}, 'No quorum at the moment.'),
+            ' You see the data that ',
+            name(member),
+            ' has, which may be out of date. Nothing can be changed.',
+          ),
+  );
 }
 
 function showWho() {
   const user = api.userName();
   const cluster = state.diagnosis?.cluster ?? null;
   // Nobody reads an id each time, but everybody notices another colour.
-  part('header').style.borderTopColor = cluster === null ? '' : `hsl(${BigInt(`0x${cluster}`) % 360n} 65% 50%)`;
-  patch(part('#who'),
+  part('header').style.borderTopColor =
+    cluster === null ? '' : `hsl(${BigInt(`0x${cluster}`) % 360n} 65% 50%)`;
+  patch(
+    part('#who'),
     cluster !== null && h('span', {}, 'cluster ', h('strong', {}, cluster)),
     h('span', {}, 'on ', h('strong', {}, name(state.diagnosis?.member ?? location.host))),
     badge(state.edit ? 'editing on' : 'read only'),
     user !== null && h('span', {}, name(user)),
-    user !== null && button('Log out', () => { api.logOut(); location.reload(); }));
+    user !== null &&
+      button('Log out', () => {
+        api.logOut();
+        location.reload();
+      }),
+  );
 }
 
 async function poll() {
@@ -94,7 +126,9 @@ async function poll() {
     Object.assign(state, { diagnosis, edit: mode === 'edit', trouble: null });
     if (phase === 'starting') {
       // A learner tells nobody's rights.  The page then tries everything.
-      await readRights().catch(error => { if (!api.isError(error, 'other')) throw error; });
+      await readRights().catch(error => {
+        if (!api.isError(error, 'other')) throw error;
+      });
       phase = 'views';
       showWho();
       showView();

@@ -11,14 +11,20 @@ const LEAST_MS = 30000;
 const [WIDTH, HEIGHT] = [300, 70];
 
 // Calls that never end, or that wait for other clients, would say nothing about the member.
-const TIMED_CALLS = /^grpc_server_handling_seconds_(sum|count)\{.*grpc_method="(?:Range|Put|DeleteRange|Txn)"/;
+const TIMED_CALLS =
+  /^grpc_server_handling_seconds_(sum|count)\{.*grpc_method="(?:Range|Put|DeleteRange|Txn)"/;
 
 /** A plot shows the growth of a counter for each second, or for each step of the counter `per`. */
 const PLOTS = [
   { title: 'Commits', unit: '/ s', counter: 'etcd_server_proposals_committed_total' },
   { title: 'Key requests', unit: '/ s', counter: 'calls_count' },
   { title: 'Request latency', unit: 'ms', counter: 'calls_sum', per: 'calls_count' },
-  { title: 'Log flush latency', unit: 'ms', counter: 'etcd_disk_wal_fsync_duration_seconds_sum', per: 'etcd_disk_wal_fsync_duration_seconds_count' },
+  {
+    title: 'Log flush latency',
+    unit: 'ms',
+    counter: 'etcd_disk_wal_fsync_duration_seconds_sum',
+    per: 'etcd_disk_wal_fsync_duration_seconds_count',
+  },
 ];
 
 /** @type {Sample[]} */
@@ -46,7 +52,9 @@ function points({ counter, per }) {
     /** @param {string} name */
     const growth = name => (counters.get(name) ?? 0) - (before.counters.get(name) ?? 0);
     const steps = per === undefined ? time - before.time : growth(per);
-    return steps > 0 && growth(counter) >= 0 ? [{ time, value: 1000 * growth(counter) / steps }] : [];
+    return steps > 0 && growth(counter) >= 0
+      ? [{ time, value: (1000 * growth(counter)) / steps }]
+      : [];
   });
 }
 
@@ -57,15 +65,32 @@ function draw(plot) {
   const span = Math.max(now - (samples[1]?.time ?? now), LEAST_MS);
   const peak = Math.max(0, ...series.map(({ value }) => value));
   const xs = series.map(({ time }) => (WIDTH * (1 - (now - time) / span)).toFixed(1));
-  const line = series.map(({ value }, i) => `${xs[i]},${(HEIGHT - 1 - (HEIGHT - 8) * value / (peak || 1)).toFixed(1)}`).join(' ');
+  const line = series
+    .map(
+      ({ value }, i) =>
+        `${xs[i]},${(HEIGHT - 1 - ((HEIGHT - 8) * value) / (peak || 1)).toFixed(1)}`,
+    )
+    .join(' ');
   const last = series.at(-1);
-  return h('figure', { class: 'card plot', 'aria-label': plot.title },
+  return h(
+    'figure',
+    { class: 'card plot', 'aria-label': plot.title },
     h('figcaption', {}, plot.title),
     h('strong', {}, amount(last?.time === now ? last.value : null, plot.unit)),
-    svg('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-      last !== undefined && svg('polygon', { points: `${xs[0]},${HEIGHT} ${line} ${xs.at(-1)},${HEIGHT}` }),
-      svg('polyline', { points: line })),
-    h('small', {}, h('span', {}, `last ${duration(span / 1000)}`), h('span', {}, `peak ${amount(last && peak, plot.unit)}`)));
+    svg(
+      'svg',
+      { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
+      last !== undefined &&
+        svg('polygon', { points: `${xs[0]},${HEIGHT} ${line} ${xs.at(-1)},${HEIGHT}` }),
+      svg('polyline', { points: line }),
+    ),
+    h(
+      'small',
+      {},
+      h('span', {}, `last ${duration(span / 1000)}`),
+      h('span', {}, `peak ${amount(last && peak, plot.unit)}`),
+    ),
+  );
 }
 
 export const plots = () => PLOTS.map(draw);

@@ -40,6 +40,8 @@ export async function readRights() {
 export async function repeat(ms, signal, work) {
   while (!signal.aborted) {
     await work();
-    await new Promise(resolve => { setTimeout(resolve, ms); });
+    await new Promise(resolve => {
+      setTimeout(resolve, ms);
+    });
   }
 }

@@ -30,7 +30,9 @@ export function jsonProblem(text) {
 export function formsOf(value) {
   const text = toText(value);
   if (text === null || text.includes('\0')) return ['Hex', 'Text'];
-  return looksLikeJson(text) && jsonProblem(text) === null ? ['JSON', 'Text', 'Hex'] : ['Text', 'Hex'];
+  return looksLikeJson(text) && jsonProblem(text) === null
+    ? ['JSON', 'Text', 'Hex']
+    : ['Text', 'Hex'];
 }
 
 /** Changes only white space: JSON.stringify() would round long numbers, and drop repeated names. @param {Bytes} json */
@@ -39,11 +41,20 @@ function indent(json) {
   const newline = () => `\n${'  '.repeat(Math.min(depth, MAX_INDENT))}`;
   return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
     switch (token) {
-      case '{': case '[': depth++; return token + newline();
-      case '}': case ']': depth--; return newline() + token;
-      case ',': return token + newline();
-      case ':': return ': ';
-      default: return token.startsWith('"') ? token : token.replace(/\s/g, '');
+      case '{':
+      case '[':
+        depth++;
+        return token + newline();
+      case '}':
+      case ']':
+        depth--;
+        return newline() + token;
+      case ',':
+        return token + newline();
+      case ':':
+        return ': ';
+      default:
+        return token.startsWith('"') ? token : token.replace(/\s/g, '');
     }
   });
 }
@@ -53,7 +64,9 @@ function hexDump(value) {
   const lines = [];
   for (let at = 0; at < value.length; at += 16) {
     const bytes = value.slice(at, at + 16);
-    lines.push(`${at.toString(16).padStart(6, '0')} ${toHex(bytes, ' ').padEnd(48)}  ${bytes.replace(/[^ -~]/g, '.')}`);
+    lines.push(
+      `${at.toString(16).padStart(6, '0')} ${toHex(bytes, ' ').padEnd(48)}  ${bytes.replace(/[^ -~]/g, '.')}`,
+    );
   }
   return lines.join('\n');
 }
@@ -65,7 +78,9 @@ export function render(value, form) {
 
 /** The beginning of a value, without half a character at its end. @param {Bytes} value @param {number} length */
 export function beginning(value, length) {
-  return value.length <= length ? value : value.slice(0, length + 1).replace(/[\xc2-\xf4][\x80-\xbf]{0,3}$|[^]$/, '');
+  return value.length <= length
+    ? value
+    : value.slice(0, length + 1).replace(/[\xc2-\xf4][\x80-\xbf]{0,3}$|[^]$/, '');
 }
 
 /** A name or other text from the cluster, with nothing hidden in it. @param {string} text */
@@ -73,7 +88,9 @@ export const name = text => h('bdi', {}, showValue(fromText(text)));
 
 /** @param {Bytes} value */
 function download(value) {
-  const href = URL.createObjectURL(new Blob([toArray(value)], { type: 'application/octet-stream' }));
+  const href = URL.createObjectURL(
+    new Blob([toArray(value)], { type: 'application/octet-stream' }),
+  );
   h('a', { href, download: 'value' }).click();
   URL.revokeObjectURL(href);
 }
@@ -82,21 +99,45 @@ function download(value) {
 export function viewer(value, ...actions) {
   const forms = formsOf(value);
   const body = h('div');
-  const tabs = forms.toSorted().reverse().map(form => ({ form, tab: button(form, () => show(form, FIRST_BYTES)) }));
+  const tabs = forms
+    .toSorted()
+    .reverse()
+    .map(form => ({ form, tab: button(form, () => show(form, FIRST_BYTES)) }));
 
   /** @param {Form} chosen @param {number} length */
   function show(chosen, length) {
     for (const { form, tab } of tabs) tab.setAttribute('aria-pressed', String(form === chosen));
-    const text = h('pre', { class: `value ${chosen.toLowerCase()}`, tabindex: 0 }, render(beginning(value, length), chosen));
-    fill(body, value === '' ? note('The value is empty.') : text,
-      value.length > length && note(`These are the first ${size(length)} of ${size(value.length)}. `,
-        button('Show more', () => show(chosen, length * 8))));
+    const text = h(
+      'pre',
+      { class: `value ${chosen.toLowerCase()}`, tabindex: 0 },
+      render(beginning(value, length), chosen),
+    );
+    fill(
+      body,
+      value === '' ? note('The value is empty.') : text,
+      value.length > length &&
+        note(
+          `These are the first ${size(length)} of ${size(value.length)}. `,
+          button('Show more', () => show(chosen, length * 8)),
+        ),
+    );
   }
 
   show(forms[0], FIRST_BYTES);
-  return h('div', {},
-    h('div', { class: 'actions' },
-      h('div', { class: 'tabs', role: 'group', 'aria-label': 'Show as' }, ...tabs.map(({ tab }) => tab)),
-      button('Download', () => download(value)), ...actions),
-    body);
+  return h(
+    'div',
+    {},
+    h(
+      'div',
+      { class: 'actions' },
+      h(
+        'div',
+        { class: 'tabs', role: 'group', 'aria-label': 'Show as' },
+        ...tabs.map(({ tab }) => tab),
+      ),
+      button('Download', () => download(value)),
+      ...actions,
+    ),
+    body,
+  );
 }

@@ -10,40 +10,96 @@ function describe({ start, end }) {
   if (start === '' && end === NO_END) return ['all keys'];
   if (end === keyRange(start).end) return ['the key ', keyName(start)];
   if (end === prefixRange(start).end) return ['keys that begin with ', keyName(start)];
-  return ['keys from ', keyName(start), ...end === NO_END ? [' on'] : [' to before ', keyName(end)]];
+  return [
+    'keys from ',
+    keyName(start),
+    ...(end === NO_END ? [' on'] : [' to before ', keyName(end)]),
+  ];
 }
 
 /** @param {api.Permission} permission */
 const line = ({ range, read, write }) =>
-  h('li', {}, badge(read && write ? 'read, write' : read ? 'read' : 'write', write ? 'accent' : ''), ' ', ...describe(range));
+  h(
+    'li',
+    {},
+    badge(read && write ? 'read, write' : read ? 'read' : 'write', write ? 'accent' : ''),
+    ' ',
+    ...describe(range),
+  );
 
 /** @param {string[]} list */
-const badges = list => list.length === 0 ? 'none' : h('span', {}, ...list.map(item => badge(name(item))));
+const badges = list =>
+  list.length === 0 ? 'none' : h('span', {}, ...list.map(item => badge(name(item))));
 
 async function read() {
   const self = api.userName();
-  const [enabled, everybody] = await Promise.all([api.authIsOn(), api.users().catch(error => {
-    if (api.isError(error, 'denied')) return null;
-    throw error;
-  })]);
-  const users = await Promise.all((everybody ?? [self ?? '']).map(async user => ({ user, roles: await api.rolesOf(user) })));
+  const [enabled, everybody] = await Promise.all([
+    api.authIsOn(),
+    api.users().catch(error => {
+      if (api.isError(error, 'denied')) return null;
+      throw error;
+    }),
+  ]);
+  const users = await Promise.all(
+    (everybody ?? [self ?? '']).map(async user => ({ user, roles: await api.rolesOf(user) })),
+  );
   const roleNames = everybody === null ? users.flatMap(({ roles }) => roles) : await api.roles();
-  const roles = await Promise.all(roleNames.map(async role => ({ role, permissions: await api.permissionsOf(role) })));
+  const roles = await Promise.all(
+    roleNames.map(async role => ({ role, permissions: await api.permissionsOf(role) })),
+  );
   const logins = everybody === null ? null : await api.logins();
 
   return [
-    !enabled && h('p', { class: 'notice' }, 'Authentication is off: every client of this port can read and change all keys.'),
-    everybody === null && h('p', { class: 'notice' }, 'You see your own user and its roles. Users with the role root see all.'),
-    card('Users', users.length === 0 ? note('There are no users.') : table(['User', 'Roles'],
-      users.map(user => [h('strong', {}, name(user.user)), badges(user.roles)]))),
-    card('Roles', roles.length === 0 ? note('There are no roles.') : table(['Role', 'Permissions', 'Users'],
-      roles.map(({ role, permissions }) => [
-        h('strong', {}, name(role)),
-        permissions.length === 0 ? 'none' : h('ul', { class: 'permissions' }, ...permissions.map(line)),
-        badges(users.filter(user => user.roles.includes(role)).map(({ user }) => user)),
-      ]))),
-    logins !== null && card('PostgreSQL roles', logins.length === 0 ? note('"pg_quorum role" has made none.')
-      : table(['Role', 'Privileges', 'Logs in with'], logins.map(login => [h('strong', {}, name(login.name)), badge(login.privileges), login.method]))),
+    !enabled &&
+      h(
+        'p',
+        { class: 'notice' },
+        'Authentication is off: every client of this port can read and change all keys.',
+      ),
+    everybody === null &&
+      h(
+        'p',
+        { class: 'notice' },
+        'You see your own user and its roles. Users with the role root see all.',
+      ),
+    card(
+      'Users',
+      users.length === 0
+        ? note('There are no users.')
+        : table(
+            ['User', 'Roles'],
+            users.map(user => [h('strong', {}, name(user.user)), badges(user.roles)]),
+          ),
+    ),
+    card(
+      'Roles',
+      roles.length === 0
+        ? note('There are no roles.')
+        : table(
+            ['Role', 'Permissions', 'Users'],
+            roles.map(({ role, permissions }) => [
+              h('strong', {}, name(role)),
+              permissions.length === 0
+                ? 'none'
+                : h('ul', { class: 'permissions' }, ...permissions.map(line)),
+              badges(users.filter(user => user.roles.includes(role)).map(({ user }) => user)),
+            ]),
+          ),
+    ),
+    logins !== null &&
+      card(
+        'PostgreSQL roles',
+        logins.length === 0
+          ? note('"pg_quorum role" has made none.')
+          : table(
+              ['Role', 'Privileges', 'Logs in with'],
+              logins.map(login => [
+                h('strong', {}, name(login.name)),
+                badge(login.privileges),
+                login.method,
+              ]),
+            ),
+      ),
   ];
 }
 

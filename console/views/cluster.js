@@ -17,32 +17,77 @@ const LISTED_CHANGES = 5;
 const nameOf = member => member.name || member.id;
 
 /** @param {Member} member */
-const roleOf = member => member.reachable !== false ? member.role ?? 'unknown' : ['lost', 'refuses'].includes(member.standing ?? '') ? 'refuses' : 'unreachable';
+const roleOf = member =>
+  member.reachable !== false
+    ? (member.role ?? 'unknown')
+    : ['lost', 'refuses'].includes(member.standing ?? '')
+      ? 'refuses'
+      : 'unreachable';
 
 /** @param {Member} member */
-const toneOf = member => member.reachable === false ? 'critical' : member.role === 'leader' ? 'accent' : '';
+const toneOf = member =>
+  member.reachable === false ? 'critical' : member.role === 'leader' ? 'accent' : '';
 
 /** @param {Diagnosis} diagnosis */
 function verdict({ sentence, works, findings, leader, revision, alarms }) {
-  const tone = works === false ? 'critical' : !works || findings.some(({ severity }) => severity !== 'advice') ? 'warning' : 'good';
-  return h('section', { class: `card verdict ${tone}`, 'aria-label': 'State' },
-    h('div', { class: 'headline' },
+  const tone =
+    works === false
+      ? 'critical'
+      : !works || findings.some(({ severity }) => severity !== 'advice')
+        ? 'warning'
+        : 'good';
+  return h(
+    'section',
+    { class: `card verdict ${tone}`, 'aria-label': 'State' },
+    h(
+      'div',
+      { class: 'headline' },
       h('p', { class: 'sentence', role: 'status' }, sentence),
       facts([
         ['Leader', name(leader ?? 'none')],
         ['Revision', String(revision ?? '–')],
-        ['Alarms', alarms.length === 0 ? 'none' : h('span', {}, ...alarms.map(alarm => badge(alarm, 'critical')))],
-      ])),
-    findings.length > 0 && h('ul', { class: 'findings' }, ...findings.map(({ severity, text, command, run_on }) =>
-      h('li', {}, badge(severity, severity), h('div', {}, text, !!command && h('div', { class: 'command' },
-        h('pre', {}, command), !!run_on && h('span', { class: 'note' }, 'on ', name(run_on))))))));
+        [
+          'Alarms',
+          alarms.length === 0
+            ? 'none'
+            : h('span', {}, ...alarms.map(alarm => badge(alarm, 'critical'))),
+        ],
+      ]),
+    ),
+    findings.length > 0 &&
+      h(
+        'ul',
+        { class: 'findings' },
+        ...findings.map(({ severity, text, command, run_on }) =>
+          h(
+            'li',
+            {},
+            badge(severity, severity),
+            h(
+              'div',
+              {},
+              text,
+              !!command &&
+                h(
+                  'div',
+                  { class: 'command' },
+                  h('pre', {}, command),
+                  !!run_on && h('span', { class: 'note' }, 'on ', name(run_on)),
+                ),
+            ),
+          ),
+        ),
+      ),
+  );
 }
 
 /** Whether one can reach the other; null if nobody has said. @param {Member} a @param {Member} b */
 function linked(a, b) {
   if (a.cannot_reach?.includes(nameOf(b)) || b.cannot_reach?.includes(nameOf(a))) return false;
   if (a.is_self) return b.reachable;
-  return a.reachable && b.reachable && a.cannot_reach !== null && b.cannot_reach !== null ? true : null;
+  return a.reachable && b.reachable && a.cannot_reach !== null && b.cannot_reach !== null
+    ? true
+    : null;
 }
 
 /** This member is at the top.  Only its links have a round trip. @param {Member[]} members */
@@ -50,56 +95,149 @@ function picture(members) {
   const ordered = members.toSorted((a, b) => Number(b.is_self) - Number(a.is_self));
   const [width, height] = [320, ordered.length > 3 ? 290 : ordered.length > 1 ? 215 : 72];
   const places = ordered.map((member, i) => {
-    const angle = 2 * Math.PI * i / ordered.length;
+    const angle = (2 * Math.PI * i) / ordered.length;
     const reach = ordered.length === 3 ? 96 : ordered.length === 1 ? 0 : height / 2 - 36;
-    return { member, x: width / 2 + 118 * Math.sin(angle), y: (ordered.length === 3 ? 132 : height / 2) - reach * Math.cos(angle) };
+    return {
+      member,
+      x: width / 2 + 118 * Math.sin(angle),
+      y: (ordered.length === 3 ? 132 : height / 2) - reach * Math.cos(angle),
+    };
   });
-  const links = places.flatMap((a, i) => places.slice(i + 1).map(b => ({ a, b, works: linked(a.member, b.member) })));
-  return svg('svg', { class: 'picture', viewBox: `0 0 ${width} ${height}`, role: 'img', 'aria-label': 'The members and their links' },
-    ...links.map(({ a, b, works }) => svg('g', { class: `link ${works ? '' : works === null ? 'unknown' : 'critical'}` },
-      svg('line', { x1: a.x, y1: a.y, x2: b.x, y2: b.y }),
-      svg('text', { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 + 4 },
-        works === false ? 'no link' : a.member.is_self && amount(b.member.round_trip_ms, 'ms')))),
-    ...places.map(({ member, x, y }) => svg('g', { class: `node ${toneOf(member)}`, transform: `translate(${x} ${y})` },
-      svg('rect', { x: -44, y: -25, width: 88, height: 50, rx: 10 }),
-      svg('text', { y: -3, class: 'name' }, nameOf(member).replace(/^(.{9}).{2,}/u, '$1…')),
-      svg('text', { y: 14 }, roleOf(member)))));
+  const links = places.flatMap((a, i) =>
+    places.slice(i + 1).map(b => ({ a, b, works: linked(a.member, b.member) })),
+  );
+  return svg(
+    'svg',
+    {
+      class: 'picture',
+      viewBox: `0 0 ${width} ${height}`,
+      role: 'img',
+      'aria-label': 'The members and their links',
+    },
+    ...links.map(({ a, b, works }) =>
+      svg(
+        'g',
+        { class: `link ${works ? '' : works === null ? 'unknown' : 'critical'}` },
+        svg('line', { x1: a.x, y1: a.y, x2: b.x, y2: b.y }),
+        svg(
+          'text',
+          { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 + 4 },
+          works === false ? 'no link' : a.member.is_self && amount(b.member.round_trip_ms, 'ms'),
+        ),
+      ),
+    ),
+    ...places.map(({ member, x, y }) =>
+      svg(
+        'g',
+        { class: `node ${toneOf(member)}`, transform: `translate(${x} ${y})` },
+        svg('rect', { x: -44, y: -25, width: 88, height: 50, rx: 10 }),
+        svg('text', { y: -3, class: 'name' }, nameOf(member).replace(/^(.{9}).{2,}/u, '$1…')),
+        svg('text', { y: 14 }, roleOf(member)),
+      ),
+    ),
+  );
 }
 
 /** @param {Member[]} members */
 function membersCard(members) {
-  return card('Members', h('div', { class: 'members' }, picture(members),
-    table(['Member', 'Role', 'Lag', 'Round trip', 'Version', 'Disk'], members.map(member => [
-      h('div', {}, h('strong', {}, name(nameOf(member))), member.is_self && h('span', { class: 'note' }, ' this one'),
-        h('div', { class: 'note' }, member.address?.replace(/^host=([^\s:]+) port=(\d+)$/, '$1:$2') ?? null)),
-      badge(roleOf(member), toneOf(member)),
-      count(member.lag),
-      amount(member.round_trip_ms, 'ms'),
-      member.version ?? '–',
-      h('div', {}, size(member.size), member.disk_free !== null && h('div', { class: 'note' }, `${size(member.disk_free)} free`)),
-    ]))));
+  return card(
+    'Members',
+    h(
+      'div',
+      { class: 'members' },
+      picture(members),
+      table(
+        ['Member', 'Role', 'Lag', 'Round trip', 'Version', 'Disk'],
+        members.map(member => [
+          h(
+            'div',
+            {},
+            h('strong', {}, name(nameOf(member))),
+            member.is_self && h('span', { class: 'note' }, ' this one'),
+            h(
+              'div',
+              { class: 'note' },
+              member.address?.replace(/^host=([^\s:]+) port=(\d+)$/, '$1:$2') ?? null,
+            ),
+          ),
+          badge(roleOf(member), toneOf(member)),
+          count(member.lag),
+          amount(member.round_trip_ms, 'ms'),
+          member.version ?? '–',
+          h(
+            'div',
+            {},
+            size(member.size),
+            member.disk_free !== null &&
+              h('div', { class: 'note' }, `${size(member.disk_free)} free`),
+          ),
+        ]),
+      ),
+    ),
+  );
 }
 
 /** One lane for each member, with a bar for each time that it has led. @param {Diagnosis} diagnosis */
 function leadersCard({ leader_changes, members, leader: present }) {
-  const changes = leader_changes.map(change => ({ ...change, at: Date.parse(change.time) })).sort((a, b) => a.at - b.at);
+  const changes = leader_changes
+    .map(change => ({ ...change, at: Date.parse(change.time) }))
+    .sort((a, b) => a.at - b.at);
   const [first, last] = [changes[0], changes.at(-1)];
-  if (first === undefined || last === undefined) return card('Changes of leader', note('This member has seen no leader since it started.'));
+  if (first === undefined || last === undefined)
+    return card('Changes of leader', note('This member has seen no leader since it started.'));
   // The browser's clock may be behind the member's.
   const now = Math.max(Date.now(), last.at + 1000);
   // The member does not record when it lost its last leader.
-  const terms = changes.map((change, i) => ({ ...change, until: changes[i + 1]?.at ?? now, known: change !== last || present !== null }));
+  const terms = changes.map((change, i) => ({
+    ...change,
+    until: changes[i + 1]?.at ?? now,
+    known: change !== last || present !== null,
+  }));
   /** @param {number} ms */
-  const share = ms => `${(100 * ms / (now - first.at)).toFixed(2)}%`;
+  const share = ms => `${((100 * ms) / (now - first.at)).toFixed(2)}%`;
   const lanes = new Set([...members.map(nameOf), ...changes.flatMap(({ leader }) => leader ?? [])]);
 
-  return card('Changes of leader', h('div', { class: 'leaders' },
-    h('div', { class: 'lanes', 'aria-hidden': 'true' },
-      ...[...lanes].flatMap(lane => [name(lane), svg('svg', {}, ...terms.filter(({ leader }) => leader === lane)
-        .map(({ at, until, known }) => svg('rect', { opacity: known ? 1 : 0.25, x: share(at - first.at), width: share(until - at), height: '100%' })))]),
-      h('small', {}, h('span', {}, clock(new Date(first.at))), h('span', {}, 'now'))),
-    table(['Since', 'Leader', 'Term', 'For'], terms.slice(-LISTED_CHANGES).reverse().map(({ at, until, known, leader, term }) =>
-      [clock(new Date(at)), name(leader ?? 'none'), String(term), duration(known ? (until - at) / 1000 : null)]))));
+  return card(
+    'Changes of leader',
+    h(
+      'div',
+      { class: 'leaders' },
+      h(
+        'div',
+        { class: 'lanes', 'aria-hidden': 'true' },
+        ...[...lanes].flatMap(lane => [
+          name(lane),
+          svg(
+            'svg',
+            {},
+            ...terms
+              .filter(({ leader }) => leader === lane)
+              .map(({ at, until, known }) =>
+                svg('rect', {
+                  opacity: known ? 1 : 0.25,
+                  x: share(at - first.at),
+                  width: share(until - at),
+                  height: '100%',
+                }),
+              ),
+          ),
+        ]),
+        h('small', {}, h('span', {}, clock(new Date(first.at))), h('span', {}, 'now')),
+      ),
+      table(
+        ['Since', 'Leader', 'Term', 'For'],
+        terms
+          .slice(-LISTED_CHANGES)
+          .reverse()
+          .map(({ at, until, known, leader, term }) => [
+            clock(new Date(at)),
+            name(leader ?? 'none'),
+            String(term),
+            duration(known ? (until - at) / 1000 : null),
+          ]),
+      ),
+    ),
+  );
 }
 
 /** @type {import('../state.js').View} */
@@ -108,7 +246,13 @@ export function clusterView(root, _, signal) {
     const { diagnosis, trouble } = state;
     if (diagnosis === null) return;
     root.className = trouble === null ? 'stack' : 'stack stale';
-    patch(root, verdict(diagnosis), membersCard(diagnosis.members), h('div', { class: 'plots' }, ...plots()), leadersCard(diagnosis));
+    patch(
+      root,
+      verdict(diagnosis),
+      membersCard(diagnosis.members),
+      h('div', { class: 'plots' }, ...plots()),
+      leadersCard(diagnosis),
+    );
   }
   draw();
   updates.addEventListener('news', draw, { signal });

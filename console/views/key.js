@@ -23,16 +23,42 @@ async function previous(pair, keyOnly) {
 /** Values can have megabytes, so they are read when their version is opened. @param {api.Pair} pair @param {bigint} at a revision that has it */
 function version(pair, at) {
   const body = h('div');
-  const details = h('details', {},
-    h('summary', {}, h('strong', {}, `Version ${pair.version}`), h('span', { class: 'note' }, ` revision ${pair.modified}`)), body);
-  details.addEventListener('toggle', () => load(body, async () => {
-    const [now, before] = await Promise.all([pair.value === '' ? api.get(pair.key, at) : pair, previous(pair, false)]);
-    return [
-      before === undefined && note(pair.version === 1n ? 'The key was created.' : 'The version before has been compacted.'),
-      differences(before?.value ?? '', now?.value ?? ''),
-      h('a', { href: address('keys', { key: showKey(pair.key), revision: String(pair.modified) }) }, `The store as of revision ${pair.modified}`),
-    ];
-  }), { once: true });
+  const details = h(
+    'details',
+    {},
+    h(
+      'summary',
+      {},
+      h('strong', {}, `Version ${pair.version}`),
+      h('span', { class: 'note' }, ` revision ${pair.modified}`),
+    ),
+    body,
+  );
+  details.addEventListener(
+    'toggle',
+    () =>
+      load(body, async () => {
+        const [now, before] = await Promise.all([
+          pair.value === '' ? api.get(pair.key, at) : pair,
+          previous(pair, false),
+        ]);
+        return [
+          before === undefined &&
+            note(
+              pair.version === 1n
+                ? 'The key was created.'
+                : 'The version before has been compacted.',
+            ),
+          differences(before?.value ?? '', now?.value ?? ''),
+          h(
+            'a',
+            { href: address('keys', { key: showKey(pair.key), revision: String(pair.modified) }) },
+            `The store as of revision ${pair.modified}`,
+          ),
+        ];
+      }),
+    { once: true },
+  );
   return details;
 }
 
@@ -51,7 +77,10 @@ function historyOf(newest) {
       list.append(version(pair, oldest.modified - 1n));
       oldest = pair;
     }
-    const more = button('Show earlier versions', () => { more.remove(); add(); });
+    const more = button('Show earlier versions', () => {
+      more.remove();
+      add();
+    });
     if (oldest.version > 1n) list.append(more);
   }
   const add = () => void addVersions().catch(error => list.append(failure(error)));
@@ -69,18 +98,31 @@ export function showDetails(key, revision, written) {
   const body = h('div');
   void load(body, async () => {
     const pair = await api.get(key, revision);
-    if (pair === undefined) return [note(revision === 0n ? 'This key does not exist.' : `This key did not exist at revision ${revision}.`)];
+    if (pair === undefined)
+      return [
+        note(
+          revision === 0n
+            ? 'This key does not exist.'
+            : `This key did not exist at revision ${revision}.`,
+        ),
+      ];
     const value = h('div');
     const cancel = () => written(key, false);
     /** @param {HTMLElement} dialog */
     const open = dialog => {
       fill(value, dialog);
-      /** @type {HTMLElement | null} */ (dialog.querySelector('textarea, button[type=button]'))?.focus();
+      /** @type {HTMLElement | null} */ (
+        dialog.querySelector('textarea, button[type=button]')
+      )?.focus();
     };
     const editable = revision === 0n && mayEdit(key);
-    value.append(viewer(pair.value,
-      editable && button('Edit', () => open(editor(key, pair, cancel, cancel))),
-      editable && button('Delete', () => open(remover(pair, () => written(key, true), cancel)))));
+    value.append(
+      viewer(
+        pair.value,
+        editable && button('Edit', () => open(editor(key, pair, cancel, cancel))),
+        editable && button('Delete', () => open(remover(pair, () => written(key, true), cancel))),
+      ),
+    );
     return [
       facts([
         ['Size', size(pair.value.length)],
@@ -89,7 +131,9 @@ export function showDetails(key, revision, written) {
         ['Changed at revision', String(pair.modified)],
         ['Lease', pair.lease === 0n ? 'none' : h('code', {}, lease(pair.lease))],
       ]),
-      value, h('h3', {}, 'History'), historyOf(pair),
+      value,
+      h('h3', {}, 'History'),
+      historyOf(pair),
     ];
   });
   return h('div', {}, h('h2', {}, keyName(key)), body);

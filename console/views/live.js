@@ -5,7 +5,20 @@
 
 import * as api from '../api.js';
 import { parseKey, prefixRange, showKey, showValue } from '../bytes.js';
-import { address, badge, button, failure, field, fill, form, h, input, keyLink, row, tableOf } from '../dom.js';
+import {
+  address,
+  badge,
+  button,
+  failure,
+  field,
+  fill,
+  form,
+  h,
+  input,
+  keyLink,
+  row,
+  tableOf,
+} from '../dom.js';
 import { clock, count, plural, size } from '../format.js';
 import { repeat, state } from '../state.js';
 import { beginning } from '../value.js';
@@ -24,25 +37,43 @@ function rowOf({ deleted, seen, isPast, pair: { key, value, modified } }) {
     String(modified),
     badge(deleted ? 'delete' : 'put', deleted ? 'critical' : 'good'),
     keyLink(key, String(deleted ? modified - 1n : modified)),
-    h('span', {}, h('bdi', { class: 'key' }, showValue(beginning(value, VALUE_BYTES))),
-      value.length > VALUE_BYTES && h('span', { class: 'note' }, `… ${size(value.length)}`)),
+    h(
+      'span',
+      {},
+      h('bdi', { class: 'key' }, showValue(beginning(value, VALUE_BYTES))),
+      value.length > VALUE_BYTES && h('span', { class: 'note' }, `… ${size(value.length)}`),
+    ),
   ]);
 }
 
 /** The widest prefix that the user may read; "" for a user without any. */
-const firstPrefix = () => state.readable.find(({ start, end }) => prefixRange(start).end <= end)?.start ?? '';
+const firstPrefix = () =>
+  state.readable.find(({ start, end }) => prefixRange(start).end <= end)?.start ?? '';
 
 /** @type {import('../state.js').View} */
 export function liveView(root, parameters, signal) {
   const prefix = parameters.get('prefix') ?? showKey(firstPrefix());
   const from = /^[1-9]\d{0,18}$/.exec(parameters.get('from') ?? '')?.[0] ?? '';
   const prefixInput = input({ value: prefix, placeholder: 'all keys' });
-  const fromInput = input({ value: from, placeholder: 'now', inputmode: 'numeric', pattern: '[1-9][0-9]{0,18}', size: 12 });
+  const fromInput = input({
+    value: from,
+    placeholder: 'now',
+    inputmode: 'numeric',
+    pattern: '[1-9][0-9]{0,18}',
+    size: 12,
+  });
   const status = h('span', { role: 'status' });
   const total = h('span', { class: 'note' });
   const problems = h('div');
   const rows = h('tbody');
-  const toggle = button('Pause', () => { if (watching.signal.aborted) resume(); else pause(); }, 'primary');
+  const toggle = button(
+    'Pause',
+    () => {
+      if (watching.signal.aborted) resume();
+      else pause();
+    },
+    'primary',
+  );
 
   let watching = new AbortController();
   let next = BigInt(from);
@@ -54,7 +85,11 @@ export function liveView(root, parameters, signal) {
     rows.prepend(...fresh.reverse().map(rowOf));
     fresh = [];
     while (rows.childElementCount > MAX_ROWS) rows.lastChild?.remove();
-    fill(total, plural(seen, 'event'), seen > MAX_ROWS && `, of which the newest ${count(MAX_ROWS)} are shown`);
+    fill(
+      total,
+      plural(seen, 'event'),
+      seen > MAX_ROWS && `, of which the newest ${count(MAX_ROWS)} are shown`,
+    );
   }
 
   /** @param {AbortSignal} ended */
@@ -62,7 +97,13 @@ export function liveView(root, parameters, signal) {
     try {
       for await (const batch of api.watch(prefixRange(parseKey(prefix)), next, ended)) {
         if (ended.aborted) return;
-        if (batch.lost) fill(problems, failure(`Revisions ${next} to ${batch.next - 1n} have been compacted. Their events are missing.`));
+        if (batch.lost)
+          fill(
+            problems,
+            failure(
+              `Revisions ${next} to ${batch.next - 1n} have been compacted. Their events are missing.`,
+            ),
+          );
         if (fresh.length === 0) setTimeout(draw, DRAW_MS);
         next = batch.next;
         seen += batch.changes.length;
@@ -96,9 +137,25 @@ export function liveView(root, parameters, signal) {
 
   signal.addEventListener('abort', () => watching.abort());
   root.className = 'stack';
-  fill(root,
-    form('toolbar', () => { location.hash = address('live', { prefix: prefixInput.value, from: fromInput.value }); },
-      field('Prefix', prefixInput), field('From revision', fromInput), h('button', {}, 'Watch'), toggle),
-    h('section', { class: 'card events', 'aria-label': 'Events' }, h('div', { class: 'status' }, status, total), problems, tableOf(HEADINGS, rows)));
+  fill(
+    root,
+    form(
+      'toolbar',
+      () => {
+        location.hash = address('live', { prefix: prefixInput.value, from: fromInput.value });
+      },
+      field('Prefix', prefixInput),
+      field('From revision', fromInput),
+      h('button', {}, 'Watch'),
+      toggle,
+    ),
+    h(
+      'section',
+      { class: 'card events', 'aria-label': 'Events' },
+      h('div', { class: 'status' }, status, total),
+      problems,
+      tableOf(HEADINGS, rows),
+    ),
+  );
   resume();
 }

@@ -9,17 +9,26 @@ export function loginView(root, expired, done) {
   const password = input({ type: 'password', autocomplete: 'current-password' });
   const outcome = h('div');
   const health = h('div');
-  const submit = () => load(outcome, async () => {
-    await api.logIn(user.value, password.value);
-    done();
-    return [];
-  });
+  const submit = () =>
+    load(outcome, async () => {
+      await api.logIn(user.value, password.value);
+      done();
+      return [];
+    });
 
-  root.append(form('card login', submit,
-    h('h2', {}, `Log in to ${location.host}`),
-    note(expired ? 'Your login has expired.' : 'Use the same user and password as with etcdctl.'),
-    field('User', user), field('Password', password),
-    h('button', { class: 'primary' }, 'Log in'), outcome, health));
+  root.append(
+    form(
+      'card login',
+      submit,
+      h('h2', {}, `Log in to ${location.host}`),
+      note(expired ? 'Your login has expired.' : 'Use the same user and password as with etcdctl.'),
+      field('User', user),
+      field('Password', password),
+      h('button', { class: 'primary' }, 'Log in'),
+      outcome,
+      health,
+    ),
+  );
   user.focus();
 
   // A member that is too ill for a login still says why.

@@ -14,7 +14,10 @@ const MAX_FOUND = 100;
 async function* keysIn(ranges, revision) {
   for (const { start, end } of ranges) {
     for (let next = start; next < end;) {
-      const { pairs, more } = await api.range({ start: next, end }, { limit: BATCH, revision, keys_only: true });
+      const { pairs, more } = await api.range(
+        { start: next, end },
+        { limit: BATCH, revision, keys_only: true },
+      );
       yield* pairs.map(({ key }) => key);
       next = more ? `${pairs.at(-1)?.key}\0` : end;
     }
@@ -23,8 +26,14 @@ async function* keysIn(ranges, revision) {
 
 /** The keys that contain a text in any case of letters, but do not begin with it. @param {import('./keys.js').Tree} tree @param {api.Bytes} part */
 export function matches(tree, part) {
-  const outside = [{ start: '', end: part }, { start: prefixRange(part).end, end: NO_END }];
-  const source = keysIn(outside.flatMap(range => intersect(state.readable, range)), tree.revision);
+  const outside = [
+    { start: '', end: part },
+    { start: prefixRange(part).end, end: NO_END },
+  ];
+  const source = keysIn(
+    outside.flatMap(range => intersect(state.readable, range)),
+    tree.revision,
+  );
   const wanted = showKey(part).toLowerCase();
   const list = h('ul');
   const status = h('div');
@@ -33,7 +42,11 @@ export function matches(tree, part) {
   async function search() {
     const [lastKey, lastRow] = [searched + MAX_SEARCHED, list.childElementCount + MAX_FOUND];
     status.replaceChildren();
-    for (; searched < lastKey && list.childElementCount < lastRow && !tree.signal.aborted; searched++) {
+    for (
+      ;
+      searched < lastKey && list.childElementCount < lastRow && !tree.signal.aborted;
+      searched++
+    ) {
       const next = await source.next();
       if (next.done) return [list.childElementCount === 0 && note('None.')];
       if (!showKey(next.value).toLowerCase().includes(wanted)) continue;
@@ -41,7 +54,14 @@ export function matches(tree, part) {
       link.append(keyName(next.value));
       list.append(h('li', {}, link));
     }
-    return [note(`${plural(searched, 'key')} searched. `, button('Search further', () => { void load(status, search); }))];
+    return [
+      note(
+        `${plural(searched, 'key')} searched. `,
+        button('Search further', () => {
+          void load(status, search);
+        }),
+      ),
+    ];
   }
 
   void load(status, search);

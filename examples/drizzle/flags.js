@@ -4,7 +4,10 @@ import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgSchema, pgTable, text } from 'drizzle-orm/pg-core';
 import pg from 'pg';
 
-const keys = pgSchema('quorum').table('keys', { key: text().primaryKey(), value: text().notNull() });
+const keys = pgSchema('quorum').table('keys', {
+    key: text().primaryKey(),
+    value: text().notNull(),
+});
 const flagChange = pgTable('flag_change', { name: text().notNull() });
 
 const [name = 'beta', value = 'on'] = process.argv.slice(2);
@@ -12,12 +15,19 @@ const key = `flags/${name}`;
 const db = drizzle(new pg.Pool());
 
 await db.execute(sql`CREATE TABLE IF NOT EXISTS flag_change (name text NOT NULL)`);
-await db.transaction(async tx => {
+await db.transaction(async (tx) => {
     await tx.execute(sql`SET LOCAL pg_quorum.commit_mode = on_commit`);
     await tx.insert(flagChange).values({ name });
-    await tx.insert(keys).values({ key, value }).onConflictDoUpdate({ target: keys.key, set: { value } });
+    await tx
+        .insert(keys)
+        .values({ key, value })
+        .onConflictDoUpdate({ target: keys.key, set: { value } });
 });
 
-for (const flag of await db.select().from(keys).where(like(keys.key, 'flags/%')).orderBy(asc(keys.key)))
+for (const flag of await db
+    .select()
+    .from(keys)
+    .where(like(keys.key, 'flags/%'))
+    .orderBy(asc(keys.key)))
     console.log(`${flag.key} = ${flag.value}`);
 await db.$client.end();

@@ -41,7 +41,7 @@ export class Caller {
     private lacksPoll = false;
     private readonly turns = { first: new Condition(), later: new Condition() };
     private outage?: { error: QuorumError; time: number };
-    private readonly keyspace = new Keyspace(error => this.warn(error));
+    private readonly keyspace = new Keyspace((error) => this.warn(error));
     private greeting?: Promise<void>;
 
     constructor(
@@ -90,25 +90,35 @@ export class Caller {
         try {
             loan = await this.source.borrow(signal, this.slowness, sender === 'loop');
             const fields = request(loan);
-            if (!fields)
-                return {};
+            if (!fields) return {};
             const cluster = { cluster: loan.cluster, ...this.keyspace.cluster };
             const learned = loan.cluster ? true : undefined;
             const json = JSON.stringify({ ...fields, ...cluster, learned, checks_prefix: true });
             const sent = performance.now();
             const query = this.query(loan.client, json, 'txn' in fields);
-            const [text, prefix] = await within(limit * this.slowness * (1 + json.length / UPLOAD), signal, query, loan.client);
+            const [text, prefix] = await within(
+                limit * this.slowness * (1 + json.length / UPLOAD),
+                signal,
+                query,
+                loan.client,
+            );
             checkPrefix(prefix, this.keyspace.prefix);
             const reply = JSON.parse(text) as Reply;
             this.keyspace.answered(cluster, reply, prefix);
-            this.slowness = Math.max(1, Math.min(this.slowness, 4 * (performance.now() - sent) / PROMPT));
+            this.slowness = Math.max(
+                1,
+                Math.min(this.slowness, (4 * (performance.now() - sent)) / PROMPT),
+            );
             this.outage = undefined;
             this.lacksPoll = !!reply.fallback;
-            return outcome = reply;
+            return (outcome = reply);
         } catch (cause) {
             outcome = classify(cause, sender === 'call' ? 'call' : 'poll');
             if (outcome.cause instanceof Silence)
-                this.slowness = Math.min(this.slowness * 2 ** (1 / this.source.servers), MOST_SLOWNESS);
+                this.slowness = Math.min(
+                    this.slowness * 2 ** (1 / this.source.servers),
+                    MOST_SLOWNESS,
+                );
             throw outcome;
         } finally {
             loan?.end(outcome);
@@ -118,63 +128,78 @@ export class Caller {
     /** The values of a txn stay out of a statement's text, which the server may log. */
     private async query(client: ClientBase, json: string, isTxn: boolean): Promise<Row> {
         const { prefix } = this.keyspace;
-        const fallBack = async () => [await client.query<Row>({ ...POLL, text: script(json, prefix) })].flat().at(-1)!;
-        const { rows } = this.lacksPoll && !isTxn ? await fallBack() :
-            await client.query<Row>({ ...POLL, values: [json, prefix] }).catch((error: unknown) => {
-                if (isTxn || !['42883', '42501'].includes(sqlstate(error) ?? ''))
-                    throw error;
-                return fallBack();
-            });
+        const fallBack = async () =>
+            [await client.query<Row>({ ...POLL, text: script(json, prefix) })].flat().at(-1)!;
+        const { rows } =
+            this.lacksPoll && !isTxn
+                ? await fallBack()
+                : await client
+                      .query<Row>({ ...POLL, values: [json, prefix] })
+                      .catch((error: unknown) => {
+                          if (isTxn || !['42883', '42501'].includes(sqlstate(error) ?? ''))
+                              throw error;
+                          return fallBack();
+                      });
         return rows[0];
     }
 
     /** Statements beside the loop take turns, so that a connection is always left for the renewals. */
-    async inTurn<T>(signal: AbortSignal | undefined, rank: 'first' | 'later', action: () => Promise<T>): Promise<T> {
-        if (this.running < this.source.spare)
-            this.running++;
-        else
-            await this.turns[rank].wait(signal);
+    async inTurn<T>(
+        signal: AbortSignal | undefined,
+        rank: 'first' | 'later',
+        action: () => Promise<T>,
+    ): Promise<T> {
+        if (this.running < this.source.spare) this.running++;
+        else await this.turns[rank].wait(signal);
         try {
             return await action();
         } finally {
-            if (!this.turns.first.wakeOne() && !this.turns.later.wakeOne())
-                this.running--;
+            if (!this.turns.first.wakeOne() && !this.turns.later.wakeOne()) this.running--;
         }
     }
 
     /** Transient errors are borne until that time, and until each member has had its turn. */
     isFinal(error: unknown, until: number, failures: number): boolean {
-        return !(error instanceof QuorumError && error.transient) ||
-            (performance.now() >= until && failures > this.source.servers);
+        return (
+            !(error instanceof QuorumError && error.transient) ||
+            (performance.now() >= until && failures > this.source.servers)
+        );
     }
 
     /** A plain call. If it is cancelled, its statement runs on, because others need the connection. */
-    async call(request: object, effect: 'none' | 'repeatable' | 'write', cancel?: AbortSignal): Promise<Reply> {
+    async call(
+        request: object,
+        effect: 'none' | 'repeatable' | 'write',
+        cancel?: AbortSignal,
+    ): Promise<Reply> {
         const until = performance.now() + this.patience;
         const stop = follow(this.closing.signal, cancel);
         const { signal } = stop;
         let unanswered = 0;
         const depart = ({ direct }: Loan) => {
-            if (signal.aborted)
-                return undefined;
+            if (signal.aborted) return undefined;
             unanswered++;
             return { ...request, ...direct };
         };
         const repeat = async () => {
             // The calls ahead of this one have tried for all of its time.
-            if (this.outage && this.outage.time > until)
-                throw this.outage.error;
+            if (this.outage && this.outage.time > until) throw this.outage.error;
             for (let failures = 1; ; failures++) {
                 const before = unanswered;
                 try {
                     return await this.send(effect === 'none' ? PROMPT : REPLY, 'call', depart);
                 } catch (error) {
-                    if (!(error instanceof QuorumError) || signal.aborted || (error.maybeExecuted && effect === 'write'))
+                    if (
+                        !(error instanceof QuorumError) ||
+                        signal.aborted ||
+                        (error.maybeExecuted && effect === 'write')
+                    )
                         throw error;
-                    if (!error.maybeExecuted)
-                        unanswered = before;
+                    if (!error.maybeExecuted) unanswered = before;
                     if (this.isFinal(error, until, failures)) {
-                        this.outage = error.transient ? { error, time: performance.now() } : undefined;
+                        this.outage = error.transient
+                            ? { error, time: performance.now() }
+                            : undefined;
                         throw error;
                     }
                     this.warn(error);

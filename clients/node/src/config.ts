@@ -38,18 +38,30 @@ export class Config {
     private detach = ignore;
     private closed?: Promise<void>;
 
-    private constructor(loop: Loop, private readonly prefix: string) {
+    private constructor(
+        loop: Loop,
+        private readonly prefix: string,
+    ) {
         const watch = { key: encode('prefix', prefix), prefix: true, latest: true };
-        this.follower = new Follower(loop, 'state', { watch }, answer => this.apply(answer));
+        this.follower = new Follower(loop, 'state', { watch }, (answer) => this.apply(answer));
     }
 
     /** @internal */
-    static async start(loop: Loop, prefix: string, { confirm, signal }: ConfigOptions): Promise<Config> {
+    static async start(
+        loop: Loop,
+        prefix: string,
+        { confirm, signal }: ConfigOptions,
+    ): Promise<Config> {
         const config = new Config(loop, prefix);
         try {
             await config.follower.start(signal);
             if (confirm) {
-                config.confirmation = new LeasedKey(loop, `${confirm}/${loop.caller.name}`, CONFIRMATION_TTL, 'automatic');
+                config.confirmation = new LeasedKey(
+                    loop,
+                    `${confirm}/${loop.caller.name}`,
+                    CONFIRMATION_TTL,
+                    'automatic',
+                );
                 config.detach = onAbort(loop.caller.closing.signal, () => void config.close());
                 config.confirmation.put(String(config.current.revision));
                 await config.confirmation.written(signal);
@@ -71,7 +83,7 @@ export class Config {
 
     /** All keys at one revision, for a decision that depends on several. The first call after a change copies them. */
     snapshot(): Snapshot {
-        return this.copy ??= Object.assign(new Map(this.current), { revision: this.revision });
+        return (this.copy ??= Object.assign(new Map(this.current), { revision: this.revision }));
     }
 
     /** That of the current snapshot */
@@ -103,27 +115,25 @@ export class Config {
     close(): Closing {
         this.detach();
         this.follower.close('configuration');
-        return Promise.resolve(this.closed ??= this.confirmation?.close()) as Closing;
+        return Promise.resolve((this.closed ??= this.confirmation?.close())) as Closing;
     }
 
     private apply({ reset, more, revision, events = [] }: Answer): void {
-        if (reset)
-            this.pending = { reset, changes: new Map() };
+        if (reset) this.pending = { reset, changes: new Map() };
         for (const { type, kv } of events) {
             this.pending ??= { changes: new Map() };
             const key = text(decode(kv.key).subarray(Buffer.byteLength(this.prefix)));
             if (key !== undefined)
-                this.pending.changes.set(key, type === 'DELETE' ? undefined : text(decode(kv.value)));
+                this.pending.changes.set(
+                    key,
+                    type === 'DELETE' ? undefined : text(decode(kv.value)),
+                );
         }
-        if (more || !this.pending)
-            return;
-        if (this.pending.reset)
-            this.current.clear();
+        if (more || !this.pending) return;
+        if (this.pending.reset) this.current.clear();
         for (const [key, value] of this.pending.changes) {
-            if (value === undefined)
-                this.current.delete(key);
-            else
-                this.current.set(key, value);
+            if (value === undefined) this.current.delete(key);
+            else this.current.set(key, value);
         }
         this.current.revision = BigInt(revision!);
         this.pending = this.copy = undefined;

@@ -43,15 +43,14 @@ export class OwnConnections implements Source {
         const { client, member, learnedAt } = connection;
         const direct = { pid: client.processID, members: performance.now() > learnedAt + RELEARN };
         const cluster = member.learned ? this.cluster : undefined;
-        return { client, direct, cluster, end: outcome => this.takeBack(connection, outcome) };
+        return { client, direct, cluster, end: (outcome) => this.takeBack(connection, outcome) };
     }
 
     spread(): void {
         this.isSpread = true;
         this.members.shuffle();
         for (const { member } of this.all) {
-            if (member !== this.members.next)
-                this.closeIdle(member);
+            if (member !== this.members.next) this.closeIdle(member);
         }
     }
 
@@ -68,11 +67,17 @@ export class OwnConnections implements Source {
     }
 
     /** All prefer the same connection, so that the others stay idle and are closed. */
-    private async take(signal: AbortSignal, slowness: number, urgent: boolean): Promise<Connection> {
+    private async take(
+        signal: AbortSignal,
+        slowness: number,
+        urgent: boolean,
+    ): Promise<Connection> {
         for (let until = performance.now() + LOGIN_COST; ;) {
             signal.throwIfAborted();
             const all = [...this.all];
-            const idle = [this.subscribed, ...all].find(connection => connection?.state === 'idle');
+            const idle = [this.subscribed, ...all].find(
+                (connection) => connection?.state === 'idle',
+            );
             if (idle) {
                 idle.state = 'busy';
                 clearTimeout(idle.timer);
@@ -90,12 +95,15 @@ export class OwnConnections implements Source {
         const member = this.members.next;
         let connection: Connection | undefined;
         try {
-            const client = new Client({ ...member.config, fallback_application_name: 'pg-quorum-node' });
+            const client = new Client({
+                ...member.config,
+                fallback_application_name: 'pg-quorum-node',
+            });
             connection = { client, member, state: 'opening', learnedAt: -Infinity };
             this.adopt(connection);
             const login = client.connect();
             // A machine that is busy with many logins still accepts at once.
-            const accepted = new Promise(resolve => socketOf(client)?.once('connect', resolve));
+            const accepted = new Promise((resolve) => socketOf(client)?.once('connect', resolve));
             await within(PROMPT * slowness, signal, Promise.race([login, accepted]));
             await within(REPLY * slowness, signal, login);
             // The timer of a statement keeps the process running; an idle connection must not.
@@ -104,8 +112,7 @@ export class OwnConnections implements Source {
             return connection;
         } catch (cause) {
             const error = classify(cause, 'login');
-            if (connection)
-                this.close(connection);
+            if (connection) this.close(connection);
             this.blame(member, error);
             throw error;
         }
@@ -113,16 +120,18 @@ export class OwnConnections implements Source {
 
     private adopt(connection: Connection): void {
         this.all.add(connection);
-        connection.client.on('error', error => {
-            // A new connection at once would only meet idle_session_timeout again.
-            if (sqlstate(error) === '57P05' && connection === this.subscribed)
-                this.subscribed = undefined;
-            this.close(connection);
-        }).on('notification', ({ channel, payload, processId }) => {
-            // Any role can NOTIFY the channel, but not without a pid.
-            if (channel === 'quorum_poll' && processId === 0)
-                this.onNotice?.(JSON.parse(payload!) as Reply);
-        });
+        connection.client
+            .on('error', (error) => {
+                // A new connection at once would only meet idle_session_timeout again.
+                if (sqlstate(error) === '57P05' && connection === this.subscribed)
+                    this.subscribed = undefined;
+                this.close(connection);
+            })
+            .on('notification', ({ channel, payload, processId }) => {
+                // Any role can NOTIFY the channel, but not without a pid.
+                if (channel === 'quorum_poll' && processId === 0)
+                    this.onNotice?.(JSON.parse(payload!) as Reply);
+            });
     }
 
     private takeBack(connection: Connection, outcome: Reply | Error): void {
@@ -132,23 +141,29 @@ export class OwnConnections implements Source {
             this.closeIdle(member);
             this.close(connection);
         }
-        if (!this.all.has(connection))
-            return;
+        if (!this.all.has(connection)) return;
         const reply = outcome instanceof Error ? {} : outcome;
         this.members.served(member);
-        if (reply.subscribed)
-            this.subscribed = connection;
+        if (reply.subscribed) this.subscribed = connection;
         if (reply.members && this.isSpread) {
             this.cluster = reply.cluster;
             connection.learnedAt = performance.now();
-            if (this.members.learn(reply.members, member, `${socketOf(client)?.remoteAddress} ${client.port}`))
+            if (
+                this.members.learn(
+                    reply.members,
+                    member,
+                    `${socketOf(client)?.remoteAddress} ${client.port}`,
+                )
+            )
                 return this.close(connection);
         }
-        if (reply.hang_up)
-            this.members.pass(member);
+        if (reply.hang_up) this.members.pass(member);
         connection.state = 'idle';
         // Even on a full member, a statement that is ready to go needs no new login.
-        connection.timer = setTimeout(() => this.close(connection), reply.hang_up ? 5 : IDLE).unref();
+        connection.timer = setTimeout(
+            () => this.close(connection),
+            reply.hang_up ? 5 : IDLE,
+        ).unref();
         this.wake();
     }
 
@@ -157,14 +172,12 @@ export class OwnConnections implements Source {
         if (error instanceof QuorumError && error.transient) {
             this.members.failed(member, error.refusal);
             error.transient = !error.refusal || !this.members.allRefuse;
-            if (this.members.areReplaced(member, isOtherCluster(error)))
-                this.onReplaced?.();
+            if (this.members.areReplaced(member, isOtherCluster(error))) this.onReplaced?.();
         }
     }
 
     private close(connection: Connection): void {
-        if (!this.all.delete(connection))
-            return;
+        if (!this.all.delete(connection)) return;
         clearTimeout(connection.timer);
         connection.client.end().catch(ignore);
         // The driver would wait for the other side to close.

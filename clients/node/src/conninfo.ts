@@ -3,11 +3,14 @@
 /** The options of a connection string of libpq */
 function parse(text: string): Map<string, string> {
     const options = new Map<string, string>();
-    const pair = /\s*(\w+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|(?!['\s])((?:[^\s\\]|\\.)*))/gys;
-    const rest = text.replace(pair, (_, name: string, quoted: string | undefined, plain: string) => {
-        options.set(name, (quoted ?? plain).replace(/\\(.)/gs, '$1'));
-        return '';
-    });
+    const pair = /\s*(\w+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|(?!['\s])((?:[^\s\\]|\\.)*))/gsy;
+    const rest = text.replace(
+        pair,
+        (_, name: string, quoted: string | undefined, plain: string) => {
+            options.set(name, (quoted ?? plain).replace(/\\(.)/gs, '$1'));
+            return '';
+        },
+    );
     // The text may have a password, so it is not shown.
     if (rest.trim())
         throw new TypeError('a member must be a host, host:port, a URL or a connection string');
@@ -16,7 +19,8 @@ function parse(text: string): Map<string, string> {
 
 function urlsOfOptions(options: Map<string, string>): string[] {
     const { host = '', port = '', dbname = '', ...rest } = Object.fromEntries(options);
-    const hosts = host.split(','), ports = port.split(',');
+    const hosts = host.split(','),
+        ports = port.split(',');
     if (ports.length > 1 && ports.length !== hosts.length)
         throw new RangeError('a connection string must have one port, or one for each host');
     // The driver would ignore these, and connect elsewhere.
@@ -30,9 +34,8 @@ function urlsOfOptions(options: Map<string, string>): string[] {
 
 /** A URL for each host that the text names */
 export function urlsOf(text: string): string[] {
-    if (/^\s*\w+\s*=/.test(text))
-        return urlsOfOptions(parse(text));
+    if (/^\s*\w+\s*=/.test(text)) return urlsOfOptions(parse(text));
     const url = text.includes('://') ? text : `postgresql://${text}`;
     const [, before, hosts, after] = /^(.*?:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/s.exec(url)!;
-    return hosts.split(',').map(host => before + host + after);
+    return hosts.split(',').map((host) => before + host + after);
 }

@@ -21,7 +21,11 @@ export class QuorumError extends Error {
 export class LockLost extends QuorumError {
     override name = 'LockLost';
 
-    constructor(readonly lock: string, reason: string, options?: ErrorOptions) {
+    constructor(
+        readonly lock: string,
+        reason: string,
+        options?: ErrorOptions,
+    ) {
         super(`lock "${lock}" is no longer held: ${reason}`, options);
     }
 }
@@ -45,13 +49,14 @@ export class Silence extends Error {
 
 /** Errors of the system have a code too, but no severity. */
 export function sqlstate(error: unknown): string | undefined {
-    return error instanceof Error && 'severity' in error && 'code' in error ? String(error.code) : undefined;
+    return error instanceof Error && 'severity' in error && 'code' in error
+        ? String(error.code)
+        : undefined;
 }
 
 /** The stable word for an error of pg_quorum, in an error of this library or of the driver */
 export function reasonOf(error: unknown): string | undefined {
-    if (!sqlstate(error))
-        return error instanceof Error ? reasonOf(error.cause) : undefined;
+    if (!sqlstate(error)) return error instanceof Error ? reasonOf(error.cause) : undefined;
     // A real constraint has a schema.
     const { constraint, schema } = error as DatabaseError;
     return schema ? undefined : constraint;
@@ -64,23 +69,32 @@ export function refusesToken(error: unknown): boolean {
 }
 
 export function isOtherCluster(error: unknown): boolean {
-    return error instanceof QuorumError && error.sqlstate === '57P03' && error.reason === 'wrong_state';
+    return (
+        error instanceof QuorumError && error.sqlstate === '57P03' && error.reason === 'wrong_state'
+    );
 }
 
 export function isOtherPrefix(error: unknown): boolean {
-    return error instanceof QuorumError && error.sqlstate === '55000' && error.reason === 'prefix_mismatch';
+    return (
+        error instanceof QuorumError &&
+        error.sqlstate === '55000' &&
+        error.reason === 'prefix_mismatch'
+    );
 }
 
 /** The meaning of a failure. Items have errors of their own, so that of a whole poll is the member's. */
 export function classify(cause: unknown, during: 'login' | 'call' | 'poll'): Error {
-    if (cause instanceof TypeError || cause instanceof QuorumError)
-        return cause;
+    if (cause instanceof TypeError || cause instanceof QuorumError) return cause;
     const { message, code } = Object(cause) as NodeJS.ErrnoException;
     // Without a password, the driver gives up before the server can refuse.
     const state = sqlstate(cause) ?? (/client password must be/.test(message) ? '28P01' : '');
     const old = /^(42883|3F000)/.test(state) || reasonOf(cause) === 'old_extension';
     const error = new QuorumError(
-        old ? `the database needs version 1.2 of the extension pg_quorum: ${message}` : message || code, { cause });
+        old
+            ? `the database needs version 1.2 of the extension pg_quorum: ${message}`
+            : message || code,
+        { cause },
+    );
     error.sqlstate = state || undefined;
     const outage = !state || /^(08|57|25006|40001|40P01|53300)/.test(state);
     error.refusal = old || isOtherPrefix(error) || (!outage && during !== 'call');
@@ -91,7 +105,8 @@ export function classify(cause: unknown, during: 'login' | 'call' | 'poll'): Err
 
 /** One failure can end many calls, of which only some may have been executed. */
 export function withOutcome(error: unknown, maybeExecuted: boolean): unknown {
-    if (!(error instanceof QuorumError) || error.constructor !== QuorumError)
-        return error;
-    return Object.assign(new QuorumError(error.message, { cause: error.cause }), error, { maybeExecuted });
+    if (!(error instanceof QuorumError) || error.constructor !== QuorumError) return error;
+    return Object.assign(new QuorumError(error.message, { cause: error.cause }), error, {
+        maybeExecuted,
+    });
 }

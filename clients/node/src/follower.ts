@@ -45,8 +45,7 @@ export class Follower extends Item {
             this.paused = paused;
             this.plan();
             // Notifications were dropped during the pause.
-            if (!paused)
-                this.due = 0;
+            if (!paused) this.due = 0;
             this.loop.wake();
         }
     }
@@ -56,12 +55,10 @@ export class Follower extends Item {
     }
 
     receive(answer: Answer, sent?: number): void {
-        if (sent === undefined && (!this.follows || answer.from !== this.position))
-            return;
+        if (sent === undefined && (!this.follows || answer.from !== this.position)) return;
         this.position = answer.position;
         this.share = answer.more ? 'load' : 'wait';
-        if (!answer.more)
-            this.verified = sent ?? this.verified;
+        if (!answer.more) this.verified = sent ?? this.verified;
         this.started ||= !answer.more || this.kind === 'events';
         this.until = this.started ? Infinity : performance.now() + this.loop.caller.patience;
         this.plan();
@@ -69,8 +66,7 @@ export class Follower extends Item {
     }
 
     override fail(error: Error): void {
-        if (!this.started || this.kind === 'events')
-            return super.fail(error);
+        if (!this.started || this.kind === 'events') return super.fail(error);
         this.loop.caller.warn(error);
         this.share = 'enter';
         this.follows = false;

@@ -15,13 +15,32 @@ import { encode } from './protocol';
 import { register, type RegisterOptions, type Registration, servicePrefix } from './register';
 import type { Source } from './source';
 import {
-    type Compare, ifModRevision, type KeyValue, type Op, opDelete, opGet, opPut, type RangeOptions, txn, type TxnResult,
+    type Compare,
+    ifModRevision,
+    type KeyValue,
+    type Op,
+    opDelete,
+    opGet,
+    opPut,
+    type RangeOptions,
+    txn,
+    type TxnResult,
 } from './txn';
 import { type CallOptions, duration, type Closing } from './waiting';
 import { Watch, type WatchOptions } from './watch';
 
 export { HistoryLost, LockLost, LockTimeout, QuorumError, reasonOf } from './errors';
-export { ifAbsent, ifCreateRevision, ifExists, ifModRevision, ifValue, ifVersion, opDelete, opGet, opPut } from './txn';
+export {
+    ifAbsent,
+    ifCreateRevision,
+    ifExists,
+    ifModRevision,
+    ifValue,
+    ifVersion,
+    opDelete,
+    opGet,
+    opPut,
+} from './txn';
 export type { Config, ConfigOptions, Snapshot } from './config';
 export type { Held, LeaderOptions, LockOptions, Work } from './lock';
 export type { Leader, Observer } from './observer';
@@ -47,10 +66,9 @@ function warn({ message, cause }: Error): void {
 }
 
 function sourceOf(database: string | readonly string[] | Pool): Source {
-    if (typeof database !== 'string' && 'idleCount' in database)
-        return new SharedPool(database);
+    if (typeof database !== 'string' && 'idleCount' in database) return new SharedPool(database);
     const members = [database].flat();
-    if (members.length === 0 || members.some(member => typeof member !== 'string'))
+    if (members.length === 0 || members.some((member) => typeof member !== 'string'))
         throw new TypeError('expected a member, a list of members, or a Pool');
     return new OwnConnections(members);
 }
@@ -62,8 +80,17 @@ export class Quorum {
     /** @param database a member, a list of members, or a Pool; by default, PGHOST and so on */
     constructor(database: string | readonly string[] | Pool = '', options: QuorumOptions = {}) {
         warnOfUnknown('Quorum', options, 'name', 'timeoutMs', 'onError');
-        const { name = `${hostname()}:${process.pid}`, timeoutMs = 30_000, onError = warn } = options;
-        this.caller = new Caller(sourceOf(database), name, duration('timeoutMs', timeoutMs), onError);
+        const {
+            name = `${hostname()}:${process.pid}`,
+            timeoutMs = 30_000,
+            onError = warn,
+        } = options;
+        this.caller = new Caller(
+            sourceOf(database),
+            name,
+            duration('timeoutMs', timeoutMs),
+            onError,
+        );
         this.loop = new Loop(this.caller);
     }
 
@@ -83,18 +110,29 @@ export class Quorum {
     async delete(key: string, options: RangeOptions & CallOptions = {}): Promise<number> {
         refuseUnknown('delete', options, 'prefix', 'signal');
         const { prefix, signal } = options;
-        return (await this.txn([], [opDelete(key, { prefix })], [], { signal })).responses[0].deleted;
+        return (await this.txn([], [opDelete(key, { prefix })], [], { signal })).responses[0]
+            .deleted;
     }
 
     /** Write if the key was last changed at that revision, which is 0 for a missing key. */
-    async cas(key: string, modRevision: bigint | number, value: string, options?: CallOptions): Promise<boolean> {
+    async cas(
+        key: string,
+        modRevision: bigint | number,
+        value: string,
+        options?: CallOptions,
+    ): Promise<boolean> {
         refuseUnknown('cas', options, 'signal');
-        return (await this.txn([ifModRevision(key, '=', modRevision)], [opPut(key, value)], [], options)).succeeded;
+        return (
+            await this.txn([ifModRevision(key, '=', modRevision)], [opPut(key, value)], [], options)
+        ).succeeded;
     }
 
     /** Execute `success` if all conditions hold, and `failure` otherwise. Like every write, it runs at most once. */
     async txn(
-        compare: readonly Compare[], success: readonly Op[], failure: readonly Op[] = [], options: CallOptions = {},
+        compare: readonly Compare[],
+        success: readonly Op[],
+        failure: readonly Op[] = [],
+        options: CallOptions = {},
     ): Promise<TxnResult> {
         refuseUnknown('txn', options, 'signal');
         return await txn(this.caller, compare, success, failure, options.signal);
@@ -112,8 +150,20 @@ export class Quorum {
     }
 
     /** A lock that up to `capacity` holders have at the same time */
-    async semaphore<T>(name: string, capacity: number, work: Work<T>, options: LockOptions = {}): Promise<T> {
-        warnOfUnknown(capacity === 1 ? 'lock' : 'semaphore', options, 'ttlMs', 'timeoutMs', 'address', 'signal');
+    async semaphore<T>(
+        name: string,
+        capacity: number,
+        work: Work<T>,
+        options: LockOptions = {},
+    ): Promise<T> {
+        warnOfUnknown(
+            capacity === 1 ? 'lock' : 'semaphore',
+            options,
+            'ttlMs',
+            'timeoutMs',
+            'address',
+            'signal',
+        );
         return await new Hold(this.loop, name, capacity, options).run(work, options.signal);
     }
 
@@ -125,8 +175,7 @@ export class Quorum {
             try {
                 return await this.lock(name, work, { ttlMs, signal, address });
             } catch (error) {
-                if (!(error instanceof LockLost) || error.lock !== name)
-                    throw error;
+                if (!(error instanceof LockLost) || error.lock !== name) throw error;
                 this.caller.closing.signal.throwIfAborted();
                 this.caller.warn(error);
             }
@@ -155,7 +204,11 @@ export class Quorum {
     }
 
     /** List an instance whenever it is healthy, until the registration is closed. */
-    register(service: string, address: string, options: RegisterOptions = {}): Promise<Registration> {
+    register(
+        service: string,
+        address: string,
+        options: RegisterOptions = {},
+    ): Promise<Registration> {
         warnOfUnknown('register', options, 'healthy', 'ttlMs', 'signal');
         return register(this.loop, service, address, options);
     }

@@ -47,8 +47,7 @@ export abstract class Item {
     async waitFor(done: () => unknown, signal?: AbortSignal): Promise<void> {
         signal?.throwIfAborted();
         while (!done()) {
-            if (this.error)
-                throw this.error;
+            if (this.error) throw this.error;
             await this.news.wait(signal);
         }
     }

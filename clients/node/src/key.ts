@@ -46,13 +46,11 @@ export class LeasedKey extends Item {
 
     receive(_: Answer, sent = 0): void {
         this.share = 'hold';
-        if (sent >= this.putAt)
-            this.rest(sent);
+        if (sent >= this.putAt) this.rest(sent);
     }
 
     override fail(error: Error): void {
-        if (this.until < Infinity)
-            return super.fail(error);
+        if (this.until < Infinity) return super.fail(error);
         this.loop.caller.warn(error);
         this.rest(performance.now());
     }

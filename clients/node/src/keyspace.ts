@@ -5,7 +5,7 @@ import type { Reply } from './protocol';
 
 /** How poll names a cluster, and how the fallback does */
 const CLUSTER_FIELDS = ['cluster', 'cluster_id'] as const;
-export type Cluster = Pick<Reply, typeof CLUSTER_FIELDS[number]>;
+export type Cluster = Pick<Reply, (typeof CLUSTER_FIELDS)[number]>;
 
 export class Keyspace {
     /** Undefined before the first reply */
@@ -24,7 +24,11 @@ export class Keyspace {
     }
 
     forgetCluster(): void {
-        this.warn(new QuorumError('all given servers are in another cluster now, with which the client goes on'));
+        this.warn(
+            new QuorumError(
+                'all given servers are in another cluster now, with which the client goes on',
+            ),
+        );
         this.cluster = {};
     }
 }

@@ -59,17 +59,27 @@ export class Hold extends Item {
     private unanswered = 0;
     private timer?: NodeJS.Timeout;
 
-    constructor(private readonly loop: Loop, private readonly name: string, capacity: number, options: LockOptions) {
+    constructor(
+        private readonly loop: Loop,
+        private readonly name: string,
+        capacity: number,
+        options: LockOptions,
+    ) {
         super();
         const ttl = duration('ttlMs', options.ttlMs ?? TTL);
         // Release 1.1 has let the server convert it, as from an environment variable that may be unset.
         capacity = Number(capacity ?? 1);
         // What the server cannot parse would fail the poll of all items.
         if (!/^[1-9]\d{0,8}$/.test(String(capacity)))
-            throw Object.assign(new QuorumError('capacity must be a small positive integer'), { sqlstate: '22023' });
+            throw Object.assign(new QuorumError('capacity must be a small positive integer'), {
+                sqlstate: '22023',
+            });
         this.fields = {
-            lock: encode('name', name), holder: encode('name', loop.caller.uniqueName()), ttl_ms: ttl,
-            capacity, address: options.address ? encode('address', options.address) : undefined,
+            lock: encode('name', name),
+            holder: encode('name', loop.caller.uniqueName()),
+            ttl_ms: ttl,
+            capacity,
+            address: options.address ? encode('address', options.address) : undefined,
         };
         this.step = stepOf(ttl);
         this.queue = `${capacity} ${name}`;
@@ -78,10 +88,12 @@ export class Hold extends Item {
     }
 
     async run<T>(work: Work<T>, signal?: AbortSignal): Promise<T> {
-        if (typeof work !== 'function')
-            throw new TypeError('work must be a function');
+        if (typeof work !== 'function') throw new TypeError('work must be a function');
         await this.acquire(signal);
-        onAbort(this.lost.signal, onAbort(this.loop.caller.closing.signal, () => this.end('the client is closed')));
+        onAbort(
+            this.lost.signal,
+            onAbort(this.loop.caller.closing.signal, () => this.end('the client is closed')),
+        );
         this.checkDeadline();
         const stop = follow(this.lost.signal, signal).signal;
         const check = () => {
@@ -91,7 +103,12 @@ export class Hold extends Item {
         let result;
         try {
             check();
-            result = await work({ token: BigInt(this.token!), signal: stop, check, fence: client => this.fence(client) });
+            result = await work({
+                token: BigInt(this.token!),
+                signal: stop,
+                check,
+                fence: (client) => this.fence(client),
+            });
         } catch (error) {
             await this.release(error);
             throw error;
@@ -102,28 +119,35 @@ export class Hold extends Item {
 
     request(due: boolean): object {
         // Spreading the fields would be several times slower, and there can be thousands in a poll.
-        const { token, fields: { lock, holder, ttl_ms, capacity, address } } = this;
+        const {
+            token,
+            fields: { lock, holder, ttl_ms, capacity, address },
+        } = this;
         this.unanswered++;
         this.lastTry = performance.now() >= this.until;
         return {
-            lock, holder, ttl_ms, capacity, address, token,
-            admitted: this.share === 'hold' || undefined, peek: !due || undefined, try: (this.lastTry && !token) || undefined,
+            lock,
+            holder,
+            ttl_ms,
+            capacity,
+            address,
+            token,
+            admitted: this.share === 'hold' || undefined,
+            peek: !due || undefined,
+            try: (this.lastTry && !token) || undefined,
         };
     }
 
     receive(answer: Answer, sent?: number): void {
-        if (this.share === 'hold')
-            this.checkDeadline();       // a late reply revives nothing
-        if (sent !== undefined)
-            this.unanswered--;
+        if (this.share === 'hold') this.checkDeadline(); // a late reply revives nothing
+        if (sent !== undefined) this.unanswered--;
         if (sent !== undefined && answer.ttl_ms) {
             const step = Number(answer.ttl_ms) / 5;
             this.deadline = sent + 4 * step;
             this.due = sent + Math.min(step, this.step);
         }
         if (this.share === 'hold') {
-            if (answer.lost)
-                this.end('it has expired or was revoked');
+            if (answer.lost) this.end('it has expired or was revoked');
         } else if (sent !== undefined || answer.token === this.token) {
             this.advance(answer);
         }
@@ -131,21 +155,18 @@ export class Hold extends Item {
 
     override fail(error: Error): void {
         super.fail(error);
-        if (this.share === 'hold')
-            this.end(error.message);
+        if (this.share === 'hold') this.end(error.message);
     }
 
     private advance({ admitted, lost }: Answer): void {
-        const ready = admitted && this.deadline - performance.now() > (this.lastTry ? 0 : 2 * this.step);
+        const ready =
+            admitted && this.deadline - performance.now() > (this.lastTry ? 0 : 2 * this.step);
         this.share = ready ? 'hold' : lost ? 'enter' : 'wait';
         this.follows = this.share === 'wait';
         this.rank = Number(this.token);
-        if (lost)
-            this.token = undefined;
-        if (ready)
-            this.until = Infinity;
-        else if (lost || admitted)
-            this.due = 0;
+        if (lost) this.token = undefined;
+        if (ready) this.until = Infinity;
+        else if (lost || admitted) this.due = 0;
         if (this.lastTry && !ready)
             this.loop.remove(this, new LockTimeout(`lock "${this.name}" is held by others`));
         this.due = Math.min(this.due, this.until);
@@ -157,12 +178,10 @@ export class Hold extends Item {
             await this.waitFor(() => this.share === 'hold', signal);
         } catch (error) {
             // A try that found no room has written nothing, unless another request is still on its way.
-            if (error instanceof LockTimeout && !this.token && this.unanswered === 0)
-                throw error;
+            if (error instanceof LockTimeout && !this.token && this.unanswered === 0) throw error;
             const left = this.loop.leave(this, `a place in the queue of "${this.name}"`);
             // A program that gives up often exits next.
-            if (error instanceof LockTimeout)
-                await unless(signal, left);
+            if (error instanceof LockTimeout) await unless(signal, left);
             throw error;
         }
     }
@@ -170,15 +189,13 @@ export class Hold extends Item {
     /** End the hold if the deadline has passed, or else look again then. */
     private checkDeadline(): void {
         clearTimeout(this.timer);
-        if (performance.now() >= this.deadline)
-            this.end('it could not be renewed in time');
+        if (performance.now() >= this.deadline) this.end('it could not be renewed in time');
         else if (!this.lost.signal.aborted)
             this.timer = at(this.deadline, () => this.checkDeadline());
     }
 
     private end(reason: string): void {
-        if (!this.lost.signal.aborted)
-            this.lost.abort(new LockLost(this.name, reason));
+        if (!this.lost.signal.aborted) this.lost.abort(new LockLost(this.name, reason));
         clearTimeout(this.timer);
         this.loop.remove(this);
     }
@@ -188,18 +205,15 @@ export class Hold extends Item {
         if (typeof client?.query !== 'function')
             throw new TypeError('fence() needs a client of node-postgres');
         // A pool may give each query to another connection.
-        if ('idleCount' in client)
-            throw noTransaction();
+        if ('idleCount' in client) throw noTransaction();
         const reply = client.query(fenceQuery(this.name, BigInt(this.token!)));
         if (typeof reply?.then !== 'function')
             throw new TypeError('fence() needs a client whose query() returns a promise');
         try {
             await reply;
         } catch (cause) {
-            if (sqlstate(cause) === '25P01')
-                throw noTransaction({ cause });
-            if (!refusesToken(cause))
-                throw cause;
+            if (sqlstate(cause) === '25P01') throw noTransaction({ cause });
+            if (!refusesToken(cause)) throw cause;
             this.end('its token was refused');
             throw new LockLost(this.name, 'its token was refused', { cause });
         }
@@ -210,12 +224,13 @@ export class Hold extends Item {
         this.checkDeadline();
         let lost = this.lost.signal.reason as LockLost | undefined;
         this.end('it was released');
-        const answer = await this.loop.leave(this, `lock "${this.name}"`, this.deadline - performance.now());
-        if (answer?.lost)
-            lost ??= new LockLost(this.name, 'it has expired or was revoked');
-        if (lost && cause !== lost)
-            lost.cause = cause;
-        if (lost)
-            throw lost;
+        const answer = await this.loop.leave(
+            this,
+            `lock "${this.name}"`,
+            this.deadline - performance.now(),
+        );
+        if (answer?.lost) lost ??= new LockLost(this.name, 'it has expired or was revoked');
+        if (lost && cause !== lost) lost.cause = cause;
+        if (lost) throw lost;
     }
 }

@@ -19,12 +19,22 @@ export class Observer {
     private readonly follower: Follower;
 
     private constructor(loop: Loop, name: string) {
-        this.follower = new Follower(loop, 'state', { leader: encode('name', name) }, ({ token, holder, address }) => {
-            const leader = token === undefined ? undefined :
-                { name: decode(holder).toString(), address: decode(address).toString(), token: BigInt(token) };
-            if (!isDeepStrictEqual(leader, this.leader))
-                this.leader = leader;
-        });
+        this.follower = new Follower(
+            loop,
+            'state',
+            { leader: encode('name', name) },
+            ({ token, holder, address }) => {
+                const leader =
+                    token === undefined
+                        ? undefined
+                        : {
+                              name: decode(holder).toString(),
+                              address: decode(address).toString(),
+                              token: BigInt(token),
+                          };
+                if (!isDeepStrictEqual(leader, this.leader)) this.leader = leader;
+            },
+        );
     }
 
     /** @internal */
@@ -44,7 +54,10 @@ export class Observer {
     }
 
     /** Wait until the leader or its address is another one, and return it. */
-    async changed(seen: Leader | undefined, { signal }: CallOptions = {}): Promise<Leader | undefined> {
+    async changed(
+        seen: Leader | undefined,
+        { signal }: CallOptions = {},
+    ): Promise<Leader | undefined> {
         await this.follower.waitFor(() => !isDeepStrictEqual(seen, this.leader), signal);
         return this.leader;
     }

@@ -53,14 +53,19 @@ export interface Reply {
     first?: boolean;
     txn?: {
         succeeded?: boolean;
-        responses?: { response_range?: { kvs?: WireKeyValue[] }; response_delete_range?: { deleted?: string } }[];
+        responses?: {
+            response_range?: { kvs?: WireKeyValue[] };
+            response_delete_range?: { deleted?: string };
+        }[];
     };
 }
 
 /** Buffer.from() would also take an array of anything, and make zeros of it. */
 export function requireText(name: string, text: unknown): void {
     if (typeof text !== 'string' && !isUint8Array(text))
-        throw new TypeError(`${name} must be a string, not ${Array.isArray(text) ? 'an array' : typeof text}`);
+        throw new TypeError(
+            `${name} must be a string, not ${Array.isArray(text) ? 'an array' : typeof text}`,
+        );
 }
 
 export function encode(name: string, text: string): string {
@@ -73,7 +78,11 @@ export function decode(base64 = ''): Buffer {
 }
 
 export function int64(name: string, value: bigint | number): string {
-    if ((typeof value !== 'bigint' && !Number.isSafeInteger(value)) || value < 0 || value >= 2n ** 63n)
+    if (
+        (typeof value !== 'bigint' && !Number.isSafeInteger(value)) ||
+        value < 0 ||
+        value >= 2n ** 63n
+    )
         throw new RangeError(`${name} must be an integer from 0 to 2^63 - 1`);
     return String(value);
 }

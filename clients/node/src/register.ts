@@ -26,7 +26,10 @@ export function servicePrefix(service: string): string {
 }
 
 export async function register(
-    loop: Loop, service: string, address: string, { healthy = () => true, ttlMs = TTL, signal: cancel }: RegisterOptions,
+    loop: Loop,
+    service: string,
+    address: string,
+    { healthy = () => true, ttlMs = TTL, signal: cancel }: RegisterOptions,
 ): Promise<Registration> {
     const { caller } = loop;
     const name = servicePrefix(service) + caller.uniqueName();
@@ -43,15 +46,18 @@ export async function register(
     }
 
     async function report(): Promise<void> {
-        const good = await unless(signal, Promise.resolve().then(healthy).catch((cause: unknown) => {
-            caller.warn(new Error('health check failed', { cause }));
-            return false;
-        }));
+        const good = await unless(
+            signal,
+            Promise.resolve()
+                .then(healthy)
+                .catch((cause: unknown) => {
+                    caller.warn(new Error('health check failed', { cause }));
+                    return false;
+                }),
+        );
         signal.throwIfAborted();
-        if (good)
-            (key ??= new LeasedKey(loop, name, ttl, 'on demand')).put(address);
-        else
-            withdraw();
+        if (good) (key ??= new LeasedKey(loop, name, ttl, 'on demand')).put(address);
+        else withdraw();
     }
 
     async function keep(): Promise<never> {

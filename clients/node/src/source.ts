@@ -45,7 +45,12 @@ export function socketOf(client?: ClientBase): Socket | undefined {
 }
 
 /** Wait for a promise. The limit begins anew whenever the client gets data, so a slow link is not taken for a dead one. */
-export function within<T>(ms: number, signal: AbortSignal, promise: PromiseLike<T>, client?: ClientBase): Promise<T> {
+export function within<T>(
+    ms: number,
+    signal: AbortSignal,
+    promise: PromiseLike<T>,
+    client?: ClientBase,
+): Promise<T> {
     let stop = ignore;
     let timer: NodeJS.Timeout, verdict: NodeJS.Immediate;
     const heard = () => {
@@ -55,7 +60,7 @@ export function within<T>(ms: number, signal: AbortSignal, promise: PromiseLike<
     const socket = socketOf(client)?.on('data', heard);
     return new Promise<T>((resolve, reject) => {
         // After the process has stood still, timers run before the reply is read.
-        timer = at(performance.now() + ms, () => verdict = setImmediate(reject, new Silence(ms)));
+        timer = at(performance.now() + ms, () => (verdict = setImmediate(reject, new Silence(ms))));
         stop = onAbort(signal, reject);
         promise.then(resolve, reject);
     }).finally(() => {
@@ -66,5 +71,8 @@ export function within<T>(ms: number, signal: AbortSignal, promise: PromiseLike<
 }
 
 export function isBroken(outcome: Reply | Error): outcome is QuorumError {
-    return outcome instanceof QuorumError && (outcome.transient || outcome.maybeExecuted || isOtherPrefix(outcome));
+    return (
+        outcome instanceof QuorumError &&
+        (outcome.transient || outcome.maybeExecuted || isOtherPrefix(outcome))
+    );
 }

@@ -14,7 +14,10 @@ export type Row = [reply: string, prefix: string];
 
 /** DO takes no parameters. A request has the user's text only in base64, so it needs no quoting. */
 export function script(json: string, prefix?: string): string {
-    const request = REQUEST.replace('$2', prefix === undefined ? 'NULL' : `'${prefix}'`).replace('$1', `'${json}'`);
+    const request = REQUEST.replace('$2', prefix === undefined ? 'NULL' : `'${prefix}'`).replace(
+        '$1',
+        `'${json}'`,
+    );
     return SCRIPT.replaceAll('$PREFIX', PREFIX).replace('$REQUEST', request);
 }
 
@@ -24,8 +27,11 @@ function readable(prefix: string): string {
 
 /** Throw, as the driver would, if the session has left the request out. */
 export function checkPrefix(found: string, own?: string): void {
-    if (own === undefined || found === own)
-        return;
+    if (own === undefined || found === own) return;
     const message = `quorum.prefix is "${readable(found)}" on this server, but the client began with "${readable(own)}"`;
-    throw Object.assign(new Error(message), { severity: 'ERROR', code: '55000', constraint: 'prefix_mismatch' });
+    throw Object.assign(new Error(message), {
+        severity: 'ERROR',
+        code: '55000',
+        constraint: 'prefix_mismatch',
+    });
 }

@@ -14,7 +14,8 @@ export interface Compare {
     readonly result: string;
 }
 
-export type Op = { request_range: object } | { request_put: object } | { request_delete_range: object };
+export type Op =
+    { request_range: object } | { request_put: object } | { request_delete_range: object };
 
 export interface RangeOptions {
     /** All keys that begin with the given one */
@@ -55,7 +56,11 @@ export function ifVersion(key: string, operator: Operator, version: bigint | num
     return condition(key, 'VERSION', operator, { version: int64('version', version) });
 }
 
-export function ifCreateRevision(key: string, operator: Operator, revision: bigint | number): Compare {
+export function ifCreateRevision(
+    key: string,
+    operator: Operator,
+    revision: bigint | number,
+): Compare {
     return condition(key, 'CREATE', operator, { create_revision: int64('revision', revision) });
 }
 
@@ -72,13 +77,10 @@ export function ifAbsent(key: string): Compare {
 }
 
 function range(key: string, { prefix }: RangeOptions = {}): object {
-    if (!prefix)
-        return { key: encode('key', key) };
-    if (key === '')
-        return { key: encode('key', '\0'), range_end: encode('key', '\0') };
+    if (!prefix) return { key: encode('key', key) };
+    if (key === '') return { key: encode('key', '\0'), range_end: encode('key', '\0') };
     // UTF-8 has no byte 255. Other bytes could wrap around to the end that means all later keys.
-    if (typeof key !== 'string')
-        throw new TypeError('a prefix must be a string');
+    if (typeof key !== 'string') throw new TypeError('a prefix must be a string');
     const end = Buffer.from(key);
     end[end.length - 1]++;
     return { key: encode('key', key), range_end: end.toString('base64') };
@@ -99,35 +101,53 @@ export function opDelete(key: string, options?: RangeOptions): Op {
 }
 
 function keyValueOf(kv: WireKeyValue): KeyValue {
-    const keyBytes = decode(kv.key), valueBytes = decode(kv.value);
+    const keyBytes = decode(kv.key),
+        valueBytes = decode(kv.value);
     return {
-        key: keyBytes.toString(), value: valueBytes.toString(), keyBytes, valueBytes,
-        createRevision: BigInt(kv.create_revision ?? 0), modRevision: BigInt(kv.mod_revision),
-        version: BigInt(kv.version ?? 0), lease: BigInt(kv.lease ?? 0),
+        key: keyBytes.toString(),
+        value: valueBytes.toString(),
+        keyBytes,
+        valueBytes,
+        createRevision: BigInt(kv.create_revision ?? 0),
+        modRevision: BigInt(kv.mod_revision),
+        version: BigInt(kv.version ?? 0),
+        lease: BigInt(kv.lease ?? 0),
     };
 }
 
 /** A copy, since the caller may reuse its arrays before the request leaves */
-function listOf<T extends object>(name: string, parts: readonly T[], field: RegExp, maker: string): T[] {
-    if (!Array.isArray(parts) || !parts.every((part?: T) => Object.keys(part ?? {}).some(key => field.test(key))))
+function listOf<T extends object>(
+    name: string,
+    parts: readonly T[],
+    field: RegExp,
+    maker: string,
+): T[] {
+    if (
+        !Array.isArray(parts) ||
+        !parts.every((part?: T) => Object.keys(part ?? {}).some((key) => field.test(key)))
+    )
         throw new TypeError(`${name} must be an array of results of ${maker} and the like`);
     return Array.from<T>(parts);
 }
 
 export async function txn(
-    caller: Caller, compare: readonly Compare[], success: readonly Op[], failure: readonly Op[], signal?: AbortSignal,
+    caller: Caller,
+    compare: readonly Compare[],
+    success: readonly Op[],
+    failure: readonly Op[],
+    signal?: AbortSignal,
 ): Promise<TxnResult> {
     const request = {
         compare: listOf('compare', compare, /^target$/, 'ifValue'),
         success: listOf('success', success, /^request_/, 'opPut'),
         failure: listOf('failure', failure, /^request_/, 'opPut'),
     };
-    const reads = [...success, ...failure].every(op => 'request_range' in op);
+    const reads = [...success, ...failure].every((op) => 'request_range' in op);
     const reply = await caller.call({ txn: request }, reads ? 'none' : 'write', signal);
     return {
         succeeded: reply.txn?.succeeded ?? false,
         revision: BigInt(reply.revision!),
-        responses: (reply.txn?.responses ?? []).map(response => ({
+        responses: (reply.txn?.responses ?? []).map((response) => ({
             kvs: response.response_range?.kvs?.map(keyValueOf) ?? [],
             deleted: Number(response.response_delete_range?.deleted ?? 0),
         })),

@@ -20,25 +20,28 @@ export const LONGEST_TIMER = 2 ** 31 - 1;
 
 /** A timer for a time of performance.now(). It can fire early. */
 export function at(time: number, action: () => void): NodeJS.Timeout {
-    return setTimeout(action, Math.max(0, Math.min(Math.ceil(time - performance.now()), LONGEST_TIMER)));
+    return setTimeout(
+        action,
+        Math.max(0, Math.min(Math.ceil(time - performance.now()), LONGEST_TIMER)),
+    );
 }
 
 const listeners = new WeakMap<AbortSignal, Set<(reason: Error) => void>>();
 
 function tellListeners(this: AbortSignal): void {
-    listeners.get(this)?.forEach(listener => listener(this.reason as Error));
+    listeners.get(this)?.forEach((listener) => listener(this.reason as Error));
 }
 
 /** Returns a function that ends the listening. Node's own list takes linear time, and warns at the eleventh entry. */
-export function onAbort(signal: AbortSignal | undefined, listener: (reason: Error) => void): () => void {
-    if (signal?.aborted)
-        listener(signal.reason as Error);
-    if (!signal || signal.aborted)
-        return ignore;
+export function onAbort(
+    signal: AbortSignal | undefined,
+    listener: (reason: Error) => void,
+): () => void {
+    if (signal?.aborted) listener(signal.reason as Error);
+    if (!signal || signal.aborted) return ignore;
     const all = listeners.get(signal) ?? new Set();
     listeners.set(signal, all.add(listener));
-    if (all.size === 1)
-        signal.addEventListener('abort', tellListeners);
+    if (all.size === 1) signal.addEventListener('abort', tellListeners);
     return () => {
         if (all.delete(listener) && all.size === 0)
             signal.removeEventListener('abort', tellListeners);
@@ -50,7 +53,10 @@ export function follow(...signals: (AbortSignal | undefined)[]): AbortController
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
     for (const signal of signals)
-        onAbort(controller.signal, onAbort(signal, reason => controller.abort(reason)));
+        onAbort(
+            controller.signal,
+            onAbort(signal, (reason) => controller.abort(reason)),
+        );
     return controller;
 }
 
@@ -81,7 +87,7 @@ export class Condition {
                 resolve(woken);
             };
             const timer = ms < Infinity ? at(performance.now() + ms, () => end(false)) : undefined;
-            const stop = onAbort(signal, reason => {
+            const stop = onAbort(signal, (reason) => {
                 reject(reason);
                 end();
             });
@@ -97,7 +103,7 @@ export class Condition {
     }
 
     wakeAll(): void {
-        this.waiters.forEach(wake => wake());
+        this.waiters.forEach((wake) => wake());
     }
 }
 

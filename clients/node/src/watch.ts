@@ -34,7 +34,14 @@ function eventOf({ type = 'PUT', kv }: WireEvent): WatchEvent {
     const keyBytes = decode(kv.key);
     const valueBytes = type === 'PUT' ? decode(kv.value) : undefined;
     const revision = BigInt(kv.mod_revision);
-    return { type, key: keyBytes.toString(), value: valueBytes?.toString(), keyBytes, valueBytes, revision };
+    return {
+        type,
+        key: keyBytes.toString(),
+        value: valueBytes?.toString(),
+        keyBytes,
+        valueBytes,
+        revision,
+    };
 }
 
 export class Watch implements AsyncIterableIterator<WatchEvent> {
@@ -46,10 +53,14 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
     private closed = false;
     private detach = ignore;
 
-    private constructor(loop: Loop, key: string, private readonly options: WatchOptions) {
+    private constructor(
+        loop: Loop,
+        key: string,
+        private readonly options: WatchOptions,
+    ) {
         const since = options.since === undefined ? undefined : int64('since', options.since);
         const watch = { key: encode('key', key), prefix: !!options.prefix, since };
-        this.follower = new Follower(loop, 'events', { watch }, answer => this.append(answer));
+        this.follower = new Follower(loop, 'events', { watch }, (answer) => this.append(answer));
     }
 
     /** @internal */
@@ -68,12 +79,10 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
     /** A read that its signal ends loses no event. */
     async next({ signal }: CallOptions = {}): Promise<IteratorResult<WatchEvent, undefined>> {
         const ready = () => this.closed || this.unread.length > 0;
-        do
-            await this.follower.waitFor(ready, signal);
-        while (!ready());       // another reader was first
+        do await this.follower.waitFor(ready, signal);
+        while (!ready()); // another reader was first
         this.options.signal?.throwIfAborted();
-        if (this.closed)
-            return { done: true, value: undefined };
+        if (this.closed) return { done: true, value: undefined };
         const event = this.unread.shift()!;
         this.bytes -= sizeOf(event);
         this.throttle();

@@ -20,9 +20,16 @@ page.setDefaultTimeout(PATIENCE_MS);
 
 const mishaps = [];
 page.on('pageerror', error => mishaps.push(error.message));
-page.on('dialog', dialog => { mishaps.push('a dialog'); void dialog.dismiss(); });
-page.on('console', message => { if (/Content Security Policy|Trusted/.test(message.text())) mishaps.push(message.text()); });
-page.on('request', request => { if (!clients.some(({ url }) => request.url().includes(`${url}/`))) mishaps.push(request.url()); });
+page.on('dialog', dialog => {
+  mishaps.push('a dialog');
+  void dialog.dismiss();
+});
+page.on('console', message => {
+  if (/Content Security Policy|Trusted/.test(message.text())) mishaps.push(message.text());
+});
+page.on('request', request => {
+  if (!clients.some(({ url }) => request.url().includes(`${url}/`))) mishaps.push(request.url());
+});
 
 let count = 0;
 
@@ -33,18 +40,28 @@ async function test(name, body) {
     assert.deepEqual(mishaps, []);
     console.log(`ok ${++count} - ${name}`);
   } catch (error) {
-    console.log(`not ok ${++count} - ${name}\n${error.stack}\n${(await page.locator('body').innerText()).slice(0, 3000)}`);
+    console.log(
+      `not ok ${++count} - ${name}\n${error.stack}\n${(await page.locator('body').innerText()).slice(0, 3000)}`,
+    );
     await browser.close();
     process.exit(1);
   }
 }
 
-const ask = line => new Promise(resolve => { answers.once('line', resolve); console.log(line); });
+const ask = line =>
+  new Promise(resolve => {
+    answers.once('line', resolve);
+    console.log(line);
+  });
 const see = (text, within = 'body') => page.locator(within).getByText(text).first().waitFor();
 const press = name => page.getByRole('button', { name, exact: true }).click();
 const region = name => page.getByRole('region', { name, exact: true });
 const names = () => page.locator('.tree :is(a, summary):visible').allInnerTexts();
-const settles = (read, expected) => until(async () => { assert.deepEqual(await read(), expected); return true; });
+const settles = (read, expected) =>
+  until(async () => {
+    assert.deepEqual(await read(), expected);
+    return true;
+  });
 const shownValue = () => page.locator('.value:not(.diff)').textContent();
 const diagnose = member => clients[member].call('pg_quorum/diagnose');
 
@@ -53,7 +70,9 @@ async function open(view, member = 0) {
   const url = `${clients[member].url}/console/#${view}`;
   const old = await page.$('main > div');
   await (page.url() === url ? page.reload() : page.goto(url));
-  await until(async () => !await old?.evaluate(element => element.isConnected).catch(() => false));
+  await until(
+    async () => !(await old?.evaluate(element => element.isConnected).catch(() => false)),
+  );
   await page.locator('nav [aria-current]').waitFor();
 }
 
@@ -77,7 +96,10 @@ await test('Cluster has the diagnosis, the members and the leaders', async () =>
     const shown = await region('State').textContent();
     return [sentence, ...findings.map(({ text }) => text)].every(text => shown.includes(text));
   });
-  await settles(async () => (await region('Members').locator('.badge').allInnerTexts()).sort(), ['follower', 'follower', 'leader']);
+  await settles(
+    async () => (await region('Members').locator('.badge').allInnerTexts()).sort(),
+    ['follower', 'follower', 'leader'],
+  );
   await settles(() => page.locator('.picture .link').count(), 3);
   await see(/\d ms/, '.picture');
   await see(/\d [kM]B/, '.members table');
@@ -108,9 +130,14 @@ await test('the plots follow the load', async () => {
 // ---------- Keys ----------
 
 await test('the tree skips the keys within folders, and has pages', async () => {
-  await client.putAll(Array.from({ length: 1500 }, (_, i) => `many/${'abc'[i % 3]}/${String(i).padStart(4, '0')}`));
+  await client.putAll(
+    Array.from({ length: 1500 }, (_, i) => `many/${'abc'[i % 3]}/${String(i).padStart(4, '0')}`),
+  );
   const counted = [];
-  const note = response => { if (response.url().endsWith('/kv/range')) counted.push(response.json().then(answer => Number(answer.count ?? 0))); };
+  const note = response => {
+    if (response.url().endsWith('/kv/range'))
+      counted.push(response.json().then(answer => Number(answer.count ?? 0)));
+  };
   page.on('response', note);
   await open('keys');
   await settles(names, ['config/', 'flags/', 'jobs/', 'locks/', 'many/', 'services/']);
@@ -120,7 +147,10 @@ await test('the tree skips the keys within folders, and has pages', async () => 
   await open('keys?prefix=many/b/');
   await settles(async () => (await names()).length, 100);
   await press('Show more');
-  await settles(names, Array.from({ length: 200 }, (_, i) => `many/b/${String(3 * i + 1).padStart(4, '0')}`));
+  await settles(
+    names,
+    Array.from({ length: 200 }, (_, i) => `many/b/${String(3 * i + 1).padStart(4, '0')}`),
+  );
 });
 
 await test('a part of a name finds a key', async () => {
@@ -132,7 +162,10 @@ await test('a part of a name finds a key', async () => {
   await open('keys?prefix=/c/1');
   await settles(async () => (await names()).length, 100);
   await press('Search further');
-  await settles(names, Array.from({ length: 167 }, (_, i) => `many/c/${1001 + 3 * i}`));
+  await settles(
+    names,
+    Array.from({ length: 167 }, (_, i) => `many/c/${1001 + 3 * i}`),
+  );
 });
 
 await test('the keyboard reaches a value', async () => {
@@ -141,7 +174,7 @@ await test('the keyboard reaches a value', async () => {
   await page.getByRole('button', { name: 'New key' }).focus();
   await until(async () => {
     await page.keyboard.press('Tab');
-    return await page.locator('summary:focus').count() === 1;
+    return (await page.locator('summary:focus').count()) === 1;
   });
   for (const key of ['ArrowDown', 'ArrowRight']) await page.keyboard.press(key);
   await see('new-cart');
@@ -153,9 +186,14 @@ await test('the keyboard reaches a value', async () => {
 
 await test('a key has a history with differences, and the store has a past', async () => {
   await openKey('config/shop/checkout');
-  await settles(() => page.locator('del, ins').allTextContents(), ['  "timeout_ms": 2000,', '  "timeout_ms": 3500,']);
+  await settles(
+    () => page.locator('del, ins').allTextContents(),
+    ['  "timeout_ms": 2000,', '  "timeout_ms": 3500,'],
+  );
   await page.locator('summary', { hasText: `revision ${sample.revisions[0]}` }).click();
-  await page.getByRole('link', { name: `The store as of revision ${sample.revisions[0]}`, exact: true }).click();
+  await page
+    .getByRole('link', { name: `The store as of revision ${sample.revisions[0]}`, exact: true })
+    .click();
   await settles(async () => JSON.parse(await shownValue()).providers, ['card']);
   await settles(names, ['config/', 'shop/', 'checkout', 'locks/']);
   assert.equal(await page.getByRole('button', { name: 'Edit' }).count(), 0);
@@ -165,7 +203,11 @@ await test('a key has a history with differences, and the store has a past', asy
 });
 
 await test('JSON keeps its numbers, and a lease its 64 bits', async () => {
-  await client.put('odd/json', '{"id":9007199254740993,"s":"a, \\"b\\": {","e":[ ]}', '9007199254740993123');
+  await client.put(
+    'odd/json',
+    '{"id":9007199254740993,"s":"a, \\"b\\": {","e":[ ]}',
+    '9007199254740993123',
+  );
   await openKey('odd/json');
   await settles(shownValue, '{\n  "id": 9007199254740993,\n  "s": "a, \\"b\\": {",\n  "e": []\n}');
   await see(9007199254740993123n.toString(16));
@@ -180,7 +222,10 @@ await test('markup is text', async () => {
 });
 
 await test('invalid UTF-8 is hex or escaped, in keys too', async () => {
-  await client.put(Buffer.from('odd/\xff\xff/\\x41\x00', 'latin1'), Buffer.from('a\xc3\x28\xc3\xa9', 'latin1'));
+  await client.put(
+    Buffer.from('odd/\xff\xff/\\x41\x00', 'latin1'),
+    Buffer.from('a\xc3\x28\xc3\xa9', 'latin1'),
+  );
   await open('keys?prefix=odd/\\xff');
   await page.locator('.tree').getByRole('link', { name: '\\\\x41\\x00' }).click();
   await see(/61 c3 28 c3 a9 +a\.\(\.\./);
@@ -193,7 +238,9 @@ await test('right-to-left text does not reorder a path, and overrides are visibl
   await client.put('odd/שלום/עולם', 'مرحبا \u202egnp.exe');
   await openKey('odd/שלום/עולם');
   await settles(shownValue, 'مرحبا \\xe2\\x80\\xaegnp.exe');
-  const lefts = await page.locator('h2 bdi').evaluateAll(parts => parts.map(part => part.getBoundingClientRect().left));
+  const lefts = await page
+    .locator('h2 bdi')
+    .evaluateAll(parts => parts.map(part => part.getBoundingClientRect().left));
   assert.ok(lefts[0] < lefts[1] && lefts[1] < lefts[2]);
 });
 
@@ -205,15 +252,15 @@ await test('of a megabyte the beginning is shown, its last line is compared, and
   await see('the first 32 kB of 1.32 MB');
   await settles(() => page.locator('del, ins').allTextContents(), ['old', 'new']);
   const [download] = await Promise.all([page.waitForEvent('download'), press('Download')]);
-  assert.ok(await readFile(await download.path(), 'utf8') === `${text}new`);
+  assert.ok((await readFile(await download.path(), 'utf8')) === `${text}new`);
 });
 
 /** A write may meet an election, and is then repeated. */
 async function submit(name, outcome) {
   await until(async () => {
     await press(name);
-    await until(async () => await page.locator('.editor [aria-busy]').count() === 0);
-    return await page.getByText(/try again|without a quorum\.$/).count() === 0;
+    await until(async () => (await page.locator('.editor [aria-busy]').count()) === 0);
+    return (await page.getByText(/try again|without a quorum\.$/).count()) === 0;
   });
   await outcome();
 }
@@ -239,7 +286,9 @@ await test('the editor warns while JSON is not valid', async () => {
   await page.getByLabel('Value').fill('{"id": 1}');
   await page.getByText('not valid JSON').waitFor({ state: 'detached' });
   await page.getByLabel('Value').fill('"id": 1}');
-  await submit('Save anyway', () => settles(async () => String((await client.get('odd/json')).value), '"id": 1}'));
+  await submit('Save anyway', () =>
+    settles(async () => String((await client.get('odd/json')).value), '"id": 1}'),
+  );
 });
 
 await test('a key is created in hex, not twice, and deleted', async () => {
@@ -252,7 +301,9 @@ await test('a key is created in hex, not twice, and deleted', async () => {
   await create('0d 0');
   await submit('Save', () => see('two digits'));
   await page.getByLabel('Value').fill('0d 0a');
-  await submit('Save', () => settles(async () => String((await client.get('made/here')).value), '\r\n'));
+  await submit('Save', () =>
+    settles(async () => String((await client.get('made/here')).value), '\r\n'),
+  );
   await create('00');
   await submit('Save', () => see('exists already'));
   await openKey('made/here');
@@ -277,7 +328,8 @@ await test('a member that only reads offers no editing', async () => {
 // ---------- Live ----------
 
 // A put that was repeated after an election is there twice.
-const events = async () => [...new Set(await page.locator('.events td:nth-child(4)').allInnerTexts())].reverse();
+const events = async () =>
+  [...new Set(await page.locator('.events td:nth-child(4)').allInnerTexts())].reverse();
 
 await test('Live loses nothing in a pause', async () => {
   await open('live?prefix=live/');
@@ -295,7 +347,8 @@ await test('Live loses nothing in a pause', async () => {
 });
 
 await test('Live has times, and makes up none for the pause', async () => {
-  const timeOf = text => page.locator('.events tr', { hasText: text }).locator('td').first().innerText();
+  const timeOf = text =>
+    page.locator('.events tr', { hasText: text }).locator('td').first().innerText();
   assert.match(await timeOf(MARKUP), /^\d.*:\d\d:\d\d$/);
   assert.match(await timeOf('live/2'), /^before \d/);
 });
@@ -305,7 +358,9 @@ await test('what a compaction has removed is said to be missing', async () => {
   await client.put('live/lost', '');
   await client.put('elsewhere', '');
   const revision = await client.put('live/4', '');
-  await client.call('kv/compaction', { revision }).catch(error => assert.match(error.message, /compacted/));
+  await client
+    .call('kv/compaction', { revision })
+    .catch(error => assert.match(error.message, /compacted/));
   await press('Resume');
   await see(`to ${revision - 1} have been compacted`);
   await see('live/4', '.events');
@@ -316,22 +371,38 @@ await test('what a compaction has removed is said to be missing', async () => {
 
 // ---------- Locks and leases, Access ----------
 
-const lockRow = async name => (await region('Locks').locator('tr', { hasText: name }).locator('td').allInnerTexts()).slice(1, 5);
+const lockRow = async name =>
+  (await region('Locks').locator('tr', { hasText: name }).locator('td').allInnerTexts()).slice(
+    1,
+    5,
+  );
 
 await test('locks have holder, token, waiters and time left', async () => {
   await open('locks');
-  await settles(async () => (await lockRow('nightly-export')).slice(0, 3), ['worker-2', sample.token, 'worker-1']);
-  await settles(async () => (await lockRow('from-sql')).slice(0, 3), ['worker <b>7</b>', sqlToken, 'none']);
+  await settles(
+    async () => (await lockRow('nightly-export')).slice(0, 3),
+    ['worker-2', sample.token, 'worker-1'],
+  );
+  await settles(
+    async () => (await lockRow('from-sql')).slice(0, 3),
+    ['worker <b>7</b>', sqlToken, 'none'],
+  );
   // Only a leader knows the time left.
   await until(async () => /\d+ min\sof 60 min/.test((await lockRow('from-sql'))[3]));
   await region('Leases').getByRole('link', { name: 'services/api/api-2' }).waitFor();
-  await client.call('lease/revoke', { ID: '9007199254740993123' }).catch(error => assert.match(error.message, /not found/));
+  await client
+    .call('lease/revoke', { ID: '9007199254740993123' })
+    .catch(error => assert.match(error.message, /not found/));
   await settles(async () => (await lockRow('nightly-export'))[0], 'worker-1');
 });
 
 await test('a lock is released, but not taken from the next holder', async () => {
   const holder = async () => (await lockRow('stuck'))[0];
-  const choose = () => region('Locks').locator('tr', { hasText: 'stuck' }).getByRole('button', { name: 'Release' }).click();
+  const choose = () =>
+    region('Locks')
+      .locator('tr', { hasText: 'stuck' })
+      .getByRole('button', { name: 'Release' })
+      .click();
   for (const n of [1, 2, 3]) await client.enqueue('locks/stuck', String(n), 3600, `job-${n}`);
   await settles(holder, 'job-1');
   await choose();
@@ -349,30 +420,55 @@ await test('Access has users, roles and ranges', async () => {
   await open('access');
   await see('Authentication is off');
   await see(MARKUP);
-  assert.match(await region('Roles').locator('tr', { hasText: 'shop-config' }).innerText(), /read, write keys that begin with config\/shop\/\s+shop/);
-  assert.deepEqual(await region('PostgreSQL roles').locator('td').allInnerTexts(), ['billing', 'reader', 'certificate']);
+  assert.match(
+    await region('Roles').locator('tr', { hasText: 'shop-config' }).innerText(),
+    /read, write keys that begin with config\/shop\/\s+shop/,
+  );
+  assert.deepEqual(await region('PostgreSQL roles').locator('td').allInnerTexts(), [
+    'billing',
+    'reader',
+    'certificate',
+  ]);
 });
 
 await test('no view is wider than a telephone, and the dark theme is dark', async () => {
   await page.setViewportSize({ width: 360, height: 740 });
   await page.emulateMedia({ colorScheme: 'dark' });
-  for (const [view, ready] of [['cluster', '.lanes'], ['keys?key=odd/large', 'ins'], ['live', '.good'], ['locks', '.meter'], ['access', '.permissions']]) {
+  for (const [view, ready] of [
+    ['cluster', '.lanes'],
+    ['keys?key=odd/large', 'ins'],
+    ['live', '.good'],
+    ['locks', '.meter'],
+    ['access', '.permissions'],
+  ]) {
     await open(view);
     await page.locator(ready).first().waitFor();
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, view);
   }
-  assert.match(await page.evaluate(() => getComputedStyle(document.body).backgroundColor), /^rgb\(\d\d, \d\d, \d\d\)$/);
+  assert.match(
+    await page.evaluate(() => getComputedStyle(document.body).backgroundColor),
+    /^rgb\(\d\d, \d\d, \d\d\)$/,
+  );
   await page.setViewportSize({ width: 1280, height: 720 });
 });
 
 await test('another site can neither call the gateway nor frame the console', async () => {
-  const site = createServer((_, response) => response.setHeader('content-type', 'text/html').end(`<iframe src="${client.url}/console/"></iframe>`));
-  await new Promise(resolve => { site.listen(0, '127.0.0.1', resolve); });
+  const site = createServer((_, response) =>
+    response
+      .setHeader('content-type', 'text/html')
+      .end(`<iframe src="${client.url}/console/"></iframe>`),
+  );
+  await new Promise(resolve => {
+    site.listen(0, '127.0.0.1', resolve);
+  });
   const other = await browser.newPage();
   await other.goto(`http://127.0.0.1:${site.address().port}/`);
   assert.equal(await other.frames()[1].locator('.brand').count(), 0);
   const body = JSON.stringify({ success: [{ request_put: { key: base64('foreign') } }] });
-  await other.evaluate(([url, body]) => fetch(url, { method: 'POST', mode: 'no-cors', body }).catch(() => null), [`${client.url}/v3/kv/txn`, body]);
+  await other.evaluate(
+    ([url, body]) => fetch(url, { method: 'POST', mode: 'no-cors', body }).catch(() => null),
+    [`${client.url}/v3/kv/txn`, body],
+  );
   assert.equal(await client.get('foreign'), undefined);
   await other.close();
   site.close();
@@ -380,7 +476,8 @@ await test('another site can neither call the gateway nor frame the console', as
 
 // ---------- a leader that dies ----------
 
-const leaderOf = async member => Number(await until(async () => (await diagnose(member)).leader?.slice(1))) - 1;
+const leaderOf = async member =>
+  Number(await until(async () => (await diagnose(member)).leader?.slice(1))) - 1;
 
 await test('a leader dies while one looks at another member', async () => {
   const leader = await leaderOf(0);
@@ -389,21 +486,32 @@ await test('a leader dies while one looks at another member', async () => {
   await ask(`stop ${leader + 1}`);
   await see('unreachable', '.members table');
   await see('no link', '.picture');
-  await until(async () => await page.locator('.leaders tbody td:nth-child(2)').first().innerText() === `n${await leaderOf(witness) + 1}`
-    && await leaderOf(witness) !== leader);
+  await until(
+    async () =>
+      (await page.locator('.leaders tbody td:nth-child(2)').first().innerText()) ===
+        `n${(await leaderOf(witness)) + 1}` && (await leaderOf(witness)) !== leader,
+  );
   await page.locator('.findings pre').first().waitFor();
   await ask(`start ${leader + 1}`);
   await settles(() => page.locator('.members .critical').count(), 0);
 });
 
 await test('the member of the page dies, and Live goes on where it was', async () => {
-  await until(async () => (await client.call('cluster/member/list')).members.every(member => member.clientURLs));
+  await until(async () =>
+    (await client.call('cluster/member/list')).members.every(member => member.clientURLs),
+  );
   // The page before, which may be another member's, asks for the list too.
-  await Promise.all([open('live?prefix=live/'), page.waitForResponse(`${client.url}/v3/cluster/member/list`)]);
+  await Promise.all([
+    open('live?prefix=live/'),
+    page.waitForResponse(`${client.url}/v3/cluster/member/list`),
+  ]);
   await see('Watching');
   await ask('stop 1');
   await see('does not answer', '#banner');
-  assert.equal(await page.locator('#banner').getByRole('link', { name: 'n2' }).getAttribute('href'), `${clients[1].url}/console/`);
+  assert.equal(
+    await page.locator('#banner').getByRole('link', { name: 'n2' }).getAttribute('href'),
+    `${clients[1].url}/console/`,
+  );
   await clients[1].put('live/meanwhile', '');
   await ask('start 1');
   await settles(events, ['live/meanwhile']);
@@ -419,7 +527,7 @@ await test('a login is asked for as soon as authentication is on', async () => {
   await until(async () => {
     await logIn('shop');
     await page.locator('#who button, .failure:not([aria-busy] *)').first().waitFor();
-    return await page.locator('#who button').count() === 1;
+    return (await page.locator('#who button').count()) === 1;
   });
 });
 
@@ -427,7 +535,15 @@ await test('a user with few rights sees and edits only what it may', async () =>
   await open('keys');
   await settles(names, ['config/', 'locks/', 'services/']);
   await openKey('config/shop/banner');
-  await settles(names, ['config/', 'shop/', 'banner', 'checkout', 'page-size', 'locks/', 'services/']);
+  await settles(names, [
+    'config/',
+    'shop/',
+    'banner',
+    'checkout',
+    'page-size',
+    'locks/',
+    'services/',
+  ]);
   await page.getByRole('button', { name: 'Edit' }).waitFor();
   await openKey('services/api/api-2');
   await settles(shownValue, '192.0.2.12:8080');
@@ -442,8 +558,16 @@ await test('a user with few rights sees and edits only what it may', async () =>
   await see('scheduler-1');
   await open('access');
   await see('your own user');
-  await settles(() => page.locator('td:first-child').allInnerTexts(), ['shop', 'discovery', 'shop-config']);
-  assert.equal(await page.evaluate(() => import('./api.js').then(api => api.logins()).catch(error => error.kind)), 'denied');
+  await settles(
+    () => page.locator('td:first-child').allInnerTexts(),
+    ['shop', 'discovery', 'shop-config'],
+  );
+  assert.equal(
+    await page.evaluate(() =>
+      import('./api.js').then(api => api.logins()).catch(error => error.kind),
+    ),
+    'denied',
+  );
 });
 
 // ---------- a lost majority ----------
@@ -465,7 +589,9 @@ await test('without a quorum one can log in, and every view works and says so', 
   await settles(() => lockRow('from-sql'), ['worker <b>7</b>', sqlToken, 'none', '–']);
   await open('access');
   await see('shop-config');
-  await open(`live?prefix=live/&from=${(await page.evaluate(() => import('./api.js').then(api => api.get('live/meanwhile', 0n)))).modified}`);
+  await open(
+    `live?prefix=live/&from=${(await page.evaluate(() => import('./api.js').then(api => api.get('live/meanwhile', 0n)))).modified}`,
+  );
   await settles(events, ['live/meanwhile']);
 });
 

@@ -19,16 +19,26 @@ async function open(view, { width = 1180, height = 720, colorScheme = 'light' } 
 
 async function shoot(page, name, ready) {
   await page.locator(ready).first().waitFor();
-  await until(async () => await page.locator('[aria-busy]').count() === 0);
-  await page.screenshot({ path: `${folder}/${name}.png`, fullPage: page.viewportSize().width > 600 });
+  await until(async () => (await page.locator('[aria-busy]').count()) === 0);
+  await page.screenshot({
+    path: `${folder}/${name}.png`,
+    fullPage: page.viewportSize().width > 600,
+  });
   await page.close();
 }
 
 /** A load that rises and falls, for the plots */
 async function work(seconds) {
   for (let tick = 0; tick < 10 * seconds; tick++) {
-    const calls = Array.from({ length: Math.round(4 + 2 * Math.sin(tick / 40)) }, (_, i) => client.put(`jobs/${1041 + i}`, `step ${tick}`));
-    await Promise.all([sleep(100), ...calls, client.get('flags/new-cart'), tick % 200 < 80 && client.get('config/shop/banner')]);
+    const calls = Array.from({ length: Math.round(4 + 2 * Math.sin(tick / 40)) }, (_, i) =>
+      client.put(`jobs/${1041 + i}`, `step ${tick}`),
+    );
+    await Promise.all([
+      sleep(100),
+      ...calls,
+      client.get('flags/new-cart'),
+      tick % 200 < 80 && client.get('config/shop/banner'),
+    ]);
   }
 }
 
@@ -36,7 +46,9 @@ async function handOver(name) {
   const { members } = await client.call('cluster/member/list');
   const { leader } = await client.call('maintenance/status');
   const from = members.find(member => member.ID === leader);
-  await clients[Number(from.name.slice(1)) - 1].call('maintenance/transfer-leadership', { targetID: members.find(member => member.name === name).ID });
+  await clients[Number(from.name.slice(1)) - 1].call('maintenance/transfer-leadership', {
+    targetID: members.find(member => member.name === name).ID,
+  });
 }
 
 if (scene === 'healthy') {
@@ -49,7 +61,11 @@ if (scene === 'healthy') {
   await handOver('n2');
   await work(25);
   await shoot(cluster, 'cluster', '.sentence');
-  await shoot(await open('keys?key=config/shop/checkout', { height: 790, colorScheme: 'dark' }), 'keys', 'ins');
+  await shoot(
+    await open('keys?key=config/shop/checkout', { height: 790, colorScheme: 'dark' }),
+    'keys',
+    'ins',
+  );
   await shoot(await open('locks', { height: 600 }), 'locks', '.meter');
   await shoot(await open('access', { height: 400 }), 'access', '.permissions');
 
@@ -62,6 +78,10 @@ if (scene === 'healthy') {
   await client.put('config/shop/banner', 'Free delivery until Sunday');
   await shoot(live, 'live', 'text=5 events');
 } else {
-  await shoot(await open('cluster', { width: 390, height: 844, colorScheme: 'dark' }), 'no-quorum', '#banner p.warning');
+  await shoot(
+    await open('cluster', { width: 390, height: 844, colorScheme: 'dark' }),
+    'no-quorum',
+    '#banner p.warning',
+  );
 }
 await browser.close();

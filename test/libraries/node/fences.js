@@ -16,7 +16,7 @@ const OPTIONS = {
     timeouts: { query_timeout: HOUR, statement_timeout: HOUR },
 };
 
-function inOrder(begin, end, target = client => client) {
+function inOrder(begin, end, target = (client) => client) {
     return async ({ client, pool, insert, fence, fenced }) => {
         await client.query(begin);
         await fence(target(client, pool));
@@ -48,23 +48,30 @@ async function unawaited({ client, insert, fence }) {
 
 const USES = {
     right: {
-        'awaited': inOrder('BEGIN', 'COMMIT'),
-        'serializable': inOrder('BEGIN ISOLATION LEVEL SERIALIZABLE', 'COMMIT'),
+        awaited: inOrder('BEGIN', 'COMMIT'),
+        serializable: inOrder('BEGIN ISOLATION LEVEL SERIALIZABLE', 'COMMIT'),
         'in a savepoint': inOrder('BEGIN; SAVEPOINT pg_quorum', 'RELEASE pg_quorum; COMMIT'),
         'before a savepoint': inOrder('BEGIN', 'SAVEPOINT a; ROLLBACK TO a; COMMIT'),
-        'wrapped': inOrder('BEGIN', 'COMMIT', client => ({ query: (text, values) => client.query(text, values) })),
+        wrapped: inOrder('BEGIN', 'COMMIT', (client) => ({
+            query: (text, values) => client.query(text, values),
+        })),
     },
     careless: {
         'not awaited': unawaited,
         'nothing awaited': ({ client, insert, fence }) =>
-            Promise.all([client.query('BEGIN'), client.query(insert), fence(client), client.query('COMMIT')]),
+            Promise.all([
+                client.query('BEGIN'),
+                client.query(insert),
+                fence(client),
+                client.query('COMMIT'),
+            ]),
     },
     unfit: {
         'no transaction': inOrder('SELECT', 'SELECT'),
         'a pool': refused((_, pool) => pool),
-        'a promise of a client': refused(client => Promise.resolve(client)),
+        'a promise of a client': refused((client) => Promise.resolve(client)),
         'no client': refused(() => undefined),
-        'no promise': refused(client => ({ query: text => client.query(text, () => {}) })),
+        'no promise': refused((client) => ({ query: (text) => client.query(text, () => {}) })),
     },
 };
 const FATES = { right: ['held', 'before', 'after'], careless: ['held', 'before'], unfit: ['held'] };
@@ -72,17 +79,42 @@ const FATES = { right: ['held', 'before', 'after'], careless: ['held', 'before']
 async function attempt(name, use, fate, transact, client, pool) {
     const row = `node ${++count}`;
     const lock = `${row} '\\ $1 \u2603`;
-    await quorum.lock(lock, async ({ token, fence }) => {
-        const reach = moment => fate === moment && admin.query('SELECT quorum.release($1::text, $2::bigint)', [lock, token]);
-        await reach('before');
-        const insert = `INSERT INTO fenced VALUES ('${row}')`;
-        const error = await transact({ client, pool, insert, fence, fenced: () => reach('after') }).then(() => '', cause => cause);
-        await client.query('ROLLBACK');
-        console.log(JSON.stringify({ name, use, fate, row, error: String(error), reason: reasonOf(error) }));
-    }, { ttlMs: HOUR }).catch(error => {
-        if (!(error instanceof LockLost))
-            throw error;
-    });
+    await quorum
+        .lock(
+            lock,
+            async ({ token, fence }) => {
+                const reach = (moment) =>
+                    fate === moment &&
+                    admin.query('SELECT quorum.release($1::text, $2::bigint)', [lock, token]);
+                await reach('before');
+                const insert = `INSERT INTO fenced VALUES ('${row}')`;
+                const error = await transact({
+                    client,
+                    pool,
+                    insert,
+                    fence,
+                    fenced: () => reach('after'),
+                }).then(
+                    () => '',
+                    (cause) => cause,
+                );
+                await client.query('ROLLBACK');
+                console.log(
+                    JSON.stringify({
+                        name,
+                        use,
+                        fate,
+                        row,
+                        error: String(error),
+                        reason: reasonOf(error),
+                    }),
+                );
+            },
+            { ttlMs: HOUR },
+        )
+        .catch((error) => {
+            if (!(error instanceof LockLost)) throw error;
+        });
 }
 
 async function attemptAll(kind, client, pool) {
