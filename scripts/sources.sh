@@ -33,8 +33,8 @@ new_files()
 {
 	local -A old
 	local file from to
-	git ls-tree -r --name-only "$baseline" >"$work/old" && renames >"$work/renames" ||
-		die "could not compare the files with commit $baseline; the history must contain it"
+	git ls-tree -r --name-only "$baseline" >"$work/old" || die "the history must contain commit $baseline"
+	renames >"$work/renames" || die "could not compare the files with commit $baseline"
 	while read -r file; do old[$file]=1; done <"$work/old"
 	while IFS=$'\t' read -r _ from to; do
 		old[$to]=${old[$from]:-}
