@@ -173,8 +173,8 @@ sub of_file
 sub of_path
 {
 	my ($class, $path) = @_;
-	open(my $in, '<:raw', $path)
-	  or return $class->new(unknown => "$!");    ## no critic (RequireBriefOpen)
+	open(my $in, '<:raw', $path)    ## no critic (RequireBriefOpen)
+	  or return $class->new(unknown => "$!");
 	return $class->of_file({ name => $path, in => $in, size => -s $in });
 }
 

@@ -45,8 +45,8 @@ sub digest_of
 {
 	my ($path) = @_;
 	my $in;
-	open($in, '<:raw', $path) and seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2)
-	  or return $path;    ## no critic (RequireBriefOpen)
+	open($in, '<:raw', $path) or return $path;    ## no critic (RequireBriefOpen)
+	seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2) or return $path;
 	return read_all($in) // $path;
 }
 

@@ -80,6 +80,18 @@ sub matches_prose
 	  && $text =~ /(?<!\\)\b[A-Za-z]+ [a-z]{2}|(?:ERROR|FATAL|DETAIL|HINT): +\$?\w/;
 }
 
+# The line of a token, and the last line of its statement, to which perltidy moves a comment.
+sub lines_for_comment
+{
+	my ($token, $lines) = @_;
+	my $statement = $token->parent;
+	$statement = $statement->parent
+	  until $statement->parent->isa('PPI::Structure::Block')
+	  || $statement->parent->isa('PPI::Document');
+	my $last = $statement->last_token eq ';' ? $statement->last_token : $token;
+	return join("\n", @$lines[ $token->line_number, $last->line_number ]);
+}
+
 sub flaws_of
 {
 	my ($module, $source) = @_;
@@ -98,7 +110,7 @@ sub flaws_of
 		$report->('bypasses Error.pm')
 		  if !$reads_prose{$module}
 		  && matches_prose($token)
-		  && $lines[ $token->line_number ] !~ /# no error of SQL: \w/;
+		  && lines_for_comment($token, \@lines) !~ /# no error of SQL: \w/;
 		next
 		  if !$token->isa('PPI::Token::Word')
 		  || $token->parent->isa('PPI::Statement::Sub')
@@ -109,7 +121,7 @@ sub flaws_of
 		$report->('is not checked')
 		  if ($has_result{$name} || $name eq 'finish' && $token->parent =~ /child/i)
 		  && ignores_result($token)
-		  && $lines[ $token->line_number ] !~ /# unchecked: \w/;
+		  && lines_for_comment($token, \@lines) !~ /# unchecked: \w/;
 	}
 	return @flaws;
 }

@@ -30,8 +30,8 @@ sub use_own_time_of_day
 	my $path = abs_path($PostgreSQL::Test::Utils::tmp_check) . "/time_of_day_$$";
 	-e $library or croak 'the time of day needs "make -C test"';
 	append_to_file($path, pack('q', 0));
-	@ENV{qw(LD_PRELOAD PGQ_TIMEOFDAY)} =
-	  ($library, $path);    ## no critic (RequireLocalizedPunctuationVars)
+	## no critic (RequireLocalizedPunctuationVars)
+	@ENV{qw(LD_PRELOAD PGQ_TIMEOFDAY)} = ($library, $path);
 	return;
 }
 

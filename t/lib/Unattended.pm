@@ -45,8 +45,8 @@ sub import
 	# The command does not ask if all of its output goes to files.
 	if (-f STDERR)
 	{
-		open($relay, '|-', 'exec cat >&2')
-		  or croak("could not start cat: $!");    ## no critic (RequireBriefOpen)
+		open($relay, '|-', 'exec cat >&2')    ## no critic (RequireBriefOpen)
+		  or croak("could not start cat: $!");
 		open(STDERR, '>&', $relay) or croak("could not redirect the standard error: $!");
 		$owner = $$;
 	}

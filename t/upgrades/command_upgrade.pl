@@ -85,8 +85,8 @@ for my $release (@releases)
 	my $old = "$release->{source}/cli/pg_quorum";
 	my $backup = "$folder/$release->{name}.snapshot";
 	my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(n1 n2 n3);
-	$ENV{PG_QUORUM_HOME} =
-	  "$folder/$release->{name}";    ## no critic (RequireLocalizedPunctuationVars)
+	my $home = "$folder/$release->{name}";
+	$ENV{PG_QUORUM_HOME} = $home;    ## no critic (RequireLocalizedPunctuationVars)
 
 	# A new package replaces the files at the same path.
 	my $installed = "$folder/$release->{name}_bin";

@@ -136,8 +136,8 @@ sub become
 	my ($uid, $group) = @_;
 	my $user = user_name($uid);
 	my (undef, $gid) = PgQuorum::Common::ids_of($user);
-	$) = join(' ', PgQuorum::Common::groups_of($user), $group // ())
-	  ;    ## no critic (RequireLocalizedPunctuationVars)
+	my $groups = join(' ', PgQuorum::Common::groups_of($user), $group // ());
+	$) = $groups;    ## no critic (RequireLocalizedPunctuationVars)
 	POSIX::setgid($gid) and POSIX::setuid($uid) or fail("could not become the user $user: $!");
 	return;
 }
