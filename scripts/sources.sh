@@ -62,7 +62,9 @@ find_language()
 	local kind=${1##*/} first
 	read -r first <"$1"
 	[[ $first != '#!'* ]] || kind=$first
+	[[ $1 != .github/workflows/*.yml ]] || kind=.workflow
 	case "$kind" in
+		.workflow) language=workflow ;;
 		'#!'*perl*|*.p[lm]) language=perl ;;
 		'#!'*python*|*.py) language=python ;;
 		'#!'*node|*.js|*.[cm]js|*.ts) language=javascript ;;
@@ -89,18 +91,18 @@ with_languages()
 	done
 }
 
-# for_each_language PREFIX LIST LANGUAGE...
-# Call the function PREFIX_LANGUAGE with the files of each language in LIST, a file that
-# with_languages wrote.  Prints a line for each language, the output of those that failed,
-# and the totals.  Returns 1 if one failed.
+# for_each_language FUNCTION LIST LANGUAGE...
+# Call a function with each language and its files in LIST, a file that with_languages wrote.
+# Prints a line for each language, the output of those that failed, and the totals.  Returns 1
+# if one failed.
 for_each_language()
 {
-	local prefix=$1 list=$2 language files output passed=0 failed=0
+	local action=$1 list=$2 language files output passed=0 failed=0
 	shift 2
 	for language; do
 		mapfile -t files < <(sed -n "s/^$language //p" "$list")
 		[ ${#files[@]} -gt 0 ] || continue
-		if output=$("${prefix}_$language" "${files[@]}" 2>&1); then
+		if output=$("$action" "$language" "${files[@]}" 2>&1); then
 			passed=$((passed + 1))
 			say "ok - $language, ${#files[@]} files"
 		else
@@ -112,6 +114,9 @@ for_each_language()
 	say "$passed passed, $failed failed"
 	[ "$failed" -eq 0 ]
 }
+
+# Print a short digest of a file, for the name of a folder of the cache.
+short_digest() { sha256sum <"$1" | cut -c 1-16; }
 
 # install_once NAME COMMAND...
 # Run a command in the folder NAME of the cache, unless it has succeeded there before.
@@ -132,7 +137,7 @@ install_once()
 tools()
 {
 	local digest
-	digest=$(sha256sum <"scripts/lint-tools/$1" | cut -c 1-16)
+	digest=$(short_digest "$REPO/scripts/lint-tools/$1")
 	install_once "lint-$digest" sh -c "cp \"\$0\"/scripts/lint-tools/* . && $2" "$REPO"
 }
 
