@@ -19,8 +19,8 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 	-Wdeclaration-after-statement $(WERROR)
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
-	build/counters build/rulings build/timeofday.so build/slowdisk.so build/names.so build/failing.so \
-	build/badsector.so build/statfs.so
+	build/counters build/rulings build/start_decisions build/timeofday.so build/slowdisk.so build/names.so \
+	build/failing.so build/badsector.so build/statfs.so
 
 vpath %.c tools
 vpath %.h tools
@@ -50,7 +50,9 @@ build/linearize: linearize.c search.c history.c history.h Makefile | build
 build/make_history: make_history.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
-build/rulings: rulings.c ../src/judge/judge.c ../src/judge/judge.h Makefile | build
+build/rulings: rulings.c ../src/judge/judge.c ../src/judge/judge.h
+build/start_decisions: start_decisions.c ../src/member/start/decision.c ../src/member/start/decision.h
+build/rulings build/start_decisions: Makefile | build
 	$(CC) $(CFLAGS) -D_GNU_SOURCE -Wall $(WERROR) -I../src -isystem "$$($(PG_CONFIG) --includedir-server)" -o $@ $(filter %.c,$^) \
 		-L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lm
 

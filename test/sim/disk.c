@@ -69,6 +69,7 @@ disk_copy(const SimDisk *disk)
 	copy->flushed = disk_wal_end(copy);
 	copy->fence = disk->fence;
 	copy->is_copy = true;
+	copy->closed = disk->closed;
 	return copy;
 }
 
@@ -190,6 +191,7 @@ disk_crash(SimServer *server)
 	if (kept < disk->wal.len)
 		sim_count("crashes that lose WAL");
 	disk->wal.len = kept;
+	disk->closed = false;
 	disk->flushed = disk_wal_end(disk);
 	file_truncate(disk->files[STORAGE_LOG], 0);
 	file_truncate(disk->files[STORAGE_TREE], 0);

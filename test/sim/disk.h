@@ -40,6 +40,7 @@ typedef struct SimDisk
 	uint64		fence;			/* the number in pg_quorum.identity; 0: no
 								 * file */
 	bool		is_copy;		/* that file was restored from a backup */
+	bool		closed;			/* it says that the server was shut down */
 	Ages		ages;			/* in pg_quorum.ages; zeroes: no file */
 	int			ages_writes;
 

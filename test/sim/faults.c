@@ -94,11 +94,16 @@ static void
 switch_off(void *arg)
 {
 	SimServer  *server = arg;
+	SimDisk    *disk = server->disk;
+
+	/* as in fence.c, a copy cannot say that its original has stopped */
+	bool		closed = sim.launcher && (disk->closed || !disk->is_copy);
 
 	if (!server->up)
 		return;
-	server->disk->flushed = disk_wal_end(server->disk);
+	disk->flushed = disk_wal_end(disk);
 	crash(server);
+	disk->closed = closed;
 }
 
 /* What the postmaster does at a fast shutdown */
@@ -115,6 +120,12 @@ shutdown_main(void *arg)
 	sim_after(0, switch_off, sim.server);
 }
 
+void
+faults_shut_down(SimServer *server)
+{
+	(void) sim_spawn(server, "postmaster", shutdown_main, NULL);
+}
+
 /* A careful operator restarts one member at a time */
 static bool
 all_are_settled(void)
@@ -129,7 +140,7 @@ static void
 shut_down(SimServer *server)
 {
 	if (!sim.calm || all_are_settled())
-		(void) sim_spawn(server, "postmaster", shutdown_main, NULL);
+		faults_shut_down(server);
 }
 
 static void

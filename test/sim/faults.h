@@ -13,8 +13,13 @@
 #ifndef PGQ_SIM_FAULTS_H
 #define PGQ_SIM_FAULTS_H
 
+#include "sim.h"
+
 extern void faults_begin(void);
 extern void faults_heal(void);
+
+/* Begin a fast shutdown.  A server that is in service is started again later. */
+extern void faults_shut_down(SimServer *server);
 
 /* A client has just been promised something: the best moment for a fault */
 extern void faults_after_promise(void);

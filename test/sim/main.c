@@ -155,6 +155,8 @@ simulate(PG_FUNCTION_ARGS)
 
 		if (strstr(options, "--administered") != NULL && !IS_ADMINISTERED(seed))
 			continue;
+		if (strstr(options, "--forks") != NULL && !HAS_FORKS(seed))
+			continue;
 		ok = run_in_child(seed, tracing);
 		runs++;
 		simulated += report->duration;

@@ -22,6 +22,7 @@
 
 #include "client.h"
 #include "disk.h"
+#include "forks.h"
 #include "member/membership/change.h"
 #include "operator.h"
 #include "recovery.h"
@@ -424,8 +425,12 @@ operator_begin(void)
 		configure(&sim.servers[i], CLUSTER_NEW);
 		sim_server_start(&sim.servers[i]);
 	}
-	(void) sim_spawn(NULL, "operator",
-					 sim.recovers ? recovery_main : operator_main, &settled);
+	if (sim.forks)
+		(void) sim_spawn(NULL, "operator", forks_main, &settled);
+	else if (sim.recovers)
+		(void) sim_spawn(NULL, "operator", recovery_main, &settled);
+	else
+		(void) sim_spawn(NULL, "operator", operator_main, NULL);
 }
 
 bool

@@ -18,6 +18,7 @@
 #include "utils/memutils.h"
 
 #include "disk.h"
+#include "forks.h"
 #include "ledger.h"
 #include "member/worker/leave.h"
 #include "member/worker/machine.h"
@@ -106,7 +107,8 @@ extern void __wrap_publish_revision(int64 revision, KeyGroups changed);
 void
 __wrap_publish_revision(int64 revision, KeyGroups changed)
 {
-	history_look();
+	if (!sim.forks)
+		history_look();
 	__real_publish_revision(revision, changed);
 }
 
@@ -182,11 +184,13 @@ run_turn(void)
 	if (sim.seed % 3 == 0 && !sim.healed && sim_one_in(200))
 		(void) shrink_request();
 	machine_turn(SIM_LOG, SIM_TREE);
+	if (sim.forks)
+		forks_check_member();
 	if (worker->raft == NULL)
 		return;
 	sim.checking = true;
-	/* each cluster has its own terms */
-	if (!sim.recovers)
+	/* each cluster, and each history of one, has its own terms */
+	if (!sim.recovers && !sim.forks)
 	{
 		check_leader();
 		check_applied();

@@ -14,6 +14,7 @@ SIM_REPLACED_FILES = \
 	src/member/membership/powerloss.c \
 	src/member/network/outgoing.c \
 	src/member/network/streams.c \
+	src/member/process/launcher.c \
 	src/member/reports/ages_file.c \
 	src/member/shmem/wakeup.c \
 	src/member/trust/certificates.c \

@@ -35,6 +35,7 @@ typedef struct Report
 extern Report *report;
 
 #define IS_ADMINISTERED(seed)	((seed) % 4 == 3)
+#define HAS_FORKS(seed)			((seed) % 8 == 1)
 
 /* One run, in a process of its own (run.c) */
 extern void sim_run(uint64 seed, bool tracing);

@@ -16,6 +16,7 @@
 
 #include "disk.h"
 #include "faults.h"
+#include "forks.h"
 #include "ledger.h"
 #include "member/shmem/shared.h"
 #include "network.h"
@@ -77,6 +78,7 @@ choose_settings(void)
 	setting_request_timeout = sim.calm ? 60000 : (int) sim_spread(2000, 10000);
 	setting_listen_client_urls = "http://localhost:2379";	/* for its slots */
 	setting_corrupt_check_interval = 0; /* needs a real process */
+	setting_auto_rejoin = sim.launcher;
 	if (sim.administered && sim_one_in(4))
 		setting_auto_compaction_retention = "5s";
 }
@@ -90,7 +92,9 @@ missing_progress(void)
 	const char *missing = NULL;
 
 	if (!operator_is_done())
-		return "the operator cannot complete the cluster";
+		return sim.forks ? forks_awaited() : "the operator cannot complete the cluster";
+	if (sim.forks)
+		return NULL;
 	for (int i = 0; i < nworkloads && missing == NULL; i++)
 		if (workloads[i]->missing != NULL)
 			missing = workloads[i]->missing();
@@ -130,7 +134,7 @@ check_stores(void)
 		if (!sim.servers[i].in_service)
 			continue;
 		sim_enter(&sim.servers[i]);
-		sim_check(sim.administered ||
+		sim_check(sim.administered || sim.forks ||
 				  history_check_read(0, history_revision()) != 0,
 				  "the store cannot be read");
 		storage_check(SIM_TREE, STORAGE_TREE, report_damage, NULL);
@@ -145,13 +149,16 @@ direct_run(void *arg)
 	const char *missing;
 	ClockTime	deadline;
 
-	sim_sleep(sim_between(20 * SECOND, 60 * SECOND));
+	if (sim.forks)
+		forks_await_end_of_faults();
+	else
+		sim_sleep(sim_between(20 * SECOND, 60 * SECOND));
 	sim_trace("the faults end");
 	sim.healed = true;
 	faults_heal();
 	network_heal();
 
-	deadline = sim.now + PROGRESS_WITHIN * (sim.recovers ? 2 : 1);
+	deadline = sim.now + PROGRESS_WITHIN * (sim.recovers || sim.forks ? 2 : 1);
 	while ((missing = missing_progress()) != NULL)
 	{
 		sim_check(sim.now < deadline, "no progress: %s", missing);
@@ -180,13 +187,16 @@ sim_run(uint64 seed, bool tracing)
 		sim.calm = seed % 8 == 4;
 		sim.administered = IS_ADMINISTERED(seed);
 		sim.recovers = sim.administered && seed % 8 == 7;
+		sim.forks = HAS_FORKS(seed);
+		sim.launcher = sim.forks;
 		choose_settings();
 		sim_scheduler_begin();
 		history_begin();
 		servers_begin();
 		raft_worker_begin();
 		for (size_t i = 0; i < lengthof(all_workloads); i++)
-			if (all_workloads[i]->administers == sim.administered &&
+			if (!sim.forks &&
+				all_workloads[i]->administers == sim.administered &&
 				all_workloads[i]->begin())
 				workloads[nworkloads++] = all_workloads[i];
 		network_begin();

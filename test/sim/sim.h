@@ -69,6 +69,8 @@ typedef struct Sim
 								 * restarts, and no other faults */
 	bool		administered;	/* a run with users, imports and all the rest */
 	bool		recovers;		/* such a run that has several clusters */
+	bool		forks;			/* a run on copies of the disks (forks.c) */
+	bool		launcher;		/* the members run as under "pg_quorum etcd" */
 	bool		healed;			/* the faults have ended */
 	bool		tracing;
 	bool		checking;		/* a check reads a store, which takes no time */

@@ -20,6 +20,7 @@
 #include "disk.h"
 #include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
+#include "member/process/launcher.h"
 #include "member/shmem/wakeup.h"
 #include "member/world/world.h"
 #include "server.h"
@@ -205,6 +206,7 @@ fence_create(uint64 fence)
 {
 	sim.server->disk->fence = fence;
 	sim.server->disk->is_copy = false;
+	sim.server->disk->closed = false;
 	sim_sleep(sim.server->disk->flush_time);
 }
 
@@ -216,20 +218,27 @@ fence_advance(XLogRecPtr lsn)
 bool
 fence_was_closed(void)
 {
-	return false;
+	return sim.server->disk->closed;
 }
 
-const char *
-fence_check(uint64 fence, uint64 fence_before, uint64 *found)
+FenceState
+fence_check(uint64 fence, uint64 fence_before, uint64 *found,
+			const char **reason)
 {
-	SimDisk    *disk = sim.server->disk;
+	const SimDisk *disk = sim.server->disk;
 
-	if (disk->is_copy)
-		return "This data directory is a copy.";
 	if (disk->fence != fence && disk->fence != fence_before)
-		return "The file pg_quorum.identity has another number.";
+	{
+		*reason = "The file pg_quorum.identity has another number.";
+		return FENCE_BROKEN;
+	}
+	if (disk->is_copy)
+	{
+		*reason = "This data directory is a copy.";
+		return FENCE_COPIED;
+	}
 	*found = disk->fence;
-	return NULL;
+	return FENCE_INTACT;
 }
 
 const char *
@@ -247,4 +256,36 @@ powerloss_check(void)
 void
 powerloss_forgive(void)
 {
+}
+
+/* ---------- the launcher ---------- */
+
+bool
+launcher_is_present(void)
+{
+	return sim.launcher;
+}
+
+bool
+launcher_may_replace(void)
+{
+	return false;
+}
+
+void
+launcher_tell(const char *word, const char *cause)
+{
+	sim_trace("tells the launcher: %s", word);
+}
+
+TimestampTz
+launcher_start_time(void)
+{
+	return sim.server->starts;
+}
+
+pid_t
+launcher_supervisor(void)
+{
+	return -1;
 }

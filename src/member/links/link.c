@@ -21,7 +21,7 @@
 #include "member/links/link.h"
 #include "member/links/moving.h"
 #include "member/reports/reach.h"
-#include "member/trust/proof.h"
+#include "member/trust/dismissal.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
 #include "member/world/world.h"
@@ -106,19 +106,10 @@ take_refusal(Link *link, const PeerError *error)
 {
 	const PeerCallbacks *callbacks = worker->links->callbacks;
 
-	if (is(error, PEER_TWIN) || is(error, PEER_REMOVED))
+	if (error_is_dismissal(error))
 	{
 		link->pause_ms = LINK_PAUSE_REFUSED_MS;
-		if (!proof_is_valid(error))
-			link->peer->refuses = true;
-		else if (is(error, PEER_TWIN))
-			phase_quarantine(CAUSE_LOST_STATE,
-							 "Another instance bears this member's identity: this one is a copy, or was restored from one.");
-		else
-		{
-			phase_quarantine(CAUSE_REMOVED, NULL);
-			return true;
-		}
+		return dismissal_receive(link->peer, error) && is(error, PEER_REMOVED);
 	}
 	/* the last is a server without memory, which logs many lines each time */
 	else if (is(error, PEER_WRONG) || is(error, PEER_STRANGER) ||
@@ -212,6 +203,7 @@ static void
 link_opened(Link *link)
 {
 	link->ready = true;
+	link->used = false;
 	link->ready_at = clock_now();
 	link->too_old = false;
 	link->refused_pause_ms = link->pause_ms;
@@ -311,6 +303,7 @@ link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch)
 	PeerHead	head;
 
 	Assert(link->ready);
+	link->used = true;
 	if (phase_is_unfounded())
 	{
 		batch->founders = worker->founders;

@@ -58,6 +58,7 @@ struct Link
 	Outgoing   *out;			/* NULL between two attempts */
 	bool		ready;
 	ClockTime	ready_at;
+	bool		used;			/* a batch was sent on this connection */
 	Timer		pause;			/* set until the next attempt may begin */
 	int			pause_ms;		/* after the next failure */
 	int			refused_pause_ms;	/* the same, if that is a prompt refusal */

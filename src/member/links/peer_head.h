@@ -84,8 +84,10 @@ typedef struct PeerHead
 #define PEER_TOO_OLD			"PQ006"	/* the receiver is release 0836451; the
 										 * sender finds this out itself */
 #define PEER_RELATIVE			"PQ009"	/* the answer to an inquiry (lineage/) */
-#define PEER_AWAITED			"PQ013"	/* another (membership/vacancy.c) */
+#define PEER_AWAITED			"PQ013"	/* another (start/vacancy.c) */
 #define PEER_WITNESS			"PQ014"	/* another (trust/witness.c) */
+#define PEER_FORKED				"PQ015"	/* a majority works with another
+										 * history than the sender's */
 
 /* The sender finds these out itself, too */
 #define PEER_BAD_TLS			"PQ010"
@@ -100,6 +102,7 @@ typedef struct PeerHead
 #define WRONG_CLUSTER			"message from another cluster"
 #define WRONG_INSTANCE			"message for another instance"
 #define WRONG_MEMBER			"message for another member"
+#define WRONG_HISTORY			"message from another history of the cluster"
 #define WRONG_QUARANTINED		"member is quarantined"
 
 /* Room for PeerError.proof */

@@ -22,6 +22,7 @@
 #include "utils/timestamp.h"
 
 #include "member/trust/admission.h"
+#include "member/trust/history.h"
 #include "member/links/link.h"
 #include "member/links/moving.h"
 #include "member/links/peers.h"
@@ -71,7 +72,7 @@ peers_poll(void)
 static const PeerError *
 deliver(const char *bytes, uint32 len, bool first)
 {
-	const PeerError *refusal = admission_refusal(bytes, len);
+	const PeerError *refusal = admission_refusal(bytes, len, first);
 	PeerHead	head;
 	Peer	   *peer;
 
@@ -241,12 +242,30 @@ peers_queue_answer(Peer *peer, Quorum__Answer *answer)
 }
 
 static void
-link_put(Link *link, Quorum__PeerBatch *batch)
+put_with_disk_state(Link *link, Quorum__PeerBatch *batch)
 {
 	batch->disk = worker->disk;
 	batch->most_disks_low = worker->role == MEMBER_LEADER &&
 		gauge_get(&member_shared->most_disks_low) != 0;
 	link_put_to(link, link->peer->id, batch);
+}
+
+/*
+ * Each connection to a member begins with an introduction, so that the receiver
+ * takes nothing from a member of another history (trust/history.c).
+ */
+static void
+link_put(Link *link, Quorum__PeerBatch *batch)
+{
+	if (!link->used)
+	{
+		Quorum__PeerBatch first = QUORUM__PEER_BATCH__INIT;
+
+		first.introduction = history_introduce();
+		put_with_disk_state(link, &first);
+	}
+	if (link->ready)
+		put_with_disk_state(link, batch);
 }
 
 /*

@@ -314,11 +314,11 @@ fence_preload(void)
  * fence_check() -- is the file there, is it no copy, and does it have one of
  * these two numbers?
  *
- * Returns NULL if so, and sets *found to the number.  Else returns the reason
- * as a full sentence.
+ * If so, sets *found to the number.  Else sets *reason to a full sentence.
  */
-const char *
-fence_check(uint64 fence, uint64 fence_before, uint64 *found)
+FenceState
+fence_check(uint64 fence, uint64 fence_before, uint64 *found,
+			const char **reason)
 {
 	FILE	   *file;
 	unsigned long long number;
@@ -330,22 +330,32 @@ fence_check(uint64 fence, uint64 fence_before, uint64 *found)
 
 	file = AllocateFile(FENCE_FILE, PG_BINARY_R);
 	if (file == NULL)
-		return "The file pg_quorum.identity is missing: this data directory is a copy, or was restored from one.";
+	{
+		*reason = "The file pg_quorum.identity is missing: this data directory is a copy, or was restored from one.";
+		return FENCE_BROKEN;
+	}
 	n = fscanf(file, "fence %llx\ninode %llu\nbirth %llu\nlabel %x", &number,
 			   &inode, &birth, &label);
 	FreeFile(file);
 	if (n < 3)
-		return "The file pg_quorum.identity is damaged.";
+		*reason = "The file pg_quorum.identity is damaged.";
 	/* the file of an earlier version does not say which label is old */
-	if (number == FENCE_RESTORED ||
-		(n == 4 && own_label != 0 && own_label != label))
-		return REASON_RESTORED;
-	if (number == FENCE_WAL_RESET)
-		return "The WAL of this server was reset with pg_resetwal: votes and acknowledged writes may be lost.";
-	if (number != fence && number != fence_before)
-		return "The file pg_quorum.identity and the log belong to different members: this data directory was rewound or restored in part.";
-	if (is_copy(inode, birth))
-		return FENCE_IS_COPY;
-	*found = number;
-	return NULL;
+	else if (number == FENCE_RESTORED ||
+			 (n == 4 && own_label != 0 && own_label != label))
+		*reason = REASON_RESTORED;
+	else if (number == FENCE_WAL_RESET)
+		*reason = "The WAL of this server was reset with pg_resetwal: votes and acknowledged writes may be lost.";
+	else if (number != fence && number != fence_before)
+		*reason = "The file pg_quorum.identity and the log belong to different members: this data directory was rewound or restored in part.";
+	else if (is_copy(inode, birth))
+	{
+		*reason = REASON_COPIED;
+		return FENCE_COPIED;
+	}
+	else
+	{
+		*found = number;
+		return FENCE_INTACT;
+	}
+	return FENCE_BROKEN;
 }

@@ -27,15 +27,22 @@ extern void fence_advance(XLogRecPtr lsn);
 /* In the postmaster: look for the marks that recovery removes */
 extern void fence_preload(void);
 
-/* The reason if nothing else is wrong, as after a move to another disk */
-#define FENCE_IS_COPY \
+typedef enum FenceState
+{
+	FENCE_INTACT,
+	FENCE_COPIED,				/* nothing else is wrong, as after a move to
+								 * another disk */
+	FENCE_BROKEN
+} FenceState;
+
+/* The reason that goes with FENCE_COPIED.  Releases have stored this text. */
+#define REASON_COPIED \
 	"The file pg_quorum.identity is a copy: this data directory was copied or restored from a backup."
 
 /* Had the server been shut down when the file was copied? */
 extern bool fence_was_closed(void);
 
-/* Check the file; returns NULL if it is valid, else the reason */
-extern const char *fence_check(uint64 fence, uint64 fence_before,
-							   uint64 *found);
+extern FenceState fence_check(uint64 fence, uint64 fence_before, uint64 *found,
+							  const char **reason);
 
 #endif							/* PGQ_MEMBER_FENCE_H */

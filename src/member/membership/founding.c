@@ -415,7 +415,7 @@ founding_change_ids(void)
 		ereport(LOG,
 				(errmsg("member begins again with ids that fit member \"%s\"",
 						peer->name)));
-		/* its own id does not fit this one, so identity_start() founds anew */
+		/* its own id does not fit this one, so the next start founds anew */
 		worker->meta.cluster_id = id;
 		identity_write_meta();
 		phase_enter_later(PHASE_STARTING_OVER);

@@ -13,6 +13,7 @@
  * other members refuse an instance that has lost its data (trust/instances.c).
  * A loss of power has the same effect if fsync was off (powerloss.c).  In all
  * these cases the member is quarantined: it neither votes nor appends entries.
+ * start/decision.c decides which of the steps in this file a start takes.
  *
  * An operator can end the quarantine in two ways.  With quorum.rejoin() a new
  * member id replaces the old one, and the data is given up when the cluster has
@@ -38,14 +39,13 @@
 #include "member/membership/fence.h"
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
-#include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
-#include "member/membership/takeover.h"
 #include "member/process/launcher.h"
 #include "member/reports/standing.h"
 #include "member/state/initial.h"
 #include "member/shmem/shared.h"
 #include "member/state/worker_state.h"
+#include "member/trust/history.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
 #include "store/copy/snapshot.h"
@@ -179,8 +179,8 @@ identity_quarantine(void)
 
 /*
  * Create the store and the log of this instance.  If there are some already,
- * they are those of a founding member whose settings have changed
- * (founds_otherwise()), and are replaced.
+ * they are those of a founding member whose settings have changed, and are
+ * replaced.
  */
 static void
 create(uint64 index, uint64 term, const Quorum__Configuration *conf,
@@ -204,20 +204,14 @@ create(uint64 index, uint64 term, const Quorum__Configuration *conf,
 }
 
 /*
- * How this instance would found a cluster, or NULL if it would join one.
+ * identity_plan_from_settings() -- fill in the members and the ids with which
+ * pg_quorum.initial_cluster founds a cluster.
  */
-static Founding *
-plan_founding(void)
+void
+identity_plan_from_settings(Founding *plan)
 {
-	Founding   *plan = palloc(sizeof(Founding));
 	List	   *by_address;
 
-	quorum__origin__init(&plan->origin);
-	plan->origin.majority = setting_founding_quorum == FOUNDING_MAJORITY;
-	if (takeover_plan(plan))
-		return plan;
-	if (setting_initial_cluster_state == CLUSTER_EXISTING)
-		return NULL;
 	plan->origin.restore = setting_initial_cluster_state == CLUSTER_RESTORE;
 	plan->members = initial_members();
 	plan->cluster_id = initial_id_by_names();
@@ -229,7 +223,6 @@ plan_founding(void)
 		plan->cluster_id = initial_id_by_members(by_address);
 	}
 	plan->member_id = own_id(plan->members);
-	return plan;
 }
 
 static int
@@ -242,13 +235,13 @@ member_by_id(const ListCell *a, const ListCell *b)
 }
 
 /*
- * First start of a member of a new cluster.
+ * identity_create_founder() -- first start of a member of a new cluster.
  *
  * All first members start with the same state: index 1 of term 1, with the
  * same configuration.  So they need not agree on anything first.
  */
-static void
-found(Founding *plan)
+void
+identity_create_founder(Founding *plan)
 {
 	int			n = list_length(plan->members);
 	Quorum__Member **array = palloc(sizeof(Quorum__Member *) * n);
@@ -297,13 +290,14 @@ found(Founding *plan)
 }
 
 /*
- * First start of an instance that was added to an existing cluster.
+ * identity_create_joiner() -- first start of an instance that was added to an
+ * existing cluster.
  *
  * It knows neither the cluster's id nor its own member id, and asks to join
  * under a random number (joining.c).
  */
-static void
-await_place(void)
+void
+identity_create_joiner(void)
 {
 	Quorum__Configuration nobody;
 
@@ -340,55 +334,38 @@ identity_take_place(uint64 cluster_id, uint64 member_id)
 }
 
 /*
- * Check whether this is the instance that last ran as this member.  Returns
- * NULL if so, else the reason why not.  If so, sets meta->fence_before to the
- * number that the file pg_quorum.identity has now.
+ * identity_check() -- is this the instance that last ran as this member?
+ *
+ * If not, sets *reason.  The result is FENCE_COPIED only if nothing is wrong but
+ * that the files are new ones.
  */
-const char *
-identity_mismatch(void)
+FenceState
+identity_check(const char **reason)
 {
-	MemberMeta *meta = &worker->meta;
-	const char *why;
+	const MemberMeta *meta = &worker->meta;
+	const char *power_loss;
+	FenceState	state;
+	uint64		number;
 
 	if (meta->system_identifier != world_system_identifier())
-		return "The database system identifier is not the one this member ran with: the data was moved into another server, as by pg_upgrade.";
+	{
+		*reason = "The database system identifier is not the one this member ran with: the data was moved into another server, as by pg_upgrade.";
+		return FENCE_BROKEN;
+	}
 	if (meta->timeline != world_timeline())
-		return psprintf("The timeline is %u, this member last ran on %u: the server was restored, rewound or promoted.",
-						world_timeline(), meta->timeline);
-	why = fence_check(meta->fence, meta->fence_before, &meta->fence_before);
-	return why != NULL ? why : powerloss_check();
-}
-
-/*
- * identity_is_mere_copy() -- is nothing wrong but that the files are new ones?
- */
-bool
-identity_is_mere_copy(void)
-{
-	const char *why = identity_mismatch();
-
-	return why != NULL && strcmp(why, FENCE_IS_COPY) == 0 &&
-		powerloss_check() == NULL;
-}
-
-/*
- * identity_accept_copy() -- such a copy has proved to be current (moved.c).
- *
- * Must be called in a turn.  The worker then initializes itself again.
- */
-void
-identity_accept_copy(void)
-{
-	/* the original must not catch up with it by being started again */
-	worker->meta.incarnation += PG_UINT32_MAX;
-	/* first, so that after a crash it is a mere copy again */
-	worker->meta.cause = CAUSE_NONE;
-	worker->meta.reason[0] = '\0';
-	identity_write_meta();
-	fence_create(worker->meta.fence);
-	ereport(LOG,
-			(errmsg("all other members confirm that this copy is current")));
-	phase_enter_later(PHASE_STARTING_OVER);
+	{
+		*reason = psprintf("The timeline is %u, this member last ran on %u: the server was restored, rewound or promoted.",
+						   world_timeline(), meta->timeline);
+		return FENCE_BROKEN;
+	}
+	state = fence_check(meta->fence, meta->fence_before, &number, reason);
+	if (state == FENCE_BROKEN)
+		return state;
+	power_loss = powerloss_check();
+	if (power_loss == NULL)
+		return state;
+	*reason = power_loss;
+	return FENCE_BROKEN;
 }
 
 /*
@@ -414,11 +391,14 @@ bool
 identity_load(void)
 {
 	MemberMeta *meta = &worker->meta;
+	uint32		stored_len;
 
 	memset(meta, 0, sizeof(MemberMeta));
-	if (!logring_is_formatted(worker->log_rel) ||
-		logring_read_meta(worker->log_rel, meta, sizeof(MemberMeta)) <
-		offsetof(MemberMeta, instance) || meta->format != MEMBER_META_FORMAT)
+	if (!logring_is_formatted(worker->log_rel))
+		return false;
+	stored_len = logring_read_meta(worker->log_rel, meta, sizeof(MemberMeta));
+	if (stored_len < offsetof(MemberMeta, instance) ||
+		meta->format != MEMBER_META_FORMAT)
 		return false;
 
 	if (meta->instance == 0)
@@ -427,6 +407,11 @@ identity_load(void)
 		meta->cause = CAUSE_NONE;
 	else if (meta->cause == CAUSE_NONE)
 		meta->cause = phase_cause_of(meta->reason);
+
+	/* up to release 1.2, only the reason says that it is a mere copy */
+	if (stored_len <= offsetof(MemberMeta, copy_stage) &&
+		strcmp(meta->reason, REASON_COPIED) == 0)
+		meta->copy_stage = COPY_QUARANTINED;
 	return true;
 }
 
@@ -442,112 +427,31 @@ identity_unsafe_setting(void)
 }
 
 /*
- * Must this founding member begin again, because its settings have changed
- * since its first start?
- *
- * That is harmless, because its cluster has not been founded.  If it has, and
- * this member does not know it, then the others refuse the new instance.
+ * identity_begin_incarnation() -- store that this start takes part, before it
+ * sends any message.  identity_check() must have nothing against it.
  */
-static bool
-founds_otherwise(void)
-{
-	const Founding *plan;
-
-	/* create() was interrupted */
-	if (!store_is_formatted(worker->tree_rel))
-		return true;
-	if (!founding_pending())
-		return false;
-	plan = plan_founding();
-	return plan == NULL || worker->meta.member_id != plan->member_id ||
-		worker->meta.cluster_id != plan->cluster_id ||
-		founding_difference(store_read_meta(worker->tree_rel)->origin,
-							&plan->origin) != NULL;
-}
-
-/*
- * Clients such as Patroni refuse a member whose term is lower than one that
- * they have seen in its cluster.  The vote makes sure that this member stores a
- * higher term before it elects a leader, which founding_pending() relies on.
- */
-static void
-continue_term_of_etcd(void)
+void
+identity_begin_incarnation(void)
 {
 	MemberMeta *meta = &worker->meta;
+	const char *reason;
 
-	if (meta->joining || takeover_term() <= meta->term)
-		return;
-	if (founding_pending())
-		meta->etcd_term = takeover_term();
-	meta->term = takeover_term();
-	meta->vote = meta->member_id;
-}
-
-/*
- * identity_start() -- find out which member this is.  Must be called in a
- * turn.
- *
- * Sets worker->meta.  Returns false, and asks for the quarantine, if this
- * instance must not take part in the cluster.
- */
-bool
-identity_start(void)
-{
-	bool		had_data;
-	const char *why;
-
-	worker->nonce = world_random_number();
-	worker->unsafe_setting = identity_unsafe_setting();
-	if (worker->log_lost)
-	{
-		phase_quarantine(CAUSE_DAMAGED, "It has lost its identity.");
-		return false;
-	}
-	had_data = logring_is_formatted(worker->log_rel);
-	if (had_data && !identity_load())
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("relation \"quorum.raft_log\" has a member state of another version")));
-	if (!had_data || (!worker->store_lost && founds_otherwise()))
-	{
-		Founding   *plan = plan_founding();
-
-		if (plan == NULL)
-			await_place();
-		else
-			found(plan);
-	}
-
-	continue_term_of_etcd();
-	if (worker->handicap < HANDICAP_STOPPED)
-		new_cluster_start(had_data || takeover_term() != 0);
-
-	if (worker->meta.cause != CAUSE_NONE)
-		phase_quarantine(worker->meta.cause, worker->meta.reason);
-	else if ((why = identity_mismatch()) != NULL)
-		phase_quarantine(CAUSE_LOST_STATE, why);
-	else if (worker->unsafe_setting != NULL)
-		phase_quarantine(CAUSE_UNSAFE_SETTING,
-						 psprintf("%s is off: acknowledged writes and votes could be lost.",
-								  worker->unsafe_setting));
-	if (worker->next_phase == PHASE_QUARANTINED)
-		return false;
+	history_add_start();
+	meta->copy_stage = COPY_NONE;
+	if (!meta->joining)
+		meta->address = address_hash();
 
 	/*
 	 * Replace the file pg_quorum.identity by one with a new number.  Until that
 	 * is done, the number that it has now is valid too.
 	 */
-	worker->meta.incarnation++;
-	worker->meta.last_nonce = worker->nonce;
-	if (!worker->meta.joining)
-		worker->meta.address = address_hash();
-	worker->meta.fence = world_random_number();
+	(void) fence_check(meta->fence, meta->fence_before, &meta->fence_before,
+					   &reason);
+	meta->fence = world_random_number();
 	identity_write_meta();
-	fence_create(worker->meta.fence);
-	worker->meta.fence_before = 0;
-	(void) logring_write_meta(worker->log_rel, &worker->meta,
-							  sizeof(MemberMeta));
-	return true;
+	fence_create(meta->fence);
+	meta->fence_before = 0;
+	(void) logring_write_meta(worker->log_rel, meta, sizeof(MemberMeta));
 }
 
 /*
@@ -583,6 +487,7 @@ identity_begin_rejoin(bool any_cluster)
 	strlcpy(meta->joins_at, any_cluster && worker->address_requested != NULL ?
 			worker->address_requested : "", sizeof(meta->joins_at));
 	meta->was_copy = false;
+	meta->copy_stage = COPY_NONE;
 	meta->reason[0] = '\0';
 	meta->cause = CAUSE_NONE;
 

@@ -13,21 +13,19 @@
 #ifndef PGQ_MEMBER_IDENTITY_H
 #define PGQ_MEMBER_IDENTITY_H
 
+#include "member/membership/fence.h"
+#include "member/membership/founding.h"
 #include "member/state/worker_state.h"
 
 /*
  * All functions are for the raft worker, in a turn.
  */
 
-/* Find out which member this is, and set worker->meta */
-extern bool identity_start(void);
-/* Only read worker->meta; false if this instance was never a member */
+/* Read worker->meta; false if this instance was never a member */
 extern bool identity_load(void);
 
 extern const char *identity_unsafe_setting(void);
-extern const char *identity_mismatch(void);
-extern bool identity_is_mere_copy(void);
-extern void identity_accept_copy(void);
+extern FenceState identity_check(const char **reason);
 extern void identity_stamp(MemberMeta *meta);
 extern void identity_write_meta(void);
 extern void identity_draw_secret(Quorum__MemberChange *change);
@@ -35,6 +33,12 @@ extern void identity_quarantine(void);
 extern void identity_joined(void);
 extern char *identity_configured_address(void);
 extern bool identity_address_is_unchanged(void);
+
+/* The steps of a start (start/start.c) */
+extern void identity_plan_from_settings(Founding *plan);
+extern void identity_create_founder(Founding *plan);
+extern void identity_create_joiner(void);
+extern void identity_begin_incarnation(void);
 
 /* After each of these the worker must initialize itself again */
 extern void identity_begin_rejoin(bool any_cluster);

@@ -28,7 +28,6 @@
 #include "member/links/link.h"
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
-#include "member/membership/moved.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
 #include "store/read/meta.h"
@@ -52,12 +51,8 @@ read_members(void *members)
 		*(List **) members = store_read_members(worker->tree_rel);
 }
 
-/*
- * The members in the old store; NIL if they cannot be read.  quorum.rejoin() is
- * also the cure for a damaged store.
- */
-static List *
-old_members(void)
+List *
+joining_old_members(void)
 {
 	List	   *members = NIL;
 
@@ -67,57 +62,6 @@ old_members(void)
 				(errmsg("could not read the members from the store"),
 				 errdetail("Only those in pg_quorum.initial_cluster are asked.")));
 	return members;
-}
-
-static bool
-may_rejoin_unasked(void)
-{
-	/*
-	 * Without an identity it cannot ask for a repair (damage/repair.c), but
-	 * has no vote to lose either, unless the disk reads the page again.
-	 */
-	if (worker->log_lost)
-		return damage_get().kind != DAMAGE_READ_ERROR &&
-			damage_get().repairs < REPAIRS_MAX &&
-			list_length(old_members()) != 2;
-	return setting_auto_rejoin && (worker->cause == CAUSE_LOST_STATE ||
-								   worker->cause == CAUSE_CLUSTER_EXISTS);
-}
-
-/*
- * An instance that has lost its state rejoins by itself only when its cluster
- * has sent it a message.  So it is at the member's address, and is no copy
- * beside an original that is merely cut off or being restarted.  A member that
- * has diverged may have the only copy of acknowledged writes, and waits for an
- * operator.
- */
-bool
-joining_is_due(void)
-{
-	uint64		id = worker->links->called_as;
-	ListCell   *lc;
-
-	if (moved_is_pending())
-		return false;
-	worker->links->called_as = 0;
-	if (id == 0 || !may_rejoin_unasked())
-		return false;
-
-	/*
-	 * The data may be older than the member's id.  But with the data of
-	 * another member, this instance would ask to replace that one.
-	 */
-	foreach(lc, old_members())
-	{
-		const Quorum__Member *member = lfirst(lc);
-		bool		has_own_name = strcmp(member->name,
-										  setting_member_name) == 0;
-
-		if ((member->id == id || member->id == worker->meta.member_id) &&
-			!has_own_name)
-			return false;
-	}
-	return true;
 }
 
 /*
@@ -160,7 +104,7 @@ joining_members_to_ask(void)
 	if (worker->meta.joins_at[0] != '\0')
 		return list_make1(initial_member(worker->meta.joins_at,
 										 worker->meta.joins_at));
-	foreach(lc, initial_use_configured(old_members()))
+	foreach(lc, initial_use_configured(joining_old_members()))
 		members = add_to_ask(members, lfirst(lc));
 	foreach(lc, initial_members())
 		members = add_to_ask(members, lfirst(lc));

@@ -21,8 +21,11 @@
  * For the raft worker, in a turn.
  */
 
-/* Is it time to do what quorum.rejoin() does, for pg_quorum.auto_rejoin? */
-extern bool joining_is_due(void);
+/*
+ * The members in the store, as a list of Quorum__Member *.  NIL if they cannot be
+ * read, since quorum.rejoin() is also the cure for a damaged store.
+ */
+extern List *joining_old_members(void);
 
 /* The instance begins to ask */
 extern void joining_start(void);

@@ -15,14 +15,11 @@
  */
 #include "postgres.h"
 
-#include "utils/timestamp.h"
-
 #include "member/lineage/ancestry.h"
 #include "member/membership/fence.h"
 #include "member/membership/identity.h"
 #include "member/membership/new_cluster.h"
 #include "member/membership/powerloss.h"
-#include "member/process/launcher.h"
 #include "member/state/initial.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
@@ -84,8 +81,8 @@ write_record(Store *store, Quorum__Member *record)
  * Until the log's meta page says that this is done, each start repeats it.  So
  * it does not matter at which point the server crashes.
  */
-static void
-found_from_data(void)
+void
+new_cluster_finish(void)
 {
 	List	   *members = store_read_members(worker->tree_rel);
 	Quorum__Member *self = own_new_record(members);
@@ -140,6 +137,7 @@ found_from_data(void)
 	worker->meta.replaces = 0;
 	worker->meta.reason[0] = '\0';
 	worker->meta.cause = CAUSE_NONE;
+	worker->meta.copy_stage = COPY_NONE;
 	worker->meta.vote = 0;
 	fence_create(worker->meta.fence);
 	powerloss_forgive();
@@ -150,8 +148,22 @@ found_from_data(void)
 					setting_member_name)));
 }
 
+/* Is this instance a copy or a restore, whose original may still be running? */
+static bool
+original_may_exist(void)
+{
+	const MemberMeta *meta = &worker->meta;
+	const char *reason;
+
+	if (meta->joining)
+		return true;
+	if (meta->cause == CAUSE_LOST_STATE || meta->cause == CAUSE_NOT_REPLACED)
+		return true;
+	return identity_check(&reason) != FENCE_INTACT;
+}
+
 /*
- * Have found_from_data() make a cluster with these ids.  It gets another secret
+ * Have new_cluster_finish() make a cluster with these ids.  It gets another secret
  * and this member is another instance, so the old members count for nothing.
  */
 static void
@@ -162,8 +174,7 @@ request_new_cluster(uint64 cluster_id, uint64 member_id)
 	if (!meta->founding)
 	{
 		meta->former_cluster = meta->cluster_id;
-		meta->was_copy = meta->joining || meta->cause == CAUSE_LOST_STATE ||
-			meta->cause == CAUSE_NOT_REPLACED || identity_mismatch() != NULL;
+		meta->was_copy = original_may_exist();
 	}
 	memset(meta->outlived, 0, sizeof(meta->outlived));
 	meta->founding = true;
@@ -178,64 +189,16 @@ request_new_cluster(uint64 cluster_id, uint64 member_id)
 	identity_write_meta();
 }
 
-static bool
-is_only_member(void)
-{
-	const Quorum__Configuration *conf =
-		store_read_meta(worker->tree_rel)->configuration;
-
-	return !worker->meta.joining && conf != NULL && conf->n_voters == 1 &&
-		conf->voters[0] == worker->meta.member_id &&
-		conf->n_learners + conf->n_outgoing == 0;
-}
-
-/*
- * pg_quorum.force_new_cluster acts once for each start by the operator, so that
- * a restart after a failure does not remove the members that were added since.
- * As in etcd, it needs data from before this start.
- */
-static void
-force_new_cluster(bool had_data)
-{
-	MemberMeta *meta = &worker->meta;
-
-	if (!setting_force_new_cluster || meta->forced_at == launcher_start_time())
-		return;
-	meta->forced_at = launcher_start_time();
-	if (!had_data || meta->founding || meta->cluster_id == 0 ||
-		store_read_meta(worker->tree_rel)->applied_index == 0)
-		return;
-	ereport(LOG,
-			(errmsg("removing all other members, because pg_quorum.force_new_cluster is on"),
-			 errhint("Turn it off before you add members.")));
-	request_new_cluster(meta->cluster_id, meta->keeps_store ? meta->replaces :
-						meta->member_id);
-}
-
-/*
- * The only member has promised nothing to others, so its data directory may be
- * moved.  But this may be an old copy, and the cluster may have grown since.
- * So it becomes a new cluster with the same ids.
- */
-static void
-accept_move(void)
-{
-	if (worker->meta.founding || worker->meta.cause != CAUSE_NONE ||
-		!is_only_member() || !identity_is_mere_copy())
-		return;
-	ereport(LOG,
-			(errmsg("data directory of the only member was moved or copied"),
-			 errhint("Make sure that the original does not run.")));
-	request_new_cluster(worker->meta.cluster_id, worker->meta.member_id);
-}
-
 void
-new_cluster_start(bool had_data)
+new_cluster_request_with_same_ids(void)
 {
-	force_new_cluster(had_data);
-	accept_move();
-	if (worker->meta.founding)
-		found_from_data();
+	const MemberMeta *meta = &worker->meta;
+
+	/* an instance that asks to rejoin has a random number in place of its id */
+	if (meta->keeps_store)
+		request_new_cluster(meta->cluster_id, meta->replaces);
+	else
+		request_new_cluster(meta->cluster_id, meta->member_id);
 }
 
 void

@@ -14,16 +14,20 @@
 #define PGQ_MEMBER_NEW_CLUSTER_H
 
 /*
- * Both functions are for the raft worker, in a turn.
+ * All functions are for the raft worker, in a turn.  A request is stored, and
+ * each start then calls new_cluster_finish() until that has succeeded.
  */
 
 /*
- * At the start: make the new cluster if there is a reason to.  had_data: the
- * member is not one that was created empty a moment ago.
+ * Request a cluster with new ids, for quorum.new_cluster(), and have the worker
+ * start over.  Its revision will be higher by skip_revisions.
  */
-extern void new_cluster_start(bool had_data);
-
-/* For quorum.new_cluster(): the worker starts over, and then makes it */
 extern void new_cluster_request(int64 skip_revisions);
+
+/* Request a cluster that keeps the ids of this member and its cluster */
+extern void new_cluster_request_with_same_ids(void);
+
+/* Make the requested cluster.  There must be no consensus core yet. */
+extern void new_cluster_finish(void);
 
 #endif							/* PGQ_MEMBER_NEW_CLUSTER_H */

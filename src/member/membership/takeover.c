@@ -138,7 +138,7 @@ fits(const Quorum__StoreMeta *meta)
 	Founding	plan = {.origin = QUORUM__ORIGIN__INIT};
 
 	plan.origin.majority = meta->origin->majority;
-	(void) takeover_plan(&plan);
+	takeover_plan(&plan);
 	if (meta->origin->etcd_urls == 0)
 	{
 		/* release 1.1 has begun the takeover */
@@ -229,14 +229,13 @@ record_of(const Etcdserverpb__Member *member)
 	return record;
 }
 
-bool
+void
 takeover_plan(Founding *plan)
 {
 	const EtcdDir *dir;
 	ListCell   *lc;
 
-	if (worker->takeover == NULL)
-		return false;
+	Assert(worker->takeover != NULL);
 	dir = worker->takeover->dir;
 	plan->cluster_id = plan->origin.etcd_cluster = dir->cluster_id;
 	plan->member_id = dir->member_id;
@@ -254,15 +253,28 @@ takeover_plan(Founding *plan)
 	/* founders of release 1.1 begin with another store, and must not fit */
 	plan->origin.etcd_members = hash_members(plan->members, false) ^
 		plan->origin.etcd_urls;
-	return true;
 }
 
-uint64
-takeover_term(void)
+void
+takeover_continue_term(void)
 {
-	const Takeover *t = worker->takeover;
+	MemberMeta *meta = &worker->meta;
+	uint64		etcd_term;
 
-	return t == NULL ? 0 : Max(t->dir->term, t->dir->last_term);
+	if (worker->takeover == NULL || meta->joining)
+		return;
+	etcd_term = Max(worker->takeover->dir->term, worker->takeover->dir->last_term);
+	if (etcd_term <= meta->term)
+		return;
+	if (founding_pending())
+		meta->etcd_term = etcd_term;
+	meta->term = etcd_term;
+
+	/*
+	 * With its vote used up, this member stores a higher term before it
+	 * elects a leader.  founding_pending() relies on that.
+	 */
+	meta->vote = meta->member_id;
 }
 
 /* ---------- who loads ---------- */

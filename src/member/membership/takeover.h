@@ -30,11 +30,14 @@ extern const char *takeover_check_members(const EtcdDir *dir);
  */
 extern bool takeover_open(void);
 
-/* If the directory is open, fill in what it says and return true */
-extern bool takeover_plan(Founding *plan);
+/* Fill in the members and the ids of the directory, which must be open */
+extern void takeover_plan(Founding *plan);
 
-/* The term that etcd has reached; 0 if the directory is not open */
-extern uint64 takeover_term(void);
+/*
+ * If the directory is open, raise the term in worker->meta to etcd's.  Clients
+ * such as Patroni refuse a member whose term is lower than one they have seen.
+ */
+extern void takeover_continue_term(void);
 
 extern void takeover_receive(uint64 from, const Quorum__PeerBatch *batch);
 extern void takeover_tick(void);

@@ -3,6 +3,8 @@
  * launcher.h
  *	  What the server and "pg_quorum etcd" tell each other.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

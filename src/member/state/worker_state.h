@@ -34,6 +34,21 @@ typedef struct PeerPin
 	uint64		nonce;
 } PeerPin;
 
+/* A member remembers so many of its starts before the last one */
+#define MEMBER_EARLIER_STARTS	10
+
+/*
+ * How far a copy of a member's files has got towards taking that member's
+ * place (start/stopped_copy.c).  The numbers are stored.
+ */
+typedef enum CopyStage
+{
+	COPY_NONE = 0,
+	COPY_QUARANTINED = 1,		/* only because its files are copies */
+	COPY_WAITING = 2,			/* it has a new generation, and asks the others */
+	COPY_CONFIRMED = 3			/* all others say that it has forgotten nothing */
+} CopyStage;
+
 /*
  * What the log's meta page stores for the member: its identity, and Raft's
  * hard state without the commit index.
@@ -89,6 +104,10 @@ typedef struct MemberMeta
 	/* while it keeps its store: the only address at which it asks, or empty */
 	char		joins_at[MEMBER_ADDRESS_LEN];
 	uint64		last_nonce;		/* of the last start that took part */
+
+	/* fingerprints of the starts before that one (trust/history.c) */
+	uint16		earlier_starts[MEMBER_EARLIER_STARTS];
+	uint8		copy_stage;		/* a CopyStage */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
@@ -212,9 +231,6 @@ typedef struct Worker
 	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
 	struct Quorum__EtcdPosition *etcd_position; /* likewise */
 	bool		founded_otherwise;	/* with other members of etcd */
-	struct Round *vacancy;		/* NULL until it is looked for */
-	struct Moved *moved;		/* NULL unless it is a stopped member's copy */
-	bool		moved_is_latest;	/* all others have confirmed that */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
@@ -222,6 +238,10 @@ typedef struct Worker
 	struct Reconfigure *reconfigure;
 	struct Catchup *catchup;
 	struct Handover *handover;
+
+	/* start/ */
+	struct Broadcast *vacancy;	/* NULL until it is looked for */
+	struct StoppedCopy *stopped_copy;	/* NULL unless it waits as one */
 
 	/* leases/ */
 	struct Lessor *lessor;		/* NULL unless this member leads */

@@ -19,7 +19,7 @@
 
 #include "address/address.h"
 #include "member/trust/admission.h"
-#include "member/trust/instances.h"
+#include "member/trust/dismissal.h"
 #include "member/lineage/search.h"
 #include "member/links/link.h"
 #include "member/process/launcher.h"
@@ -28,6 +28,9 @@
 #include "member/trust/witness.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
+
+/* A longer first message of a connection is not worth decoding twice */
+#define INTRODUCTION_MAX_BYTES	8192
 
 /*
  * admission_refuse_claim() -- the leader has found that the member which this
@@ -132,7 +135,7 @@ unpack_batch(const char *bytes, uint32 len)
 
 /*
  * Is another member than the sender awaited at its address?  It gives up its
- * data then (membership/vacancy.c), so only a leader that is up to date tells.
+ * data then (start/vacancy.c), so only a leader that is up to date tells.
  */
 static bool
 has_vacancy(uint64 sender, const char *address)
@@ -257,42 +260,28 @@ judge_receiver(const PeerHead *head)
 }
 
 /*
- * Must the sender stop for good?  An unknown one is accepted: it may be a new
- * member that this one has not heard of yet.
+ * The introduction with which a connection begins.  NULL if the message is none,
+ * as with release 1.2 and earlier.
  */
-static PeerError *
-judge_sender(const PeerHead *head)
+static const Quorum__Introduction *
+find_introduction(const char *bytes, uint32 len)
 {
-	const char *objection = instances_objection(head);
-	const Quorum__Member *record;
-	PeerError  *error;
+	const Quorum__PeerBatch *batch = NULL;
 
-	if (objection != NULL)
-		error = refuse(PEER_TWIN,
-					   psprintf("identity of member %016llx is held by another instance",
-								(unsigned long long) head->from), objection);
-	/* the store that it gives up may have removed those whom it now joins */
-	else if (peers_find(head->from) == NULL && !worker->meta.diverged &&
-			 worker->handicap < HANDICAP_STOPPED &&
-			 (record = store_find_member(worker->tree_rel,
-										 head->from)) != NULL &&
-			 record->removed)
-		error = refuse(PEER_REMOVED,
-					   psprintf("member %016llx was removed from the cluster",
-								(unsigned long long) head->from), "");
-	else
-		return NULL;
-	error->proof = proof_make(error->sqlstate, head);
-	return error;
+	if (len <= INTRODUCTION_MAX_BYTES)
+		batch = unpack_batch(bytes, len);
+	return batch != NULL ? batch->introduction : NULL;
 }
 
 /*
  * admission_refusal() -- why a message must be refused; NULL if it is accepted.
- * Then it begins with a PeerHead.  In a turn.
+ * Then it begins with a PeerHead.  first: it is the first of its connection.
+ * In a turn.
  */
 const PeerError *
-admission_refusal(const char *message, uint32 len)
+admission_refusal(const char *message, uint32 len, bool first)
 {
+	const Quorum__Introduction *introduction = NULL;
 	PeerHead	head = {0};
 	PeerError  *error;
 
@@ -337,7 +326,10 @@ admission_refusal(const char *message, uint32 len)
 	 * all have been replaced while it was away, and it must still learn that it
 	 * is no member any more.
 	 */
-	error = judge_sender(&head);
+	if (first)
+		introduction = find_introduction(message + sizeof(head),
+										 len - sizeof(head));
+	error = dismissal_judge_sender(&head, introduction);
 	if (error == NULL && head.to != worker->meta.member_id)
 		error = refuse(PEER_WRONG, WRONG_MEMBER,
 					   psprintf("The message is for member %016llx, this member is %016llx.",

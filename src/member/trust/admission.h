@@ -21,6 +21,7 @@
 extern Quorum__Member *admission_find_place(List *members,
 											const Quorum__Member *instance);
 extern void admission_refuse_claim(uint64 claim);
-extern const PeerError *admission_refusal(const char *message, uint32 len);
+extern const PeerError *admission_refusal(const char *message, uint32 len,
+										  bool first);
 
 #endif							/* PGQ_MEMBER_TRUST_ADMISSION_H */

@@ -48,8 +48,8 @@
 #include "member/reports/reach.h"
 #include "member/world/world.h"
 
-static PeerPin *
-find_pin(uint64 id)
+PeerPin *
+instances_find_pin(uint64 id)
 {
 	uint32		i;
 
@@ -87,7 +87,7 @@ instances_pinned(const Peer *peer)
 
 	if (peer->claim != 0)
 		return peer->claim;
-	pin = find_pin(peer->id);
+	pin = instances_find_pin(peer->id);
 	return pin != NULL ? pin->instance : 0;
 }
 
@@ -105,19 +105,11 @@ instances_known(const Peer *peer)
 	return instance;
 }
 
-uint64
-instances_last_nonce(uint64 id)
-{
-	const PeerPin *pin = find_pin(id);
-
-	return pin != NULL ? pin->nonce : 0;
-}
-
 const char *
 instances_objection(const PeerHead *head)
 {
 	Peer	   *peer = peers_find(head->from);
-	const PeerPin *pin = find_pin(head->from);
+	const PeerPin *pin = instances_find_pin(head->from);
 	uint64		known = peer != NULL ? instances_pinned(peer) :
 		pin != NULL ? pin->instance : 0;
 
@@ -129,10 +121,6 @@ instances_objection(const PeerHead *head)
 		return peer != NULL && peer->copy != 0 && peer->copy == head->nonce ?
 			"The member is running at its address, and this instance is a copy of it." :
 			NULL;
-	if (head->incarnation < pin->incarnation)
-		return "A later incarnation of this member has been seen.";
-	if (head->nonce != pin->nonce)
-		return "Another instance with the same incarnation has been seen.";
 	if (peer != NULL)
 		peer->last_heard = clock_now();
 	return NULL;
@@ -192,7 +180,7 @@ SenderTrust
 instances_judge(const PeerHead *head)
 {
 	Peer	   *peer = peers_find(head->from);
-	PeerPin    *pin = find_pin(head->from);
+	PeerPin    *pin = instances_find_pin(head->from);
 
 	Assert(head->to == worker->meta.member_id);
 	Assert(head->cluster_id == worker->meta.cluster_id);

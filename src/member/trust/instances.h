@@ -33,10 +33,13 @@ typedef enum SenderTrust
 
 extern SenderTrust instances_judge(const PeerHead *head);
 
-/* Why the sender is not the member that it claims to be; NULL if it may be */
+/*
+ * Why the sender is not the member that it claims to be; NULL if it may be.
+ * history_compare() must have found no difference.
+ */
 extern const char *instances_objection(const PeerHead *head);
 
-/* Of the last start of this member that was accepted; 0 if there is none */
-extern uint64 instances_last_nonce(uint64 id);
+/* The last start of this member that was accepted; NULL if there is none */
+extern PeerPin *instances_find_pin(uint64 id);
 
 #endif							/* PGQ_MEMBER_INSTANCES_H */

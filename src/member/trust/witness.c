@@ -1,10 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * witness.c
- *	  Telling a copy of a member which start of it was the last one.
+ *	  Telling a copy of a member whether it has forgotten anything.
  *
- * The witness signs what it knows with the secret of the cluster.  The copy
- * (membership/moved.c) signs what it expects, and compares.
+ * The copy of a stopped member asks all other members, its "witnesses"
+ * (start/stopped_copy.c).  A witness signs its list of members, and the last
+ * start of that member which it has accepted, with the secret of the cluster.
+ * The copy signs what it expects, and compares the signatures.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -18,15 +20,28 @@
 #include "utils/builtins.h"
 
 #include "member/state/worker_state.h"
+#include "member/trust/history.h"
 #include "member/trust/instances.h"
 #include "member/trust/proof.h"
 #include "member/trust/witness.h"
 #include "store/read/meta.h"
 
+/* The message of an answer.  Releases compare these texts. */
+static const char *const state_messages[] = {
+	[WITNESS_UNCONFIRMED] = "member is a copy that is not confirmed",
+	[WITNESS_CONFIRMED] = "member is a copy that is confirmed",
+	[WITNESS_RUNNING] = "member takes part"
+};
+
+/* The detail of an answer */
+#define WITNESS_DETAIL	"It has generation %u, and knows start %llu of generation %u."
+
+/* The signature of an answer, in hexadecimal digits */
 static char *
-sign(uint64 witness, const char *message, uint64 nonce, uint64 last_nonce)
+sign(uint64 witness_id, WitnessState state, uint64 inquiry_nonce,
+	 uint64 start_nonce)
 {
-	char	   *proof = palloc0(2 * PROOF_BYTES + 1);
+	char	   *signature = palloc0(2 * PROOF_BYTES + 1);
 	ProtobufCBinaryData digest;
 	StringInfoData text;
 	ListCell   *lc;
@@ -34,7 +49,8 @@ sign(uint64 witness, const char *message, uint64 nonce, uint64 last_nonce)
 	initStringInfo(&text);
 	appendStringInfo(&text,
 					 "%s " UINT64_FORMAT " " UINT64_FORMAT " " UINT64_FORMAT,
-					 message, witness, nonce, last_nonce);
+					 state_messages[state], witness_id, inquiry_nonce,
+					 start_nonce);
 	foreach(lc, store_read_members(worker->tree_rel))
 	{
 		const Quorum__Member *member = lfirst(lc);
@@ -44,39 +60,89 @@ sign(uint64 witness, const char *message, uint64 nonce, uint64 last_nonce)
 	}
 	digest = proof_sign(store_read_meta(worker->tree_rel)->secret, text.data,
 						text.len);
-	hex_encode((char *) digest.data, digest.len, proof);
-	return proof;
+	hex_encode((char *) digest.data, digest.len, signature);
+	return signature;
 }
 
-static const char *
-own_state(void)
+/* Returns false if this member can be no witness now */
+static bool
+get_own_state(WitnessState *state)
 {
-	if (worker->moved != NULL)
-		return worker->moved_is_latest ? WITNESS_CONFIRMED :
-			WITNESS_UNCONFIRMED;
-	if (worker->phase != PHASE_RUNNING || worker->cluster_uid == 0)
-		return NULL;
-	return WITNESS_RUNNING;
+	if (worker->next_phase != PHASE_NEW)
+		return false;
+	if (worker->stopped_copy != NULL && worker->meta.copy_stage == COPY_CONFIRMED)
+		*state = WITNESS_CONFIRMED;
+	else if (worker->stopped_copy != NULL)
+		*state = WITNESS_UNCONFIRMED;
+	else if (worker->phase == PHASE_RUNNING && worker->cluster_uid != 0)
+		*state = WITNESS_RUNNING;
+	else
+		return false;
+	return true;
 }
 
 PeerError *
 witness_answer(const PeerHead *head)
 {
-	const char *state = own_state();
+	const PeerPin *pin = instances_find_pin(head->from);
+	uint64		start_nonce = pin != NULL ? pin->nonce : 0;
+	WitnessState state;
 	PeerError  *answer;
 
-	if (state == NULL || worker->next_phase != PHASE_NEW)
+	if (!get_own_state(&state))
 		return NULL;
 	answer = palloc(sizeof(PeerError));
-	*answer = (PeerError) {PEER_WITNESS, state, "", "", "", true};
+	answer->sqlstate = PEER_WITNESS;
+	answer->message = state_messages[state];
+	answer->detail = psprintf(WITNESS_DETAIL,
+							  history_generation(worker->meta.incarnation),
+							  (unsigned long long) start_nonce,
+							  history_peer_generation(head->from));
+	answer->hint = "";
 	answer->proof = sign(worker->meta.member_id, state, head->nonce,
-						 instances_last_nonce(head->from));
+						 start_nonce);
+	answer->quiet = true;
 	return answer;
 }
 
-bool
-witness_confirms(uint64 id, uint64 nonce, const PeerError *answer)
+/* Returns false if the message names no state */
+static bool
+parse_state(const char *message, WitnessState *state)
 {
-	return strcmp(answer->proof, sign(id, answer->message, nonce,
-									  worker->meta.last_nonce)) == 0;
+	for (size_t i = 0; i < lengthof(state_messages); i++)
+	{
+		if (strcmp(message, state_messages[i]) == 0)
+		{
+			*state = (WitnessState) i;
+			return true;
+		}
+	}
+	return false;
+}
+
+bool
+witness_read(uint64 witness_id, uint64 nonce, const PeerError *answer,
+			 Testimony *testimony)
+{
+	unsigned long long start_nonce;
+	const char *expected;
+	int			nfields;
+
+	if (strcmp(answer->sqlstate, PEER_WITNESS) != 0 ||
+		!parse_state(answer->message, &testimony->state))
+		return false;
+
+	nfields = sscanf(answer->detail, WITNESS_DETAIL,
+					 &testimony->witness_generation, &start_nonce,
+					 &testimony->copy_generation);
+	testimony->has_generations = nfields == 3;
+
+	/* release 1.2 does not name the start, so only the last one can be tried */
+	if (!testimony->has_generations)
+		start_nonce = worker->meta.last_nonce;
+
+	expected = sign(witness_id, testimony->state, nonce, start_nonce);
+	testimony->confirms = history_has_start(start_nonce) &&
+		strcmp(answer->proof, expected) == 0;
+	return true;
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * witness.h
- *	  Telling a copy of a member which start of it was the last one.
+ *	  Telling a copy of a member whether it has forgotten anything.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,15 +16,46 @@
 #include "member/links/peer_head.h"
 #include "member/network/network.h"
 
-/* The message of PEER_WITNESS says what the witness is itself */
-#define WITNESS_UNCONFIRMED	"member is a copy that is not confirmed"
-#define WITNESS_CONFIRMED	"member is a copy that is confirmed"
-#define WITNESS_RUNNING		"member takes part"
+/* What a witness is itself */
+typedef enum WitnessState
+{
+	WITNESS_UNCONFIRMED,		/* a copy that waits for its own witnesses */
+	WITNESS_CONFIRMED,			/* a copy that all of them have confirmed */
+	WITNESS_RUNNING				/* it takes part in the cluster */
+} WitnessState;
 
-/* The answer to an inquiry with a nonce; NULL if this member cannot tell */
+/* The answer of a witness, as the copy that has asked reads it */
+typedef struct Testimony
+{
+	WitnessState state;
+
+	/*
+	 * The witness has the same list of members as the copy, and the copy
+	 * remembers the last start of it that the witness has accepted.
+	 */
+	bool		confirms;
+
+	/* Release 1.2 does not tell the generations (history.c) */
+	bool		has_generations;
+	uint32		witness_generation;
+	uint32		copy_generation;	/* in which the witness knows the copy */
+} Testimony;
+
+/*
+ * Both functions are for the raft worker, in a turn.
+ */
+
+/*
+ * The answer to a copy's inquiry with this header, in the current memory
+ * context.  NULL if this member is in no state to give one.
+ */
 extern PeerError *witness_answer(const PeerHead *head);
 
-/* Does this member's answer to this nonce confirm what is stored here? */
-extern bool witness_confirms(uint64 id, uint64 nonce, const PeerError *answer);
+/*
+ * Read what the member with this id has answered to an inquiry with this nonce.
+ * Returns false if the error is no witness's answer.
+ */
+extern bool witness_read(uint64 witness_id, uint64 nonce,
+						 const PeerError *answer, Testimony *testimony);
 
 #endif							/* PGQ_MEMBER_WITNESS_H */

@@ -46,16 +46,17 @@
 #include "member/membership/identity.h"
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
-#include "member/membership/moved.h"
 #include "member/membership/new_cluster.h"
 #include "member/membership/reconfigure.h"
-#include "member/membership/takeover.h"
-#include "member/membership/vacancy.h"
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
 #include "member/requests/requests.h"
 #include "member/requests/roll_call.h"
 #include "member/shmem/shared.h"
+#include "member/start/auto_rejoin.h"
+#include "member/start/start.h"
+#include "member/start/stopped_copy.h"
+#include "member/start/vacancy.h"
 #include "member/state/timeouts.h"
 #include "member/worker/turn.h"
 #include "member/upkeep/compaction.h"
@@ -192,42 +193,54 @@ serve_old_state(void)
 	requests_adopt(applied, 0);
 }
 
+/* Ask to join with a new id, and leave the old log and store alone */
+static void
+start_asking(void)
+{
+	joining_start();
+	phase_enter(PHASE_ASKING);
+	boot_empty_core();
+	membership_set_peers();
+	requests_adopt(0, 0);
+}
+
+/* Only exchange reports, until the leader permits a repair */
+static void
+start_damaged(void)
+{
+	if (worker->meta.joining)
+		joining_start();
+	phase_enter(PHASE_DAMAGED);
+	worker->cause = CAUSE_DAMAGED;
+	boot_empty_core();
+	membership_set_peers();
+	serve_old_state();
+}
+
 /*
- * Create the consensus core, and start all parts of the member that depend on
- * it.
+ * Create the consensus core from the log and the store, and start all parts of
+ * the member that depend on it.
  */
 static void
-start_core(void)
+start_core(bool joins)
 {
 	bool		alone;
 
-	if (worker->meta.joining)
+	Assert(joins == worker->meta.joining);
+	if (joins)
 		joining_start();
-	if (worker->meta.keeps_store)
-	{
-		phase_enter(PHASE_ASKING);
-		boot_empty_core();
-		membership_set_peers();
-		requests_adopt(0, 0);
-		return;
-	}
-	if (worker->handicap == HANDICAP_STOPPED)
-	{
-		phase_enter(PHASE_DAMAGED);
-		worker->cause = CAUSE_DAMAGED;
-		boot_empty_core();
-		membership_set_peers();
-		serve_old_state();
-		return;
-	}
 	alone = boot_core();
 
 	/* learners that were taken over from etcd are founding members too */
 	if (alone && founding_pending() &&
 		store_meta(worker->store)->configuration->n_learners > 0)
 		alone = false;
-	phase_enter(worker->meta.joining ? PHASE_JOINING :
-				!alone && founding_pending() ? PHASE_FOUNDING : PHASE_RUNNING);
+	if (joins)
+		phase_enter(PHASE_JOINING);
+	else if (!alone && founding_pending())
+		phase_enter(PHASE_FOUNDING);
+	else
+		phase_enter(PHASE_RUNNING);
 	membership_set_peers();
 
 	/*
@@ -301,20 +314,31 @@ start(void)
 		member_shared->worker_failures > FAILURES_TO_LEAVE && identity_load() &&
 		leave(requests_take_way_out()))
 		return;
-	if (worker->handicap < HANDICAP_STOPPED && !takeover_open())
-	{
-		phase_enter(PHASE_IDLE);
-		strlcpy(worker->reason, takeover_refusal(), sizeof(worker->reason));
-		return;
-	}
-	if (identity_start())
-	{
-		start_core();
-		return;
-	}
 
-	serve_old_state();
-	moved_start();
+	switch (start_member())
+	{
+		case START_IDLE:
+			break;
+		case START_WITHOUT_IDENTITY:
+		case START_ASK_WITNESSES:
+		case START_STAY_QUARANTINED:
+		case START_QUARANTINE:
+		case START_AWAIT_SAFE_SETTING:
+			serve_old_state();
+			break;
+		case START_ASK_TO_REJOIN:
+			start_asking();
+			break;
+		case START_AWAIT_REPAIR:
+			start_damaged();
+			break;
+		case START_JOIN:
+			start_core(true);
+			break;
+		case START_GO_ON:
+			start_core(false);
+			break;
+	}
 }
 
 static void
@@ -346,7 +370,7 @@ start_over(void)
 	stop_core();
 	search_hang_up();
 	vacancy_hang_up();
-	moved_hang_up();
+	stopped_copy_hang_up();
 	if (store_gone)
 	{
 		released_forget();
@@ -379,7 +403,7 @@ run_phase(ClockTime began)
 	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;
-	if ((joining_is_due() || repair_is_due()) && leave(WAY_OUT_REJOIN))
+	if ((auto_rejoin_is_due() || repair_is_due()) && leave(WAY_OUT_REJOIN))
 		return;
 	switch (worker->phase)
 	{
@@ -515,7 +539,7 @@ machine_turn(Relation log, Relation tree)
 		peers_poll();
 		search_poll();
 		vacancy_poll();
-		moved_poll();
+		stopped_copy_poll();
 		if (worker->next_phase == PHASE_NEW)
 			run_phase(now);
 	}
@@ -536,7 +560,7 @@ machine_locked_out(void)
 	peers_poll();
 	search_hang_up();
 	vacancy_hang_up();
-	moved_hang_up();
+	stopped_copy_hang_up();
 	if (worker->locked_since == 0)
 		worker->locked_since = now;
 	if (!worker->locked_out &&
@@ -595,7 +619,7 @@ machine_reload(void)
 		phase_enter_later(PHASE_STARTING_OVER);
 	}
 
-	/* identity_start() then decides whether the member may take part */
+	/* start_member() then decides whether the member may take part */
 	if (worker->phase > PHASE_IDLE &&
 		identity_unsafe_setting() != worker->unsafe_setting)
 	{
