@@ -339,7 +339,7 @@ reports_own_repair(void)
 	return REPAIR_DENIED;
 }
 const Relative *
-search_foremost(void)
+search_best_relative(void)
 {
 	return NULL;
 }

@@ -3,9 +3,11 @@
  * ancestry.c
  *	  The record of the clusters from which this one was recovered.
  *
- * It has the form of a removed member's record.  So snapshots take it to each
- * later member, also through older releases, and imports leave it alone.  Only
- * the founding writes it.
+ * A recovery founds a new cluster from one member's data.  That member is the
+ * "founder", and its old cluster becomes an "ancestor" of the new one.  The
+ * ancestors are stored in the form of a removed member's record.  So snapshots
+ * take them to each later member, also through older releases, and imports leave
+ * them alone.  Only the founder writes the record.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -37,7 +39,6 @@ ancestry_read(Relation tree)
 	return none;
 }
 
-/* With the secret itself, a descendant could tell members they were removed */
 Quorum__Ancestor *
 ancestry_own(Relation tree)
 {
@@ -48,6 +49,11 @@ ancestry_own(Relation tree)
 	own->uid = proof_uid(meta);
 	if (own->uid == 0)
 		return NULL;
+
+	/*
+	 * with the secret itself, a descendant could dismiss this cluster's
+	 * members
+	 */
 	own->key = proof_sign(meta->secret, KEY_PURPOSE, strlen(KEY_PURPOSE));
 	return own;
 }
@@ -55,9 +61,12 @@ ancestry_own(Relation tree)
 uint64
 ancestry_founder(const Quorum__Ancestor *ancestor)
 {
+	/* record_members() keeps no other id */
 	for (size_t i = 0; i < ancestor->n_members; i++)
+	{
 		if (ancestor->members[i]->id != 0)
 			return ancestor->members[i]->id;
+	}
 	return 0;
 }
 
@@ -73,74 +82,91 @@ ancestry_describe(Relation tree, Relative *cluster)
 	{
 		const Quorum__Member *member = lfirst(lc);
 
-		/* the number must not fall while a voter rejoins */
-		cluster->voters += !member->awaited &&
-			(!member->is_learner || member->promote);
+		/*
+		 * a learner that will be promoted counts, as a voter that rejoins is
+		 * one
+		 */
+		if (!member->awaited && (!member->is_learner || member->promote))
+			cluster->voters++;
 	}
 }
 
-/* Note where the members were.  Only the founder keeps its id. */
+/* Record the names and addresses of the old members, and the founder's old id */
 static void
-note_members(Quorum__Ancestor *old, List *members)
+record_members(Quorum__Ancestor *ancestor, List *members)
 {
 	ListCell   *lc;
 
-	old->members = palloc(list_length(members) * sizeof(void *));
+	ancestor->members = palloc(list_length(members) * sizeof(void *));
 	foreach(lc, members)
 	{
 		const Quorum__Member *member = lfirst(lc);
-		Quorum__Member *note = palloc(sizeof(*note));
+		Quorum__Member *former = palloc(sizeof(*former));
 
-		quorum__member__init(note);
-		note->id = member->id == worker->meta.replaces ? member->id : 0;
-		note->name = member->name;
-		note->conninfo = address_of(member->conninfo);
-		note->configured = member->configured;
-		old->members[old->n_members++] = note;
+		quorum__member__init(former);
+		if (member->id == worker->meta.replaces)
+			former->id = member->id;
+		former->name = member->name;
+		former->conninfo = address_of(member->conninfo);
+		former->configured = member->configured;
+		ancestor->members[ancestor->n_members++] = former;
 	}
 }
 
 /*
- * Which ancestor to forget: the oldest that has left nobody behind, as at each
- * start with pg_quorum.force_new_cluster, or else the oldest.
+ * The index of the ancestor to drop from a full record: the oldest that has left
+ * no member behind, as at each start with pg_quorum.force_new_cluster, or else
+ * the oldest.
  */
 static size_t
-least_needed(const Quorum__Lineage *lineage)
+choose_ancestor_to_drop(const Quorum__Lineage *lineage)
 {
-	for (size_t i = lineage->n_ancestors; i-- > 0;)
+	int			oldest = (int) lineage->n_ancestors - 1;
+
+	Assert(oldest >= 0);
+	for (int i = oldest; i >= 0; i--)
+	{
 		if (lineage->ancestors[i]->n_members <= 1)
 			return i;
-	return lineage->n_ancestors - 1;
+	}
+	return oldest;
 }
 
+/* Put an ancestor in front of the others */
 static void
 add_ancestor(Quorum__Lineage *lineage, Quorum__Ancestor *latest)
 {
-	size_t		n = lineage->n_ancestors;
-	size_t		forgotten = n < ANCESTORS_MAX ? n : least_needed(lineage);
 	Quorum__Ancestor **earlier = lineage->ancestors;
+	size_t		nearlier = lineage->n_ancestors;
+	size_t		dropped = SIZE_MAX;
 
-	lineage->ancestors = palloc((n + 1) * sizeof(void *));
+	if (nearlier >= ANCESTORS_MAX)
+		dropped = choose_ancestor_to_drop(lineage);
+	lineage->ancestors = palloc((nearlier + 1) * sizeof(void *));
 	lineage->ancestors[0] = latest;
 	lineage->n_ancestors = 1;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < nearlier; i++)
 	{
-		earlier[i]->copied |= latest->copied;
-		if (i != forgotten)
+		/* the copy of a cluster is no true descendant of its ancestors either */
+		if (latest->copied)
+			earlier[i]->copied = true;
+		if (i != dropped)
 			lineage->ancestors[lineage->n_ancestors++] = earlier[i];
 	}
 	lineage->recoveries++;
 }
 
-/* Has an attempt that a crash has ended recorded the ancestor already? */
+/* Has an earlier attempt, which a crash has ended, recorded this ancestor? */
 static bool
-is_recorded(const Quorum__Lineage *lineage, const Quorum__Ancestor *old)
+is_recorded(const Quorum__Lineage *lineage, const Quorum__Ancestor *ancestor)
 {
 	const Quorum__Member *self = store_find_member(worker->tree_rel,
 												   worker->meta.member_id);
 
-	return (self != NULL && self->claim == worker->meta.instance) ||
-		(lineage->n_ancestors > 0 && lineage->ancestors[0]->uid == old->uid);
+	/* the founder's new record is written after the ancestors */
+	if (self != NULL && self->claim == worker->meta.instance)
+		return true;
+	return lineage->n_ancestors > 0 && lineage->ancestors[0]->uid == ancestor->uid;
 }
 
 Quorum__Member *
@@ -162,7 +188,7 @@ ancestry_extend(void)
 	old->cluster_id = worker->meta.former_cluster;
 	old->revision = store_read_meta(worker->tree_rel)->revision;
 	old->copied = worker->meta.was_copy;
-	note_members(old, store_read_members(worker->tree_rel));
+	record_members(old, store_read_members(worker->tree_rel));
 	add_ancestor(record->lineage, old);
 	return record;
 }

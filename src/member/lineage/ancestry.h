@@ -23,21 +23,30 @@
 
 #define ANCESTORS_MAX			16
 
-/* All results are in the current memory context.  For any process. */
+/*
+ * All results are in the current memory context.  The functions that take the
+ * store raise an error if it is damaged, and may be called by any process.
+ */
 
-/* It has no ancestors if the cluster was never recovered */
+/* The stored ancestors, the latest first; none if it was never recovered */
 extern Quorum__Lineage *ancestry_read(Relation tree);
 
-/* This cluster's uid and key; NULL if it has no secret yet */
+/*
+ * The uid and the key by which descendants will know this cluster.  NULL if it
+ * has no secret yet.
+ */
 extern Quorum__Ancestor *ancestry_own(Relation tree);
 
 /* The id of the member that left this cluster to found the next; 0: none */
 extern uint64 ancestry_founder(const Quorum__Ancestor *ancestor);
 
-/* Set what the store knows of this cluster: voters, recoveries, revision */
+/* Set the fields voters, recoveries and revision from this cluster's store */
 extern void ancestry_describe(Relation tree, Relative *cluster);
 
-/* For the raft worker: the record of the cluster that it is founding */
+/*
+ * The record of the ancestors with the present cluster added.  For the raft
+ * worker, which stores it when it founds a new cluster from its data.
+ */
 extern Quorum__Member *ancestry_extend(void);
 
 #endif							/* PGQ_MEMBER_LINEAGE_ANCESTRY_H */

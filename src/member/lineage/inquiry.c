@@ -1,11 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * inquiry.c
- *	  Proving that two clusters share a past.
+ *	  Proving that two clusters share an ancestor.
  *
- * An inquiry names each cluster in the sender's past, with an HMAC under that
- * cluster's key.  The answer has an HMAC under the key of the latest one that
- * both know.  That covers the random challenge, so it is good only once.
+ * A recovered cluster keeps a key of each cluster from which it descends
+ * (ancestry.c).  An inquiry has a "claim" for the sender's cluster and for each
+ * of these ancestors, signed with an HMAC under that cluster's key.  The answer
+ * is signed with the key of the latest cluster that both sides know.  Each
+ * signature covers the inquiry's random challenge, so it is good only once.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -26,17 +28,21 @@
 #include "util/pbmem.h"
 
 /* What is signed begins with one of these, so that no claim is an answer */
-#define OF_CLAIM				'?'
-#define OF_ANSWER				'!'
+#define SIGNS_CLAIM				'?'
+#define SIGNS_ANSWER			'!'
 
 const Quorum__Ancestor *
-past_find(List *past, uint64 uid)
+lineage_find(List *lineage, uint64 uid)
 {
 	ListCell   *lc;
 
-	foreach(lc, past)
-		if (((const Quorum__Ancestor *) lfirst(lc))->uid == uid)
-			return lfirst(lc);
+	foreach(lc, lineage)
+	{
+		const Quorum__Ancestor *cluster = lfirst(lc);
+
+		if (cluster->uid == uid)
+			return cluster;
+	}
 	return NULL;
 }
 
@@ -60,12 +66,15 @@ sign_claim(const Quorum__Ancestor *cluster, const Quorum__Inquiry *inquiry,
 	char	   *text = psprintf("%d " UINT64_FORMAT " %s", claim->copied,
 								(uint64) claim->founder, inquiry->address);
 
-	return sign(cluster, OF_CLAIM, inquiry->challenge.data, text, strlen(text));
+	return sign(cluster, SIGNS_CLAIM, inquiry->challenge.data, text, strlen(text));
 }
 
-/* The header names no cluster, so that older releases ignore it in silence */
+/*
+ * Make a message of an inquiry.  Its header names no cluster, so that older
+ * releases ignore it without a line in their log.
+ */
 static StringInfo
-pack(Quorum__Inquiry *inquiry)
+pack_message(Quorum__Inquiry *inquiry)
 {
 	Quorum__PeerBatch batch = QUORUM__PEER_BATCH__INIT;
 	PeerHead	head = {.magic = PEER_MAGIC,
@@ -83,16 +92,16 @@ pack(Quorum__Inquiry *inquiry)
 }
 
 StringInfo
-inquiry_make(List *past, uint8 challenge[CHALLENGE_BYTES], char *address)
+inquiry_make(List *lineage, uint8 challenge[CHALLENGE_BYTES], char *own_address)
 {
 	Quorum__Inquiry inquiry = QUORUM__INQUIRY__INIT;
 	ListCell   *lc;
 
 	inquiry.challenge.data = challenge;
 	inquiry.challenge.len = CHALLENGE_BYTES;
-	inquiry.address = address;
-	inquiry.claims = palloc(list_length(past) * sizeof(void *));
-	foreach(lc, past)
+	inquiry.address = own_address;
+	inquiry.claims = palloc(list_length(lineage) * sizeof(void *));
+	foreach(lc, lineage)
 	{
 		const Quorum__Ancestor *cluster = lfirst(lc);
 		Quorum__Inquiry__Claim *claim = palloc(sizeof(*claim));
@@ -104,64 +113,82 @@ inquiry_make(List *past, uint8 challenge[CHALLENGE_BYTES], char *address)
 		claim->proof = sign_claim(cluster, &inquiry, claim);
 		inquiry.claims[inquiry.n_claims++] = claim;
 	}
-	return pack(&inquiry);
+	return pack_message(&inquiry);
 }
 
 const Quorum__Inquiry__Claim *
-inquiry_check(List *past, const Quorum__Inquiry *inquiry)
+inquiry_check(List *lineage, const Quorum__Inquiry *inquiry)
 {
 	if (inquiry->challenge.len != CHALLENGE_BYTES)
 		return NULL;
 	for (size_t i = 0; i < inquiry->n_claims; i++)
 	{
 		const Quorum__Inquiry__Claim *claim = inquiry->claims[i];
-		const Quorum__Ancestor *common = past_find(past, claim->uid);
+		const Quorum__Ancestor *common = lineage_find(lineage, claim->uid);
+		ProtobufCBinaryData expected;
 
 		if (common == NULL)
 			continue;
-		return claim->proof.len == PROOF_BYTES &&
-			CRYPTO_memcmp(sign_claim(common, inquiry, claim).data,
-						  claim->proof.data, PROOF_BYTES) == 0 ? claim : NULL;
+		expected = sign_claim(common, inquiry, claim);
+		if (claim->proof.len != PROOF_BYTES ||
+			CRYPTO_memcmp(expected.data, claim->proof.data, PROOF_BYTES) != 0)
+			return NULL;
+		return claim;
 	}
 	return NULL;
 }
 
 const char *
-inquiry_seal(List *past, const Quorum__Inquiry *inquiry,
+inquiry_seal(List *lineage, const Quorum__Inquiry *inquiry,
 			 const Quorum__InquiryAnswer *answer)
 {
+	const Quorum__Ancestor *common = lineage_find(lineage, answer->common);
 	size_t		len;
 	char	   *packed = pb_pack(&answer->base, &len);
-	char	   *text = palloc0(2 * (len + PROOF_BYTES) + 1);
-	ProtobufCBinaryData proof = sign(past_find(past, answer->common), OF_ANSWER,
-									 inquiry->challenge.data, packed, len);
+	char	   *hex = palloc0(2 * (len + PROOF_BYTES) + 1);
+	ProtobufCBinaryData signature;
 
-	hex_encode(packed, len, text);
-	hex_encode((char *) proof.data, proof.len, text + 2 * len);
-	Assert(strlen(text) < PEER_PROOF_LEN);
-	return text;
+	Assert(common != NULL);
+	signature = sign(common, SIGNS_ANSWER, inquiry->challenge.data, packed, len);
+	hex_encode(packed, len, hex);
+	hex_encode((char *) signature.data, signature.len, hex + 2 * len);
+	Assert(strlen(hex) < PEER_PROOF_LEN);
+	return hex;
+}
+
+/* Could inquiry_seal() have made this?  hex_decode() would raise an error if not. */
+static bool
+is_well_formed(const char *hex)
+{
+	size_t		len = strlen(hex);
+
+	if (len % 2 != 0 || len / 2 < PROOF_BYTES || len >= PEER_PROOF_LEN)
+		return false;
+	return strspn(hex, "0123456789abcdef") == len;
 }
 
 Quorum__InquiryAnswer *
-inquiry_unseal(List *past, const uint8 challenge[CHALLENGE_BYTES],
+inquiry_unseal(List *lineage, const uint8 challenge[CHALLENGE_BYTES],
 			   const char *text)
 {
-	char		bytes[PEER_PROOF_LEN / 2];
-	size_t		len = strlen(text);
+	char		bytes[PEER_PROOF_LEN / 2];	/* the answer, then its signature */
+	size_t		answer_len;
 	Quorum__InquiryAnswer *answer;
 	const Quorum__Ancestor *common;
+	ProtobufCBinaryData expected;
 
-	/* hex_decode() would raise an error */
-	if (len % 2 != 0 || len / 2 < PROOF_BYTES || len >= PEER_PROOF_LEN ||
-		strspn(text, "0123456789abcdef") != len)
+	if (!is_well_formed(text))
 		return NULL;
-	len = hex_decode(text, len, bytes) - PROOF_BYTES;
+	answer_len = hex_decode(text, strlen(text), bytes) - PROOF_BYTES;
 	answer = (Quorum__InquiryAnswer *)
-		pb_unpack(&quorum__inquiry_answer__descriptor, bytes, len);
-	common = answer != NULL ? past_find(past, answer->common) : NULL;
-	if (common == NULL ||
-		CRYPTO_memcmp(sign(common, OF_ANSWER, challenge, bytes, len).data,
-					  bytes + len, PROOF_BYTES) != 0)
+		pb_unpack(&quorum__inquiry_answer__descriptor, bytes, answer_len);
+	if (answer == NULL)
+		return NULL;
+	common = lineage_find(lineage, answer->common);
+	if (common == NULL)
+		return NULL;
+	expected = sign(common, SIGNS_ANSWER, challenge, bytes, answer_len);
+	if (CRYPTO_memcmp(expected.data, bytes + answer_len, PROOF_BYTES) != 0)
 		return NULL;
 	return answer;
 }

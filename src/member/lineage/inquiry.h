@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * inquiry.h
- *	  Proving that two clusters share a past.
+ *	  Proving that two clusters share an ancestor.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -21,27 +21,37 @@
 #define CHALLENGE_BYTES			16
 
 /*
- * A "past" is a list of Quorum__Ancestor *: this cluster, and then those from
- * which it was recovered.  All results are in the current memory context.
+ * A "lineage" is a list of Quorum__Ancestor *: this cluster, and then those from
+ * which it was recovered, the latest first.  All results are in the current
+ * memory context.  No input from another member raises an error.
  */
 
-/* NULL if the past has no such cluster */
-extern const Quorum__Ancestor *past_find(List *past, uint64 uid);
+/* The cluster with this uid; NULL if the lineage has none */
+extern const Quorum__Ancestor *lineage_find(List *lineage, uint64 uid);
 
-/* A whole message for network_put().  address is the sender's. */
-extern StringInfo inquiry_make(List *past, uint8 challenge[CHALLENGE_BYTES],
-							   char *address);
+/*
+ * An inquiry as a whole message for network_put(), with a claim for each cluster
+ * of the lineage.  challenge should be random.
+ */
+extern StringInfo inquiry_make(List *lineage, uint8 challenge[CHALLENGE_BYTES],
+							   char *own_address);
 
-/* The proved claim for the latest cluster in both pasts, or NULL */
-extern const Quorum__Inquiry__Claim *inquiry_check(List *past,
+/*
+ * The inquiry's claim for the latest cluster that this lineage has too.  NULL if
+ * there is none, or its signature is wrong.
+ */
+extern const Quorum__Inquiry__Claim *inquiry_check(List *lineage,
 												   const Quorum__Inquiry *inquiry);
 
-/* The answer with its proof, as text for PeerError.proof */
-extern const char *inquiry_seal(List *past, const Quorum__Inquiry *inquiry,
+/*
+ * An answer and its signature, as text for PeerError.proof.  answer->common must
+ * be in the lineage.
+ */
+extern const char *inquiry_seal(List *lineage, const Quorum__Inquiry *inquiry,
 								const Quorum__InquiryAnswer *answer);
 
-/* NULL unless a relative has made this text for this challenge */
-extern Quorum__InquiryAnswer *inquiry_unseal(List *past,
+/* The answer in such a text; NULL unless a relative made it for this challenge */
+extern Quorum__InquiryAnswer *inquiry_unseal(List *lineage,
 											 const uint8 challenge[CHALLENGE_BYTES],
 											 const char *text);
 

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * relative.c
- *	  A cluster that shares a past with this one.
+ *	  A cluster that shares an ancestor with this one.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,14 +17,19 @@
 bool
 relative_works(const Roll *roll, bool never_led)
 {
-	return roll->leader != 0 ||
-		(!never_led &&
-		 roll_count(roll, STANDING_DAMAGED) >= roll_majority(roll));
+	if (roll->leader != 0)
+		return true;
+	if (never_led)
+		return false;
+
+	/* members that are damaged, or better, can vote */
+	return roll_count(roll, STANDING_DAMAGED) >= roll_majority(roll);
 }
 
 /*
- * A recovery by mistake has fewer voters than the cluster that it has left.
- * One that was meant gets as many again.  Writes do not change the order.
+ * A cluster that was recovered by mistake has fewer voters than the one that it
+ * has left, and an intended one gets as many again.  Revisions do not count, so
+ * that writes do not change the order.
  */
 bool
 relative_precedes(const Relative *a, const Relative *b)

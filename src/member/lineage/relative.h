@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * relative.h
- *	  A cluster that shares a past with this one.
+ *	  A cluster that shares an ancestor with this one.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,15 +17,23 @@
 #include "member/shmem/status.h"
 #include "peer.pb-c.h"
 
-/* Has the cluster a leader, or is it only between two? */
+/*
+ * Does the cluster with these members have a leader, or is it merely between two?
+ * never_led says that no leader was known since the start; then a majority that
+ * answers is not enough.
+ */
 extern bool relative_works(const Roll *roll, bool never_led);
 
-/* Should b join a, and not a join b?  All members of both say the same. */
+/*
+ * If an operator wants one cluster again, should the members of b join a?  The
+ * members of both come to the same answer.  A uid of 0 comes last.
+ */
 extern bool relative_precedes(const Relative *a, const Relative *b);
 
-/* NULL is the message for no relative.  A message points into the struct. */
+/* A palloc'd message that points into the struct; NULL if the uid is 0 */
 extern Quorum__Relative *relative_encode(Relative *relative);
-extern void relative_decode(const Quorum__Relative *message,
-							Relative *relative);
+
+/* The reverse.  NULL, or an invalid message, gives a struct of zeros. */
+extern void relative_decode(const Quorum__Relative *message, Relative *relative);
 
 #endif							/* PGQ_MEMBER_LINEAGE_RELATIVE_H */

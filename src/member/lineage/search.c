@@ -1,11 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * search.c
- *	  Looking for clusters that share a past with this one.
+ *	  Looking for clusters that share an ancestor with this one.
  *
- * A member believes only what it finds at an address that it has dialed.  Each
- * inquiry has its own connection, which the answer ends.  The README says which
- * addresses are tried.
+ * Such a cluster is a "relative".  A member sends an inquiry (inquiry.c) to
+ * each of its targets (targets.c) every few seconds, and believes only what it
+ * finds at an address that it has dialed.  Each inquiry has its own
+ * connection, which the receiver ends with an error that contains the answer
+ * (answer.c).
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,147 +18,37 @@
  */
 #include "postgres.h"
 
-#include "utils/memutils.h"
-
 #include "address/address.h"
-#include "member/lineage/ancestry.h"
 #include "member/lineage/relative.h"
 #include "member/lineage/search.h"
 #include "member/reports/reach.h"
-#include "member/reports/standing.h"
-#include "member/state/initial.h"
 #include "member/state/timeouts.h"
 #include "member/world/world.h"
 #include "store/read/meta.h"
 
-/* Pauses after an inquiry that has found a relative, and a server of no use */
+/* The pause after an inquiry that has found a relative */
 #define PAUSE_FOUND_MS			LINK_PAUSE_MAX_MS
-#define PAUSE_IN_VAIN_MS		(6 * LINK_PAUSE_REFUSED_MS)
 
-/* With so many places, no more are added at the wish of others */
-#define PLACES_MAX				64
+/* The pause if a relative may yet appear, and if an unrelated server is there */
+#define PAUSE_ABSENT_MS			LINK_PAUSE_REFUSED_MS
+#define PAUSE_UNRELATED_MS		(6 * LINK_PAUSE_REFUSED_MS)
 
-/* ---------- places ---------- */
-
-static bool
-is_same_address(const char *a, const char *b)
+static void
+close_connection(Target *target)
 {
-	return strcmp(a, b) == 0 || address_equals(a, b);
-}
-
-static Place *
-find_place(const char *address)
-{
-	ListCell   *lc;
-
-	foreach(lc, worker->search->places)
-		if (is_same_address(((Place *) lfirst(lc))->address, address))
-			return lfirst(lc);
-	return NULL;
+	if (target->connection != NULL)
+		network_close(target->connection);
+	target->connection = NULL;
+	target->sent_at = 0;
 }
 
 static void
-add_place(const char *name, const char *address, bool former)
+forget_result(Target *target)
 {
-	Place	   *place = find_place(address);
-
-	if (address[0] == '\0')
-		return;
-	if (place == NULL)
-	{
-		MemoryContext old = MemoryContextSwitchTo(worker->context);
-
-		place = palloc0(sizeof(Place));
-		strlcpy(place->name, name, sizeof(place->name));
-		place->address = pstrdup(address);
-		worker->search->places = lappend(worker->search->places, place);
-		MemoryContextSwitchTo(old);
-	}
-	place->former |= former;
-}
-
-static void
-add_former_members(List *members)
-{
-	ListCell   *lc;
-
-	foreach(lc, initial_use_configured(members))
-	{
-		const Quorum__Member *member = lfirst(lc);
-
-		add_place(member->name, member->conninfo, true);
-	}
-}
-
-/* The past changes only when the worker starts over */
-static void
-read_past(void)
-{
-	Search	   *search = worker->search;
-	const Quorum__Lineage *lineage;
-	MemoryContext old;
-
-	/* the secret has been applied, but not written yet */
-	if (ancestry_own(worker->tree_rel) == NULL)
-		return;
-	search->began_at = clock_now();
-	old = MemoryContextSwitchTo(worker->context);
-	lineage = ancestry_read(worker->tree_rel);
-	search->past = list_make1(ancestry_own(worker->tree_rel));
-	for (size_t i = 0; i < lineage->n_ancestors; i++)
-		search->past = lappend(search->past, lineage->ancestors[i]);
-	MemoryContextSwitchTo(old);
-
-	for (size_t i = 0; i < lineage->n_ancestors; i++)
-	{
-		Quorum__Ancestor *ancestor = lineage->ancestors[i];
-
-		ancestor->copied |= worker->meta.was_copy;
-		for (size_t j = 0; j < ancestor->n_members; j++)
-			add_former_members(list_make1(ancestor->members[j]));
-	}
-	if (worker->cause == CAUSE_SUPERSEDED)
-		add_former_members(store_read_members(worker->tree_rel));
-}
-
-/* A superseded member goes on, so that it can tell which cluster to join */
-static bool
-is_searching(void)
-{
-	if (worker->cluster_uid == 0 ||
-		(worker->phase != PHASE_RUNNING && worker->cause != CAUSE_SUPERSEDED))
-		return false;
-	if (worker->search->past == NIL)
-		read_past();
-	return worker->search->past != NIL;
-}
-
-/* The peer to which this member has links at this place, or NULL */
-static Peer *
-peer_at(const Place *place)
-{
-	for (int i = 0; i < worker->npeers; i++)
-		if (!worker->peers[i].awaited &&
-			is_same_address(worker->peers[i].conninfo, place->address))
-			return &worker->peers[i];
-	return NULL;
-}
-
-static void
-hang_up(Place *place)
-{
-	if (place->out != NULL)
-		network_close(place->out);
-	place->out = NULL;
-	place->sent_at = 0;
-}
-
-static void
-forget(Place *place)
-{
-	hang_up(place);
-	place->found = (Relative) {0};
-	place->counts = place->supersedes = false;
+	close_connection(target);
+	memset(&target->found, 0, sizeof(Relative));
+	target->is_reported = false;
+	target->supersedes = false;
 }
 
 void
@@ -164,33 +56,47 @@ search_hang_up(void)
 {
 	ListCell   *lc;
 
-	foreach(lc, worker->search->places)
-		hang_up(lfirst(lc));
+	foreach(lc, worker->search->targets)
+		close_connection(lfirst(lc));
 }
 
-/* Begin an inquiry if one is due.  Returns whether the place is needed. */
+/* ---------- beginning inquiries ---------- */
+
+/* peer is the one at the target's address, or NULL */
 static bool
-visit(Place *place)
+is_worth_asking(const Target *target, const Peer *peer)
 {
-	bool		is_due = place->out == NULL && clock_now() >= place->next_at;
+	/* the link to the peer tells whether its own cluster is there */
+	if (peer != NULL)
+		return target->link_met_other_cluster;
+	if (target->of_former_member || worker->cause != CAUSE_NONE)
+		return true;
+
+	/* any other address is asked once, and then while a relative is there */
+	return target->ended_at == 0 || target->found.relation != CONTACT_UNKNOWN;
+}
+
+/* Begin an inquiry if one is due.  Returns whether the target is still needed. */
+static bool
+tick_target(Target *target)
+{
+	bool		is_due = target->connection == NULL && clock_now() >= target->next_at;
 	const Peer *peer;
 
-	if (!is_due && place->found.relation == CONTACT_UNKNOWN)
+	if (!is_due && target->found.relation == CONTACT_UNKNOWN)
 		return true;
-	peer = peer_at(place);
-	place->is_suspect = peer != NULL && peer->failure == CONTACT_OTHER_CLUSTER;
 
-	/* the links tell what is there; or it was a relative's wish, and in vain */
-	if (peer != NULL ? !place->is_suspect :
-		!place->former && place->found.relation == CONTACT_UNKNOWN &&
-		place->ended_at != 0 && worker->cause == CAUSE_NONE)
+	peer = target_peer(target);
+	target->link_met_other_cluster = peer != NULL &&
+		peer->failure == CONTACT_OTHER_CLUSTER;
+	if (!is_worth_asking(target, peer))
 	{
-		forget(place);
-		place->next_at = clock_plus_ms(clock_now(), RETRY_MS);
-		return place->former;
+		forget_result(target);
+		target->next_at = clock_plus_ms(clock_now(), RETRY_MS);
+		return target->of_former_member;
 	}
 	if (is_due)
-		place->out = network_open(place->name, place->address);
+		target->connection = network_open(target->name, target->address);
 	return true;
 }
 
@@ -200,73 +106,92 @@ search_tick(void)
 	Search	   *search = worker->search;
 	ListCell   *lc;
 
-	if (!is_searching())
+	if (!targets_prepare())
 		return;
 	for (int i = 0; i < worker->npeers; i++)
-		if (worker->peers[i].failure == CONTACT_OTHER_CLUSTER)
-			add_place(worker->peers[i].name, worker->peers[i].conninfo, false);
-	foreach(lc, search->places)
 	{
-		Place	   *place = lfirst(lc);
+		const Peer *peer = &worker->peers[i];
 
-		if (visit(place))
+		if (peer->failure == CONTACT_OTHER_CLUSTER)
+			targets_add(peer->name, peer->conninfo, false);
+	}
+	foreach(lc, search->targets)
+	{
+		Target	   *target = lfirst(lc);
+
+		if (tick_target(target))
 			continue;
-		search->places = foreach_delete_current(search->places, lc);
-		pfree(place->address);
-		pfree(place);
+		Assert(target->connection == NULL);
+		search->targets = foreach_delete_current(search->targets, lc);
+		pfree(target->address);
+		pfree(target);
 	}
 }
 
-/* ---------- asking ---------- */
-
+/* Returns false if the connection has failed */
 static bool
-send_inquiry(Place *place)
+send_inquiry(Target *target)
 {
 	const Quorum__Member *self = store_find_member(worker->tree_rel,
 												   worker->meta.member_id);
+	char	   *own_address = self != NULL ? address_of(self->conninfo) : "";
 	StringInfo	message;
 
-	world_random(place->challenge, CHALLENGE_BYTES);
-	message = inquiry_make(worker->search->past, place->challenge,
-						   self != NULL ? address_of(self->conninfo) : "");
-	place->sent_at = clock_now();
-	return network_put(place->out, message->data, message->len);
+	world_random(target->challenge, CHALLENGE_BYTES);
+	message = inquiry_make(worker->search->lineage, target->challenge,
+						   own_address);
+	target->sent_at = clock_now();
+	return network_put(target->connection, message->data, message->len);
 }
 
-/* The founder is still in its old cluster, so this one comes from a clone */
+/* ---------- taking answers ---------- */
+
+/*
+ * The member that has founded this cluster still answers from the old one.  So
+ * the founder was a copy of it, and this cluster is a copy too.
+ */
 static void
-note_copy(void)
+store_that_cluster_is_copy(void)
 {
+	XLogRecPtr	lsn;
 	ListCell   *lc;
 
-	for_each_from(lc, worker->search->past, 1)
-		((Quorum__Ancestor *) lfirst(lc))->copied = true;
+	for_each_from(lc, worker->search->lineage, 1)
+	{
+		Quorum__Ancestor *ancestor = lfirst(lc);
+
+		ancestor->copied = true;
+	}
 	worker->meta.was_copy = true;
-	world_flush(logring_write_meta(worker->log_rel, &worker->meta,
-								   sizeof(MemberMeta)));
+	lsn = logring_write_meta(worker->log_rel, &worker->meta, sizeof(MemberMeta));
+	world_flush(lsn);
 }
 
 static void
-take_answer(Place *place, const Quorum__InquiryAnswer *answer)
+record_relative(Target *target, const Quorum__InquiryAnswer *answer)
 {
-	const Quorum__Ancestor *common = past_find(worker->search->past,
-											   answer->common);
-	Relative   *found = &place->found;
+	const Quorum__Ancestor *common = lineage_find(worker->search->lineage,
+												  answer->common);
+	Relative   *found = &target->found;
 	bool		is_new = found->uid != answer->cluster->uid;
 
+	/* inquiry_unseal() has checked the answer with this ancestor's key */
+	Assert(common != NULL);
 	if (answer->is_founder && !common->copied)
-		note_copy();
+		store_that_cluster_is_copy();
+
 	relative_decode(answer->cluster, found);
-	strlcpy(found->address, address_of(place->address), sizeof(found->address));
+	strlcpy(found->address, address_of(target->address), sizeof(found->address));
 	if (found->relation == CONTACT_PREDECESSOR)
 		found->parted_at = common->revision;
-	place->counts = !common->copied || answer->finds_sender;
-	place->supersedes = answer->supersedes && peer_at(place) != NULL &&
-		answer->common == worker->cluster_uid;
+	target->is_reported = !common->copied || answer->finds_sender;
+	target->supersedes = answer->supersedes &&
+		answer->common == worker->cluster_uid && target_peer(target) != NULL;
 	if (!is_new)
 		return;
-	place->found_since = clock_now();
-	place->outlived = false;
+
+	target->found_since = clock_now();
+	target->outlived = false;
 	ereport(LOG,
 			(errmsg("member \"%s\" %s", found->member,
 					contact_phrase(found->relation)),
@@ -275,47 +200,91 @@ take_answer(Place *place, const Quorum__InquiryAnswer *answer)
 }
 
 /*
- * After a change of the authority, a relative can prove nothing.  Only the
- * address tells that it may be one.
+ * After a change of the certificate authority, a relative cannot be asked.  Only
+ * its address tells that the server may be one.
  */
 static void
-note_other_authority(Place *place)
+record_other_authority(Target *target)
 {
-	Relative   *found = &place->found;
+	Relative   *found = &target->found;
 
 	found->relation = CONTACT_CERTIFICATE;
-	strlcpy(found->address, address_of(place->address), sizeof(found->address));
+	strlcpy(found->address, address_of(target->address), sizeof(found->address));
 }
 
-/* error is NULL if the inquiry was ignored, as older releases do */
-static void
-end_inquiry(Place *place, const PeerError *error)
+/* The pause after an inquiry, whose error is that of end_inquiry() */
+static int
+choose_pause_ms(const Target *target, const PeerError *error)
 {
+	if (target->is_reported)
+		return PAUSE_FOUND_MS;
+	if (target_peer(target) != NULL)
+		return PAUSE_ABSENT_MS;
+	if (error == NULL || strcmp(error->sqlstate, PEER_RELATIVE) == 0)
+		return PAUSE_UNRELATED_MS;
+
+	/* the server is down, or is being started or stopped */
+	if (reach_classify(error) <= CONTACT_NOT_READY)
+		return PAUSE_ABSENT_MS;
+	return PAUSE_UNRELATED_MS;
+}
+
+/*
+ * Record the result of an inquiry, and close its connection.  error has ended
+ * that, or is NULL if the inquiry was ignored, as older releases do.
+ */
+static void
+end_inquiry(Target *target, const PeerError *error)
+{
+	Outgoing   *connection = target->connection;
 	const Quorum__InquiryAnswer *answer = NULL;
-	int			pause = PAUSE_IN_VAIN_MS;
 
-	if (error != NULL && place->sent_at != 0)
-		answer = inquiry_unseal(worker->search->past, place->challenge,
+	if (error != NULL && target->sent_at != 0)
+		answer = inquiry_unseal(worker->search->lineage, target->challenge,
 								error->proof);
-	if (peer_at(place) != NULL ||
-		(error != NULL && strcmp(error->sqlstate, PEER_RELATIVE) != 0 &&
-		 reach_classify(error) <= CONTACT_NOT_READY))
-		pause = LINK_PAUSE_REFUSED_MS;
-	hang_up(place);
-	if (answer != NULL && answer->cluster != NULL)
-		take_answer(place, answer);
-	else
-		forget(place);
-	if (error != NULL && strcmp(error->sqlstate, PEER_BAD_TLS) == 0 &&
-		peer_at(place) == NULL && !worker->meta.was_copy)
-		note_other_authority(place);
-	place->ended_at = clock_now();
-	place->next_at = clock_plus_ms(place->ended_at,
-								   place->counts ? PAUSE_FOUND_MS : pause);
 
-	/* this very member is there, and will be while it runs */
+	/* the error belongs to the connection, so that is closed last */
+	target->connection = NULL;
+	target->sent_at = 0;
+	if (answer != NULL && answer->cluster != NULL)
+		record_relative(target, answer);
+	else
+		forget_result(target);
+	if (error != NULL && strcmp(error->sqlstate, PEER_BAD_TLS) == 0 &&
+		target_peer(target) == NULL && !worker->meta.was_copy)
+		record_other_authority(target);
+
+	target->ended_at = clock_now();
+
+	/* an answer without a cluster is from this very member, which stays there */
 	if (answer != NULL && answer->cluster == NULL)
-		place->next_at = CLOCK_NEVER;
+		target->next_at = CLOCK_NEVER;
+	else
+		target->next_at = clock_plus_ms(target->ended_at,
+										choose_pause_ms(target, error));
+	network_close(connection);
+}
+
+static void
+poll_inquiry(Target *target)
+{
+	switch (network_poll(target->connection))
+	{
+		case OUTGOING_OPENING:
+			break;
+		case OUTGOING_FAILED:
+			end_inquiry(target, network_error(target->connection));
+			break;
+		case OUTGOING_UP:
+			if (target->sent_at == 0)
+			{
+				if (!send_inquiry(target))
+					end_inquiry(target, network_error(target->connection));
+			}
+			else if (clock_exceeds(target->sent_at, clock_now(), LINK_TIMEOUT_MS))
+				end_inquiry(target, NULL);
+			break;
+	}
 }
 
 void
@@ -323,162 +292,51 @@ search_poll(void)
 {
 	ListCell   *lc;
 
-	foreach(lc, worker->search->places)
+	foreach(lc, worker->search->targets)
 	{
-		Place	   *place = lfirst(lc);
-		OutgoingState state;
+		Target	   *target = lfirst(lc);
 
-		if (!is_searching())
-			forget(place);
-		if (place->out == NULL)
-			continue;
-		state = network_poll(place->out);
-		if (state == OUTGOING_FAILED ||
-			(state == OUTGOING_UP && place->sent_at == 0 &&
-			 !send_inquiry(place)))
-			end_inquiry(place, network_error(place->out));
-		else if (state == OUTGOING_UP &&
-				 clock_exceeds(place->sent_at, clock_now(), LINK_TIMEOUT_MS))
-			end_inquiry(place, NULL);
+		if (!targets_prepare())
+			forget_result(target);
+		else if (target->connection != NULL)
+			poll_inquiry(target);
 	}
-}
-
-/* ---------- answering ---------- */
-
-static const Place *
-place_of_cluster(uint64 uid)
-{
-	ListCell   *lc;
-
-	foreach(lc, worker->search->places)
-		if (((Place *) lfirst(lc))->found.uid == uid)
-			return lfirst(lc);
-	return NULL;
-}
-
-/* Is the member that has founded the sender's cluster still in this one? */
-static bool
-has_founder(const Quorum__Inquiry__Claim *claim)
-{
-	Peer	   *peer = peers_find(claim->founder);
-
-	return claim->uid == worker->cluster_uid &&
-		(claim->founder == worker->meta.member_id ||
-		 (peer != NULL && reach_contact(peer) <= CONTACT_ANSWERS));
-}
-
-/*
- * A relative has found this cluster first.  Look again soon, and also at the
- * address that it names, unless it is a copy.
- */
-static void
-look_back(const Quorum__Inquiry *inquiry, const Quorum__Inquiry__Claim *claim)
-{
-	ClockTime	soon = clock_plus_ms(clock_now(), RETRY_MS);
-	char	   *option;
-	ListCell   *lc;
-
-	foreach(lc, worker->search->places)
-	{
-		Place	   *place = lfirst(lc);
-
-		if (place->next_at != CLOCK_NEVER)
-			place->next_at = Min(place->next_at, soon);
-	}
-	if (!claim->copied && !has_founder(claim) &&
-		list_length(worker->search->places) < PLACES_MAX &&
-		address_is_valid(inquiry->address, &option))
-		add_place("", inquiry->address, false);
-}
-
-/* This cluster, for one that shares the past up to "common" */
-static Quorum__Relative *
-describe(uint64 other, uint64 common)
-{
-	Relative   *own = palloc0(sizeof(Relative));
-
-	own->uid = worker->cluster_uid;
-	own->cluster_id = worker->meta.cluster_id;
-	own->relation = common == other ? CONTACT_SUCCESSOR :
-		common == own->uid ? CONTACT_PREDECESSOR : CONTACT_SIBLING;
-	own->parted_at = past_find(worker->search->past, common)->revision;
-	own->works = worker->cause != CAUSE_SUPERSEDED &&
-		relative_works(standing_roll(), worker->last_leader == 0);
-	strlcpy(own->member, setting_member_name, sizeof(own->member));
-	ancestry_describe(worker->tree_rel, own);
-	return relative_encode(own);
-}
-
-static bool
-is_own(const Quorum__Inquiry *inquiry)
-{
-	ListCell   *lc;
-
-	foreach(lc, worker->search->places)
-		if (memcmp(((Place *) lfirst(lc))->challenge, inquiry->challenge.data,
-				   CHALLENGE_BYTES) == 0)
-			return true;
-	return false;
-}
-
-/*
- * search_answer() -- the sealed answer to an inquiry.  Empty for a stranger,
- * and for another member of this cluster.
- */
-const char *
-search_answer(const Quorum__Inquiry *inquiry)
-{
-	Quorum__InquiryAnswer answer = QUORUM__INQUIRY_ANSWER__INIT;
-	List	   *past = is_searching() ? worker->search->past : NIL;
-	const Quorum__Inquiry__Claim *claim = inquiry_check(past, inquiry);
-	const Place *place;
-	uint64		other;
-
-	if (claim == NULL)
-		return "";
-	answer.common = claim->uid;
-	other = inquiry->claims[0]->uid;
-	if (other == worker->cluster_uid)
-		return is_own(inquiry) ? inquiry_seal(past, inquiry, &answer) : "";
-	place = place_of_cluster(other);
-	if (place == NULL || !place->counts)
-		look_back(inquiry, claim);
-	answer.cluster = describe(other, claim->uid);
-	answer.finds_sender = place != NULL;
-	answer.is_founder = has_founder(claim) &&
-		claim->founder == worker->meta.member_id;
-	/* an only member whose data was moved has not meant to leave anybody */
-	answer.supersedes = past_find(past, claim->uid)->n_members > 1;
-	return inquiry_seal(past, inquiry, &answer);
 }
 
 /* ---------- results ---------- */
 
 const Relative *
-search_foremost(void)
+search_best_relative(void)
 {
 	static const Relative none;
-	const Relative *foremost = &none;
+	const Relative *best = &none;
 	ListCell   *lc;
 
-	foreach(lc, worker->search->places)
+	foreach(lc, worker->search->targets)
 	{
-		const Place *place = lfirst(lc);
+		const Target *target = lfirst(lc);
 
-		if (place->counts ? relative_precedes(&place->found, foremost) :
-			place->found.relation == CONTACT_CERTIFICATE && foremost == &none)
-			foremost = &place->found;
+		if (target->is_reported)
+		{
+			if (relative_precedes(&target->found, best))
+				best = &target->found;
+		}
+		else if (target->found.relation == CONTACT_CERTIFICATE && best == &none)
+			best = &target->found;
 	}
-	return foremost;
+	return best;
 }
 
 Contact
 search_contact(Peer *peer)
 {
 	Contact		contact = reach_contact(peer);
-	const Place *place = contact == CONTACT_OTHER_CLUSTER ?
-		find_place(peer->conninfo) : NULL;
+	const Target *target;
 
-	return place != NULL && place->found.uid != 0 ? place->found.relation :
-		contact;
+	if (contact != CONTACT_OTHER_CLUSTER)
+		return contact;
+	target = targets_find(peer->conninfo);
+	if (target == NULL || target->found.uid == 0)
+		return contact;
+	return target->found.relation;
 }

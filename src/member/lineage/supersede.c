@@ -3,9 +3,11 @@
  * supersede.c
  *	  Stopping a member whose cluster was recovered without it.
  *
- * The old members must not form a quorum again beside the new cluster.  But if
- * they have one, they may have taken writes, and only a person can choose
- * between the two.  The README lists the cases.
+ * A "successor" is a cluster that was recovered from this one's data, and that
+ * search.c has found at the address of a peer.  The old members must not form
+ * a quorum again beside it.  But if they have had one since, they have
+ * "outlived" the recovery: they may have taken writes, and only a person can
+ * choose between the two clusters.  README.md lists the conditions.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,8 +19,8 @@
 #include "postgres.h"
 
 #include "member/lineage/relative.h"
-#include "member/lineage/search.h"
 #include "member/lineage/supersede.h"
+#include "member/lineage/targets.h"
 #include "member/reports/reach.h"
 #include "member/reports/staleness.h"
 #include "member/reports/standing.h"
@@ -26,11 +28,13 @@
 #include "member/world/world.h"
 
 static bool
-has_outlived(const uint64 outlived[MEMBER_OUTLIVED], uint64 uid)
+list_has_uid(const uint64 outlived[MEMBER_OUTLIVED], uint64 uid)
 {
 	for (int i = 0; i < MEMBER_OUTLIVED; i++)
+	{
 		if (outlived[i] == uid)
 			return true;
+	}
 	return false;
 }
 
@@ -39,34 +43,47 @@ has_outlived(const uint64 outlived[MEMBER_OUTLIVED], uint64 uid)
  * leader is not enough: this machine may have been frozen.
  */
 static bool
-works_beside(const Place *place)
+had_quorum_since_found(const Target *successor)
 {
 	for (int i = 0; i < worker->npeers; i++)
-		if (has_outlived(worker->peers[i].report.outlived, place->found.uid))
+	{
+		if (list_has_uid(worker->peers[i].report.outlived, successor->found.uid))
 			return true;
-	return member_staleness() < clock_now() - place->found_since;
+	}
+	return member_staleness() < clock_now() - successor->found_since;
 }
 
-/* The same, and remember it beyond a restart */
-static bool
-outlives(Place *place)
+/* Add a uid to the list in the log's meta page, in place of the oldest */
+static void
+store_outlived(uint64 uid)
 {
 	uint64	   *outlived = worker->meta.outlived;
+	XLogRecPtr	lsn;
 
-	place->outlived |= has_outlived(outlived, place->found.uid);
-	if (place->outlived || !works_beside(place))
-		return place->outlived;
 	memmove(outlived + 1, outlived, (MEMBER_OUTLIVED - 1) * sizeof(uint64));
-	outlived[0] = place->found.uid;
-	world_flush(logring_write_meta(worker->log_rel, &worker->meta,
-								   sizeof(MemberMeta)));
-	place->outlived = true;
-	return true;
+	outlived[0] = uid;
+	lsn = logring_write_meta(worker->log_rel, &worker->meta, sizeof(MemberMeta));
+	world_flush(lsn);
 }
 
-/* Has none of those that are here known a leader since its start? */
+/* Set successor->outlived if that is so, and remember it beyond a restart */
+static void
+update_outlived(Target *successor)
+{
+	if (successor->outlived)
+		return;
+	if (list_has_uid(worker->meta.outlived, successor->found.uid))
+		successor->outlived = true;
+	else if (had_quorum_since_found(successor))
+	{
+		store_outlived(successor->found.uid);
+		successor->outlived = true;
+	}
+}
+
+/* Has neither this member nor any that answers it known a leader since its start? */
 static bool
-all_have_just_returned(void)
+all_have_just_started(void)
 {
 	for (int i = 0; i < worker->npeers; i++)
 	{
@@ -79,20 +96,24 @@ all_have_just_returned(void)
 }
 
 /*
- * Has each peer been tried since then?  When a network heals, the successor may
- * be the first to answer.  A link to a frozen server never fails.
+ * Has each peer answered, or failed an attempt to connect that began after this
+ * time?  When a network heals, the successor may be the first to answer.
  */
 static bool
-all_were_tried(ClockTime since)
+all_peers_were_tried(ClockTime since)
 {
+	/* a link to a frozen server never fails */
+	if (clock_exceeds(since, clock_now(), 2 * LINK_BLOCKED_MS))
+		return true;
 	for (int i = 0; i < worker->npeers; i++)
 	{
 		Peer	   *peer = &worker->peers[i];
 		Contact		contact = reach_contact(peer);
+		bool		may_be_absent = contact != CONTACT_ANSWERS &&
+			contact <= CONTACT_NOT_READY;
 
-		if (!peer->awaited && contact != CONTACT_ANSWERS &&
-			contact <= CONTACT_NOT_READY && peer->failed_attempt < since)
-			return clock_exceeds(since, clock_now(), 2 * LINK_BLOCKED_MS);
+		if (!peer->awaited && may_be_absent && peer->failed_attempt < since)
+			return false;
 	}
 	return true;
 }
@@ -106,21 +127,42 @@ stop_for(const Relative *successor)
 							  (unsigned long long) successor->cluster_id));
 }
 
-/* Stop if the cluster has no quorum.  Returns whether it may campaign. */
+/*
+ * Stop this member if the successor works and its own cluster does not.  Returns
+ * whether it may campaign.
+ */
 static bool
-face_successor(Place *place)
+consider_successor(Target *successor)
 {
-	ClockTime	since = Max(place->found_since,
-							member_shared->status.leader_lost_at);
-	bool		returned = all_have_just_returned();
+	bool		just_started = all_have_just_started();
+	ClockTime	since;
 
-	if (outlives(place) || !place->found.works ||
-		member_shared->status.leader_id != 0 ||
-		relative_works(standing_roll(), returned))
+	update_outlived(successor);
+	if (successor->outlived || !successor->found.works)
 		return true;
-	if (place->ended_at >= since && all_were_tried(since))
-		stop_for(&place->found);
-	return !returned;
+	if (member_shared->status.leader_id != 0 ||
+		relative_works(standing_roll(), just_started))
+		return true;
+
+	/* all that it knows must be newer than the find and than its last leader */
+	since = Max(successor->found_since, member_shared->status.leader_lost_at);
+	if (successor->ended_at >= since && all_peers_were_tried(since))
+		stop_for(&successor->found);
+	return !just_started;
+}
+
+/*
+ * Should the first election wait for the answer from this target, which may be a
+ * successor?  Not for long, so that no unrelated server can prevent it.
+ */
+static bool
+awaits_first_answer(const Target *target)
+{
+	if (!target->link_met_other_cluster || target->ended_at != 0)
+		return false;
+	if (clock_exceeds(worker->search->began_at, clock_now(), LINK_TIMEOUT_MS))
+		return false;
+	return all_have_just_started();
 }
 
 bool
@@ -129,18 +171,17 @@ supersede_tick(void)
 	bool		may_campaign = true;
 	ListCell   *lc;
 
-	/* the first election waits for an answer, but no stranger can prevent it */
-	bool		is_patient = !clock_exceeds(worker->search->began_at,
-											clock_now(), LINK_TIMEOUT_MS);
-
-	foreach(lc, worker->search->places)
+	foreach(lc, worker->search->targets)
 	{
-		Place	   *place = lfirst(lc);
+		Target	   *target = lfirst(lc);
 
-		if (place->supersedes)
-			may_campaign &= face_successor(place);
-		else if (place->is_suspect && place->ended_at == 0 && is_patient)
-			may_campaign &= !all_have_just_returned();
+		if (target->supersedes)
+		{
+			if (!consider_successor(target))
+				may_campaign = false;
+		}
+		else if (awaits_first_answer(target))
+			may_campaign = false;
 	}
 	return may_campaign;
 }

@@ -13,7 +13,11 @@
 #ifndef PGQ_MEMBER_LINEAGE_SUPERSEDE_H
 #define PGQ_MEMBER_LINEAGE_SUPERSEDE_H
 
-/* At each tick of a member that takes part.  True: it may campaign. */
+/*
+ * Ask for this member's quarantine if a successor of its cluster has left it
+ * behind.  Returns false while it must not campaign.  For the raft worker, at
+ * each tick of a member that takes part.
+ */
 extern bool supersede_tick(void);
 
 #endif							/* PGQ_MEMBER_LINEAGE_SUPERSEDE_H */

@@ -55,51 +55,83 @@ handover_create(void)
 	return palloc0(sizeof(Handover));
 }
 
-/* The successor's certificate may be no better, and it would hand back */
+/* Could the leader go on, if it found no good successor? */
+static bool
+is_voluntary(HandoverReason reason)
+{
+	return reason < HANDOVER_DISK_FULL;
+}
+
+/* The least time between two attempts */
 static int
 pause_ms(HandoverReason reason)
 {
-	return reason == HANDOVER_CERTIFICATE ? YIELD_EVERY_MS :
-		reason < HANDOVER_DISK_FULL ? ELECTION_OVER_MS : 0;
+	/* the successor's certificate may be no better, and it would hand back */
+	if (reason == HANDOVER_CERTIFICATE)
+		return YIELD_EVERY_MS;
+	if (is_voluntary(reason))
+		return ELECTION_OVER_MS;
+	return 0;
 }
 
-/* How badly a member is damaged; 0: it is sound.  NULL is this one. */
+/* How badly a member is damaged: 0 if it is sound, more with each handicap */
 static int
-damage_of(const Peer *peer)
+damage_level(bool has_damage, Handicap handicap)
 {
-	if (peer == NULL)
-		return damage_is_noted() + (int) worker->handicap;
-	return (peer->report.damage.found_at != 0) +
-		(int) peer->report.damage.handicap;
+	return (has_damage ? 1 : 0) + (int) handicap;
 }
 
-static bool
-may_succeed(const struct raft_peer_status *progress, HandoverReason reason,
-			raft_index last)
+static int
+peer_damage_level(const Peer *peer)
 {
-	Peer	   *peer = peers_find(progress->id);
+	return damage_level(peer->report.damage.found_at != 0,
+						peer->report.damage.handicap);
+}
 
-	/* a damaged successor may be the lesser evil */
-	if (peer == NULL ||
-		!(judge_may_lead(progress->voter, standing_of(peer)) ||
-		  (progress->voter && standing_of(peer) == STANDING_DAMAGED)))
+/* Is the cluster better off with this peer as its leader, and soon? */
+static bool
+is_improvement(const Peer *peer, const struct raft_peer_status *progress,
+			   HandoverReason reason, raft_index last_index)
+{
+	int			own_damage = damage_level(damage_is_noted(), worker->handicap);
+
+	if (peer_damage_level(peer) > own_damage)
 		return false;
-	if (reason >= HANDOVER_DISK_FULL)
-		return true;
-	if (damage_of(peer) + (reason == HANDOVER_DAMAGE) > damage_of(NULL))
+	if (reason == HANDOVER_DAMAGE && peer_damage_level(peer) == own_damage)
+		return false;
+	if (reason == HANDOVER_DISK_LOW && peer->disk != DISK_FINE)
 		return false;
 	return progress->state == RAFT_REPLICATE &&
-		progress->match + MAX_LAG >= last &&
-		(reason != HANDOVER_DISK_LOW || peer->disk == DISK_FINE);
+		progress->match + MAX_LAG >= last_index;
 }
 
+/* May the member with this progress become the leader in place of this one? */
+static bool
+may_be_successor(const struct raft_peer_status *progress, HandoverReason reason,
+				 raft_index last_index)
+{
+	Peer	   *peer = peers_find(progress->id);
+	Standing	standing;
+
+	if (peer == NULL || !progress->voter)
+		return false;
+
+	/* a damaged successor may still be better than this leader */
+	standing = standing_of(peer);
+	if (!judge_may_lead(true, standing) && standing != STANDING_DAMAGED)
+		return false;
+	return !is_voluntary(reason) ||
+		is_improvement(peer, progress, reason, last_index);
+}
+
+/* Is a the better one of two possible successors? */
 static bool
 is_better(const struct raft_peer_status *a, const struct raft_peer_status *b)
 {
 	DiskRoom	disk_a = peers_find(a->id)->disk;
 	DiskRoom	disk_b = peers_find(b->id)->disk;
-	int			damage_a = damage_of(peers_find(a->id));
-	int			damage_b = damage_of(peers_find(b->id));
+	int			damage_a = peer_damage_level(peers_find(a->id));
+	int			damage_b = peer_damage_level(peers_find(b->id));
 
 	if (damage_a != damage_b)
 		return damage_a < damage_b;
@@ -122,8 +154,10 @@ handover_successor(HandoverReason reason)
 	raft_status(worker->raft, &status);
 	for (size_t i = 0; i < n; i++)
 	{
-		if (!may_succeed(&peers[i], reason, status.last))
+		if (!may_be_successor(&peers[i], reason, status.last))
 			continue;
+
+		/* an attempt that is under way goes on */
 		if (peers[i].id == status.transferee)
 			return peers[i].id;
 		if (best == NULL || is_better(&peers[i], best))
@@ -140,7 +174,10 @@ hand_over(HandoverReason reason)
 	uint64		successor;
 
 	if (reason != handover->reason)
-		*handover = (Handover) {.reason = reason};
+	{
+		handover->reason = reason;
+		handover->not_before = 0;
+	}
 	if (reason == HANDOVER_NONE)
 		return false;
 	raft_status(worker->raft, &status);

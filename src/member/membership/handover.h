@@ -31,6 +31,7 @@ typedef enum HandoverReason
 	HANDOVER_SHUTDOWN
 } HandoverReason;
 
+/* The state for worker->handover, in the current memory context */
 extern struct Handover *handover_create(void);
 
 /* The member to which this leader would hand over; 0: there is none */

@@ -36,19 +36,22 @@
 void
 joining_start(void)
 {
-	strlcpy(worker->reason,
-			worker->meta.replaces == 0 ?
-			"This instance asks the members of pg_quorum.initial_cluster to be taken in." :
-			"This instance asks the members to be taken in.",
-			sizeof(worker->reason));
+	const char *reason = "This instance asks the members to be taken in.";
+
+	if (worker->meta.replaces == 0)
+		reason = "This instance asks the members of pg_quorum.initial_cluster to be taken in.";
+	strlcpy(worker->reason, reason, sizeof(worker->reason));
 }
 
+/* For subxact_try(); arg points to the List * that gets the members */
 static void
-read_members(void *members)
+read_members(void *arg)
 {
-	/* before the founding, only the setting counts */
+	List	  **members = (List **) arg;
+
+	/* a store without a secret is from before the founding */
 	if (store_read_meta(worker->tree_rel)->secret.len > 0)
-		*(List **) members = store_read_members(worker->tree_rel);
+		*members = store_read_members(worker->tree_rel);
 }
 
 List *
@@ -56,8 +59,9 @@ joining_old_members(void)
 {
 	List	   *members = NIL;
 
-	if (!worker->store_lost &&
-		subxact_try(read_members, (void *) &members, NULL) != NULL)
+	if (worker->store_lost)
+		return NIL;
+	if (subxact_try(read_members, (void *) &members, NULL) != NULL)
 		ereport(LOG,
 				(errmsg("could not read the members from the store"),
 				 errdetail("Only those in pg_quorum.initial_cluster are asked.")));
@@ -83,7 +87,12 @@ add_to_ask(List *members, Quorum__Member *member)
 
 		if (address_equals(other->conninfo, member->conninfo))
 			return members;
-		/* a second address of a member; requests to join name no receiver */
+
+		/*
+		 * A second address of a member becomes a peer of its own, with
+		 * another id.  Any will do, because requests to join name no
+		 * receiver.
+		 */
 		if (other->id == member->id)
 			member->id = ~member->id;
 	}
@@ -115,7 +124,7 @@ joining_members_to_ask(void)
  * Show why the instance is not a member yet, and log it from time to time.
  */
 static void
-report(const char *message, const char *detail)
+report_not_joined(const char *message, const char *detail)
 {
 	snprintf(worker->reason, sizeof(worker->reason),
 			 "Not taken into the cluster: %s.%s%s",
@@ -172,14 +181,17 @@ joining_ask(void)
 	for (int i = 0; i < worker->npeers; i++)
 		(void) peers_send_join(&worker->peers[i], &join);
 
+	/* a recent refusal says more than any of the following */
 	if (!clock_exceeds(worker->join_refused_at, clock_now(), SHOWN_MS))
 		return;
+
+	/* it pins a member only when that has sent to its new id */
 	if (worker->meta.npins > 0 && !worker->meta.keeps_store)
 		strlcpy(worker->reason,
 				"This instance was taken in, and waits for the state of the cluster.",
 				sizeof(worker->reason));
 	else if (worker->npeers == 0)
-		report("pg_quorum.initial_cluster names no other member", NULL);
+		report_not_joined("pg_quorum.initial_cluster names no other member", NULL);
 	else if (worker->meta.keeps_store)
 		explain_silence();
 }
@@ -197,27 +209,29 @@ void
 joining_take_batch(const Quorum__PeerBatch *batch)
 {
 	for (size_t i = 0; i < batch->n_messages; i++)
-		if (batch->messages[i]->type == RAFT_MSG_HEARTBEAT ||
-			batch->messages[i]->type == RAFT_MSG_APP)
+	{
+		uint32		type = batch->messages[i]->type;
+
+		/* only a leader sends these */
+		if (type == RAFT_MSG_HEARTBEAT || type == RAFT_MSG_APP)
 			worker->join_has_leader = true;
+	}
 }
 
-/*
- * The leader has accepted this instance as a member that was added.  The worker
- * then initializes itself again with its new identity.
- */
 void
 joining_take_welcome(uint64 cluster_id, const Quorum__Welcome *welcome)
 {
-	if (worker->meta.joining && welcome->claim == worker->meta.member_id &&
-		welcome->id != 0 && (worker->meta.keeps_store || worker->applied == 0))
+	const MemberMeta *meta = &worker->meta;
+
+	/* until it is accepted, its member id is the random number of its request */
+	if (!meta->joining || welcome->claim != meta->member_id || welcome->id == 0)
+		return;
+
+	/* it must not have applied anything under that number */
+	if (meta->keeps_store || worker->applied == 0)
 		identity_take_place(cluster_id, welcome->id);
 }
 
-/*
- * A member has refused to let this instance join.  The instance continues to
- * ask, because the refusal may not be final.  detail may be NULL.
- */
 void
 joining_not_admitted(const char *message, const char *detail)
 {
@@ -225,14 +239,9 @@ joining_not_admitted(const char *message, const char *detail)
 	if (!worker->meta.joining)
 		return;
 	worker->join_refused_at = clock_now();
-	report(message, detail);
+	report_not_joined(message, detail);
 }
 
-/*
- * The member that this instance asks to replace is running.  The instance must
- * stop asking.  Otherwise it would replace that member as soon as the member is
- * restarted.
- */
 void
 joining_not_replaced(void)
 {

@@ -4,7 +4,9 @@
  *	  Making a cluster of one member from this member's data.
  *
  * quorum.new_cluster() does so with new ids.  pg_quorum.force_new_cluster keeps
- * the ids, and so does the only member when its data directory was moved.
+ * the ids, and so does the only member when its data directory was moved.  It
+ * takes two steps, so that a crash can come at any time: a request in the log's
+ * meta page (MemberMeta.founding), and then the changes of the store.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -40,18 +42,23 @@ own_new_record(List *members)
 	{
 		const Quorum__Member *member = lfirst(lc);
 
-		if (member->id == worker->meta.replaces ||
-			(old == NULL && strcmp(member->name, setting_member_name) == 0))
+		/* the old id counts more than the name, which may have been changed */
+		if (member->id == worker->meta.replaces)
+			old = member;
+		else if (old == NULL && strcmp(member->name, setting_member_name) == 0)
 			old = member;
 	}
 	if (old != NULL)
 		*self = *old;
 	self->id = worker->meta.member_id;
 	self->claim = worker->meta.instance;
-	self->is_learner = self->promote = self->awaited = false;
+	self->is_learner = false;
+	self->promote = false;
+	self->awaited = false;
 	return self;
 }
 
+/* Write the record of one member into the store, and keep the configuration */
 static void
 write_record(Store *store, Quorum__Member *record)
 {
@@ -65,33 +72,44 @@ write_record(Store *store, Quorum__Member *record)
 	(void) store_commit(store);
 }
 
+/* A change that removes all members but this one, and draws a new secret */
+static void
+remove_others(Quorum__MemberChange *change, List *members)
+{
+	ListCell   *lc;
+
+	quorum__member_change__init(change);
+	change->steps = palloc(sizeof(void *) * Max(list_length(members), 1));
+	foreach(lc, members)
+	{
+		const Quorum__Member *member = lfirst(lc);
+		Quorum__MemberChange__Step *step;
+
+		if (member->id == worker->meta.member_id)
+			continue;
+		step = palloc(sizeof(*step));
+		quorum__member_change__step__init(step);
+		step->kind = QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE;
+		step->id = member->id;
+		change->steps[change->n_steps++] = step;
+	}
+	identity_draw_secret(change);
+}
+
 /*
- * Make a new cluster from the existing data, as was requested.
- *
- * The log is kept as it is.  It can contain entries that were committed, and
- * acknowledged to clients, without this member having learned it.  As the only
- * voter it now commits all of them.  Only the configuration entries among them
- * are void, because they are changes of the old cluster.
- *
- * Revisions are skipped at the first entry of the new leader.  The entries
- * before it get the revisions that their clients have seen, and no client of
- * the new cluster is served before it.  No other member applies that entry:
- * all begin with a later snapshot.
- *
- * Until the log's meta page says that this is done, each start repeats it.  So
- * it does not matter at which point the server crashes.
+ * Make this member the only voter in the store.  Returns the index up to which
+ * configuration entries in the log are void, as changes of the old cluster.
  */
-void
-new_cluster_finish(void)
+static uint64
+become_sole_voter(Store *store)
 {
 	List	   *members = store_read_members(worker->tree_rel);
 	Quorum__Member *self = own_new_record(members);
-	Quorum__Configuration conf;
+	Quorum__Configuration conf = QUORUM__CONFIGURATION__INIT;
 	Quorum__MemberChange change;
 	LogRing    *ring = logring_open(worker->log_rel);
 	LogBounds	bounds;
-	Store	   *store = store_open(worker->tree_rel);
-	ListCell   *lc;
+	uint64		index;
 
 	logring_bounds(ring, &bounds);
 	logring_close(ring);
@@ -103,49 +121,54 @@ new_cluster_finish(void)
 	write_record(store, ancestry_extend());
 	write_record(store, self);
 
-	quorum__member_change__init(&change);
-	change.steps = palloc(sizeof(void *) * Max(list_length(members), 1));
-	foreach(lc, members)
-	{
-		Quorum__Member *member = lfirst(lc);
-		Quorum__MemberChange__Step *step;
-
-		if (member->id == worker->meta.member_id)
-			continue;
-		step = palloc(sizeof(*step));
-		quorum__member_change__step__init(step);
-		step->kind = QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE;
-		step->id = member->id;
-		change.steps[change.n_steps++] = step;
-	}
-
-	identity_draw_secret(&change);
-	quorum__configuration__init(&conf);
+	remove_others(&change, members);
 	conf.n_voters = 1;
 	conf.voters = &self->id;
 	store_begin(store, worker->tree_rel, NULL, NULL);
-	store_force_configuration(store, Max(bounds.last_index,
-										 store_meta(store)->applied_index),
-							  &conf, &change);
+	index = Max(bounds.last_index, store_meta(store)->applied_index);
+	store_force_configuration(store, index, &conf, &change);
 	(void) store_commit(store);
-	if (worker->meta.skip_revisions > 0 && worker->meta.skip_index == 0)
-		worker->meta.skip_index = store_meta(store)->configuration_index + 1;
-	store_close(store);
+	return index;
+}
 
-	identity_stamp(&worker->meta);
-	worker->meta.founding = false;
-	worker->meta.replaces = 0;
-	worker->meta.reason[0] = '\0';
-	worker->meta.cause = CAUSE_NONE;
-	worker->meta.copy_stage = COPY_NONE;
-	worker->meta.vote = 0;
-	fence_create(worker->meta.fence);
+/*
+ * The log is kept as it is.  It can contain entries that were committed, and
+ * acknowledged to clients, without this member having learned it.  As the only
+ * voter it now commits all of them.
+ *
+ * Revisions are skipped at the first entry of the new leader.  The entries
+ * before it get the revisions that their clients have seen, and no client of
+ * the new cluster is served before it.  No other member applies that entry:
+ * all begin with a later snapshot.
+ */
+void
+new_cluster_finish(void)
+{
+	MemberMeta *meta = &worker->meta;
+	Store	   *store;
+	uint64		last_old_index;
+
+	Assert(meta->founding && worker->raft == NULL);
+	store = store_open(worker->tree_rel);
+	last_old_index = become_sole_voter(store);
+	store_close(store);
+	if (meta->skip_revisions > 0 && meta->skip_index == 0)
+		meta->skip_index = last_old_index + 1;
+
+	/* until the meta page is written, each start repeats all of this */
+	identity_stamp(meta);
+	meta->founding = false;
+	meta->replaces = 0;
+	meta->reason[0] = '\0';
+	meta->cause = CAUSE_NONE;
+	meta->copy_stage = COPY_NONE;
+	meta->vote = 0;
+	fence_create(meta->fence);
 	powerloss_forgive();
 	identity_write_meta();
 	ereport(LOG,
 			(errmsg("new cluster %016llx of member \"%s\" founded from existing data",
-					(unsigned long long) worker->meta.cluster_id,
-					setting_member_name)));
+					(unsigned long long) meta->cluster_id, setting_member_name)));
 }
 
 /* Is this instance a copy or a restore, whose original may still be running? */
@@ -171,6 +194,7 @@ request_new_cluster(uint64 cluster_id, uint64 member_id)
 {
 	MemberMeta *meta = &worker->meta;
 
+	/* a repeated request must not take its own ids for the old ones */
 	if (!meta->founding)
 	{
 		meta->former_cluster = meta->cluster_id;
@@ -185,7 +209,9 @@ request_new_cluster(uint64 cluster_id, uint64 member_id)
 	meta->instance = world_random_number();
 	meta->npins = 0;
 	meta->fence = world_random_number();
-	meta->joining = meta->keeps_store = meta->diverged = false;
+	meta->joining = false;
+	meta->keeps_store = false;
+	meta->diverged = false;
 	identity_write_meta();
 }
 

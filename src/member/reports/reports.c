@@ -104,7 +104,7 @@ describe_self(MemberReport *report)
 		report->lag = worker->links->lag;
 		report->lag_term = worker->links->lag_term;
 	}
-	report->relative = *search_foremost();
+	report->relative = *search_best_relative();
 	report->never_led = worker->last_leader == 0;
 	memcpy(report->outlived, worker->meta.outlived, sizeof(report->outlived));
 }

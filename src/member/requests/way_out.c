@@ -26,8 +26,8 @@ address_of_request(RequestSlot *slot)
 
 	/* any_cluster may mean one that a fellow has founded just now */
 	if (worker->cause == CAUSE_SUPERSEDED && !slot->head.any_cluster &&
-		search_foremost()->works)
-		return search_foremost()->address;
+		search_best_relative()->works)
+		return search_best_relative()->address;
 	return NULL;
 }
 

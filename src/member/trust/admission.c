@@ -20,7 +20,7 @@
 #include "address/address.h"
 #include "member/trust/admission.h"
 #include "member/trust/dismissal.h"
-#include "member/lineage/search.h"
+#include "member/lineage/answer.h"
 #include "member/links/link.h"
 #include "member/process/launcher.h"
 #include "member/state/initial.h"
@@ -159,7 +159,7 @@ answer_inquiry(const Quorum__PeerBatch *batch)
 	if (batch == NULL || batch->inquiry == NULL)
 		return NULL;
 	answer = refuse_quietly(PEER_RELATIVE, "end of the inquiry", "");
-	answer->proof = search_answer(batch->inquiry);
+	answer->proof = lineage_answer(batch->inquiry);
 	return answer;
 }
 
