@@ -36,6 +36,7 @@
 #include "member/links/peers.h"
 #include "member/trust/history.h"
 #include "member/trust/instances.h"
+#include "network.h"
 #include "operator.h"
 #include "server.h"
 #include "settings/settings.h"
@@ -627,7 +628,13 @@ meet(History *other, ServerSet outsiders, bool majority_restarts)
 
 	stop(majority_restarts ? ~0U : outsiders);
 	foreach_server(server, outsiders)
+	{
 		mounts[server->number].must_keep_data = other->has_run != 0;
+
+		/* so the majority hears its refusals, before it hears theirs */
+		if (!sim_one_in(3))
+			network_mute(server, sim_between(SECOND, 8 * SECOND));
+	}
 	start(outsiders, other, EXPECT_OUTSIDER);
 	if (majority_restarts)
 		start(majority, current, EXPECT_MEMBER);

@@ -507,11 +507,17 @@ network_deafen(SimServer *server, ClockTime duration)
 }
 
 void
+network_mute(SimServer *server, ClockTime duration)
+{
+	for (int i = 0; i < sim.nservers; i++)
+		cut(server->number, i, sim.now + duration);
+}
+
+void
 network_isolate(SimServer *server, ClockTime duration)
 {
 	network_deafen(server, duration);
-	for (int i = 0; i < sim.nservers; i++)
-		cut(server->number, i, sim.now + duration);
+	network_mute(server, duration);
 }
 
 typedef enum NetworkFault

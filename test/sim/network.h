@@ -33,4 +33,7 @@ extern void network_isolate(SimServer *server, ClockTime duration);
 /* The same, but what it sends still arrives */
 extern void network_deafen(SimServer *server, ClockTime duration);
 
+/* The same, but the others still reach it, and get its refusals */
+extern void network_mute(SimServer *server, ClockTime duration);
+
 #endif							/* PGQ_SIM_NETWORK_H */
