@@ -1,7 +1,11 @@
 # PgQuorum::Error - what psql has said when it failed, and the reason.
 #
-# As a string, an error is psql's usual output, which is for people.  The command decides by
-# reason() alone.  This is the only module that may look for words in an error.
+# A "reason" is one word for the kind of an error, such as "no_leader".  The extension sends it in
+# the error's field for the name of a constraint; docs/reference/errors.md lists them.  For other
+# errors, the tables below derive one.
+#
+# As a string, an object of this class is psql's usual output, which is for people.  The command
+# decides by the reason alone.  This is the only module that may look for words in an error.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,9 +18,11 @@ use strict;
 use warnings;
 use List::Util qw(any pairs);
 use PgQuorum::Common;
-use overload '""' => sub { $_[0]{text} }, fallback => 1;
+use overload '""' => \&text, fallback => 1;
 
-# A failed connection has nothing but its text.
+# In the next two tables, the first pattern that matches gives the reason.
+
+# A failed connection has no SQLSTATE, but only the text of libpq.
 my @OF_LIBPQ = (
 	wrong_password => qr/password authentication failed/,
 	untrusted_certificate => qr/certificate verify failed/,
@@ -53,60 +59,96 @@ my %OF_SQLSTATE = (
 	'42501' => 'permission_denied',
 	'57014' => 'canceled');
 
+# The beginning of a line with a message.  In a script, psql names the place first.
+my $MESSAGE_START = qr/^(?:psql:\S+ )?/m;
+
+# Returns an error with this text.  The reason may be undef.
 sub new
 {
 	my ($class, $text, $reason) = @_;
 	return bless { text => $text, reason => $reason }, $class;
 }
 
-sub look_up
+sub text
 {
-	my ($text, @table) = @_;
-	return (map { $text =~ $_->value ? $_->key : () } pairs(@table))[0];
+	my ($self) = @_;
+	return $self->{text};
 }
 
-# The error in the output of a psql with VERBOSITY=verbose
+sub reason_by_pattern
+{
+	my ($text, @table) = @_;
+	for my $entry (pairs(@table))
+	{
+		my ($reason, $pattern) = @$entry;
+		return $reason if $text =~ $pattern;
+	}
+	return;
+}
+
+# The reason of the first error in psql's verbose output, or nothing
+sub reason_in_output
+{
+	my ($output) = @_;
+	my ($sqlstate, $rest) = $output =~ /$MESSAGE_START(?:ERROR|FATAL|PANIC):  ([0-9A-Z]{5}): (.*)/s;
+	return reason_by_pattern($output, @OF_LIBPQ) if !defined $sqlstate;
+
+	# The field comes after the message, which may quote a text that looks like it.
+	my @constraint_names = $rest =~ /^CONSTRAINT NAME:  (\w+)\nLOCATION:  /mg;
+	return $constraint_names[-1] if @constraint_names;
+	return $OF_SQLSTATE{$sqlstate} // reason_by_pattern($rest, @OF_RELEASES);
+}
+
+# Returns the error in the output of a psql with VERBOSITY=verbose.  Its text lacks what that
+# setting has added: the SQLSTATE, the names of objects, and the place in the server's source.
 sub parse
 {
 	my ($class, $output) = @_;
-	my $place = qr/^(?:psql:\S+ )?/m;
-	my ($sqlstate, $rest) = $output =~ /$place(?:ERROR|FATAL|PANIC):  ([0-9A-Z]{5}): (.*)/s;
-	my $reason =
-	  !defined $sqlstate
-	  ? look_up($output, @OF_LIBPQ)
-	  : ($rest =~ /^CONSTRAINT NAME:  (\w+)\nLOCATION:  /mg)[-1] // $OF_SQLSTATE{$sqlstate}
-	  // look_up($rest, @OF_RELEASES);
-	$output =~ s/$place[A-Z]+:  \K[0-9A-Z]{5}: //g;
-	$output =~ s/^(?:[A-Z]+ NAME|LOCATION):  .*\n?//mg;
-	return $class->new($output, $reason);
+	my $reason = reason_in_output($output);
+	my $text = $output;
+	$text =~ s/${MESSAGE_START}[A-Z]+:  \K[0-9A-Z]{5}: //g;
+	$text =~ s/^(?:[A-Z]+ NAME|LOCATION):  .*\n?//mg;
+	return $class->new($text, $reason);
 }
 
-# capture() for a command that ends with psql's options.  If that fails, its output is an error.
+# Run SQL as a user of the machine, with a command that ends with psql's options.  Returns the exit
+# status and, if that is 0, the output, and otherwise an error of this class.
 sub capture_psql
 {
 	my ($user, $sql, @psql) = @_;
-	local $ENV{LANGUAGE} = 'C';    # libpq would translate the names of the fields
+
+	# libpq would translate the names of the fields.
+	local $ENV{LANGUAGE} = 'C';
 	my ($status, $output) = capture($user, $sql, @psql, '-v', 'VERBOSITY=verbose');
-	return ($status, $status == 0 ? $output : __PACKAGE__->parse($output));
+	return ($status, $output) if $status == 0;
+	return ($status, __PACKAGE__->parse($output));
 }
 
-# The reason in the output of an execute(), as it was returned: a word of docs/reference/errors.md
-# or of the tables above.  It is empty after a success, and if it is not known.
-sub reason { my ($output) = @_; return ref $output ? $output->{reason} // '' : '' }
+# Returns the reason in the second result of capture_psql(), or of a function that passes that on.
+# It is empty after a success, if it is not known, and once the error was changed as a string.
+sub reason
+{
+	my ($output) = @_;
+	return '' if !ref $output;
+	return $output->{reason} // '';
+}
 
+# Is the reason() of an output one of these?
 sub has_reason
 {
 	my ($output, @reasons) = @_;
-	return any { $_ eq reason($output) } @reasons;
+	my $actual = reason($output);
+	return any { $_ eq $actual } @reasons;
 }
 
-# Why quorum.apply_logins() has failed for a role, or undef.  Only the text of its warnings has the name.
+# Returns why quorum.apply_logins() has failed for a role, from its output, or undef.  It reports
+# that in a warning, of which only the text has the role's name.
 sub of_role
 {
 	my ($output, $name) = @_;
-	return $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/
-	  ? $1
-	  : undef;
+	my ($cause) =
+	  $output =~ /(?:ERROR:|WARNING:  role "\Q$name\E" does not follow the cluster:) +(.*)/;
+	return $cause;
 }
 
 1;
