@@ -1,12 +1,27 @@
-# PgQuorum::Contents - what a backup or a store contains, for people to compare.
+# PgQuorum::Contents - a summary of a backup or of a member's store.
 #
-#   cluster    its id; the files of etcd and of version 1.1 have only
-#   members    the names of its members, by their ids
-#   revision, keys
-#   auth       whether authentication is enabled
-#   users, roles, mapped, logins
-#              by name, a text that differs if they do; only a snapshot file has logins
-#   unknown    in place of all these, why they could not be read
+# With it, commands say what they are about to discard or restore, and compare two states.  An
+# object has these fields:
+#
+#   cluster    the cluster's id in hexadecimal; undef in files of etcd and of version 1.1
+#   members    the names of the cluster's members by their ids; only from a snapshot file
+#   revision   of the store
+#   index      of the last applied entry of the Raft log; only from a snapshot file
+#   keys       the number of keys
+#   auth       whether etcd's authentication is enabled
+#   users      by name, a text that differs if the password or the roles differ
+#   roles      the same for etcd's roles and their permissions
+#   mapped     by the name of a PostgreSQL role, the user as which it acts
+#   logins     by the name of a role for applications, its privileges; only from a snapshot file
+#   has_wal    the backup is a data folder of etcd, whose WAL may have later writes
+#   offline    the store is that of a stopped member
+#
+# If the contents cannot be read, "unknown" has the cause in place of these, and "outline" may
+# have a few words about them from quorum.status.
+#
+# There are three sources: the chunks that quorum.export() returns, from a member or a file; the
+# same chunks in a "framed" snapshot of an old release; and a snapshot file, which is a bbolt
+# database.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -22,154 +37,274 @@ use PgQuorum::Bolt;
 use PgQuorum::Common;
 use PgQuorum::Copy;
 use PgQuorum::Export;
+use PgQuorum::Protobuf qw(field_values first_field_value);
 use PgQuorum::Snapshot;
 
-sub varint
-{
-	my ($bytes) = @_;
-	my $digits =
-	  $$bytes =~ /\G([\x80-\xff]{0,9}[\0-\x7f])/gc ? $1 : die "a number in it is not valid\n";
-	my $number = 0;
-	$number = $number << 7 | $_ & 127 for reverse unpack('C*', $digits);
-	return $number;
-}
+# Numbers of fields.  In proto/copy.proto: CopyChunk, CopyHeader, CopyAuth and UserExtras
+use constant { CHUNK_HEADER => 3, CHUNK_AUTH => 4 };
+use constant {
+	HEADER_CLUSTER_ID => 1,
+	HEADER_REVISION => 2,
+	HEADER_KEYS => 3,
+	HEADER_AUTH_ENABLED => 4
+};
+use constant { AUTH_KIND => 1, AUTH_NAME => 2, AUTH_VALUE => 3 };
+use constant { USER_VERIFIER => 1000, USER_MAPPED_ROLES => 1001 };
 
-# The values of a field in a message of proto/; in scalar context the first, or an empty text
-sub field
-{
-	my ($bytes, $number) = @_;
-	my @values;
-	while ((pos($bytes) // 0) < length($bytes))
-	{
-		my $tag = varint(\$bytes);
-		my $value = $tag & 1 ? ($tag & 4 ? 4 : 8) : varint(\$bytes);
-		($value, pos($bytes)) = (substr($bytes, pos($bytes), $value), pos($bytes) + $value)
-		  if $tag & 7;
-		next if $tag >> 3 != $number;
-		return $value if !wantarray;
-		push(@values, $value);
-	}
-	return wantarray ? @values : '';
-}
+# In etcd's authpb.User and mvccpb.KeyValue
+use constant { USER_PASSWORD => 2, USER_ROLES => 3 };
+use constant KEY_VALUE_KEY => 1;
 
-sub user_of
-{
-	my ($user) = @_;
-	return
-	  join("\0", field($user, 1000) || scalar field($user, 2), sort { $a cmp $b } field($user, 3));
-}
-sub id_of { my ($number) = @_; return $number ? sprintf('%016x', $number) : undef }
+# In proto/command.proto: Command and Login
+use constant COMMAND_LOGIN => 39;
+use constant { LOGIN_NAME => 1, LOGIN_PRIVILEGES => 2 };
 
-# Take in a chunk of proto/copy.proto.  Those after the users do not matter.
-sub add_chunk
-{
-	my ($self, $row) = @_;
-	return if $self->{is_read};
-	my $chunk = substr($row, length("PGQC\001"));
-	if (my ($header) = field($chunk, 3))
-	{
-		@$self{qw(cluster revision keys auth)} =
-		  (id_of(field($header, 1)), map { field($header, $_) || 0 } 2 .. 4);
-		return;
-	}
-	my @items = field($chunk, 4) or $self->{is_read} = 1;
-	for my $item (@items)
-	{
-		my ($kind, $name, $value) = map { scalar field($item, $_) } 1 .. 3;
-		$self->{ (qw(roles users mapped))[ $kind || 0 ] }{$name} =
-		  $kind eq '1' ? user_of($value) : $value;
-	}
-	return;
-}
+# The enums CopyAuth.Kind, as fields of the object, and Login.Privileges
+my %FIELD_OF_AUTH_KIND = (0 => 'roles', 1 => 'users', 2 => 'mapped');
+my %NAME_OF_PRIVILEGES = (1 => 'reader', 2 => 'writer', 3 => 'admin');
 
-# See src/backup/load.c.
-sub add_frames
-{
-	my ($self, $file) = @_;
-	my $at = length("PGQSNAP\001");
-	while (!$self->{is_read})
-	{
-		my $length = unpack('N', PgQuorum::Bolt::bytes_at($file, $at, 4));
-		$self->add_chunk(PgQuorum::Bolt::bytes_at($file, $at + 4, $length));
-		$at += 4 + $length;
-	}
-	return;
-}
+# A framed snapshot begins with this.  Each chunk follows its length (src/backup/load.c).
+use constant FRAMED_MAGIC_BYTES => length("PGQSNAP\001");
+use constant FRAME_LENGTH_BYTES => 4;
 
-sub count_keys
-{
-	my ($bolt) = @_;
-	my ($count, %seen) = (0, '' => 1);
-	$bolt->backwards(
-		'key',
-		sub {
-			my ($revision, $item) = @_;
-			progress('counting the keys', $count)
-			  if !$seen{ field($item, 1) }++ && $revision !~ /\A.{17}t/s && ++$count % 10_000 == 0;
-			return 1;
-		});
-	return $count;
-}
+# So many bytes of a file tell its format.
+use constant FILE_HEAD_BYTES => 20;
 
-# See src/backup/schema.h.
-sub add_database
-{
-	my ($self, $bolt) = @_;
-	my ($meta, $auth, $users, $roles, $members) =
-	  map { $bolt->bucket($_) } qw(meta auth authUsers authRoles members);
-	my @revisions = grep { defined } @$meta{qw(scheduledCompactRev finishedCompactRev)};
-	$bolt->backwards('key', sub { push(@revisions, $_[0]); return 0 });
-	@$self{qw(revision auth roles)} =
-	  (max(1, map { unpack('q>', $_) } @revisions), ($auth->{authEnabled} // '') eq "\1", $roles);
-	$self->{index} = unpack('Q>', $meta->{consistent_index} // '') // 0;
+# A key of the bucket "key" is a revision of 17 bytes.  A "t" follows for a deletion.
+my $TOMBSTONE = qr/\A.{17}t/s;
 
-	# etcd keeps the label in a file that it has changed
-	my ($cluster, $index, $revision, $keys) = unpack('(Q>)4', $meta->{'pg_quorum.label'} // '');
-	@$self{qw(cluster keys)} =
-		 $cluster
-	  && $index == $self->{index}
-	  && $revision == $self->{revision} ? (id_of($cluster), $keys) : (undef, count_keys($bolt));
-	$self->{members}{$_} = ($members->{$_} =~ /"name":"([^"]+)"/)[0] // $_ for keys %$members;
-	for my $name (keys %$users)
-	{
-		$self->{users}{$name} = user_of($users->{$name});
-		$self->{mapped}{$_} = $name for field($users->{$name}, 1001);
-	}
-	for my $login (map { field($meta->{$_}, 39) } grep { m{\Apg_quorum/login/} } keys %$meta)
-	{
-		$self->{logins}{ field($login, 1) } = (qw(reader writer admin))[ $_ - 1 ]
-		  for field($login, 2);
-	}
-	return;
-}
+# So many names are spelled out in a message.
+use constant LISTED_NAMES => 20;
 
 sub new
 {
-	my ($class, %known) = @_;
-	return bless { (map { ($_ => {}) } qw(members users roles mapped logins)), %known }, $class;
+	my ($class, %fields) = @_;
+	my %empty = (members => {}, users => {}, roles => {}, mapped => {}, logins => {});
+	return bless { %empty, %fields }, $class;
 }
 
-# Of an open file.  Whether it can be restored is for the server to say.
+# A cluster's id as quorum.status shows it; undef if there is none
+sub format_cluster_id
+{
+	my ($id) = @_;
+	return $id ? sprintf('%016x', $id) : undef;
+}
+
+# The value in "users" for a packed authpb.User
+sub user_fingerprint
+{
+	my ($user) = @_;
+	my $password =
+	  first_field_value($user, USER_VERIFIER) || first_field_value($user, USER_PASSWORD);
+	my @roles = field_values($user, USER_ROLES);
+	return join("\0", $password, sort @roles);
+}
+
+# ---------------------------------------------------------------------------
+# Chunks of quorum.export()
+
+# Add the next chunk.  The header comes first, then users and roles.  The chunks after those do
+# not matter, and the first of them sets "is_complete".
+sub add_chunk
+{
+	my ($self, $row) = @_;
+	return if $self->{is_complete};
+	my $chunk = substr($row, length(PgQuorum::Copy::CHUNK_MAGIC));
+
+	my ($header) = field_values($chunk, CHUNK_HEADER);
+	if (defined $header)
+	{
+		my ($cluster_id) = field_values($header, HEADER_CLUSTER_ID);
+		$self->{cluster} = format_cluster_id($cluster_id);
+		$self->{revision} = first_field_value($header, HEADER_REVISION) || 0;
+		$self->{keys} = first_field_value($header, HEADER_KEYS) || 0;
+		$self->{auth} = first_field_value($header, HEADER_AUTH_ENABLED) || 0;
+		return;
+	}
+
+	my @entries = field_values($chunk, CHUNK_AUTH);
+	$self->{is_complete} = 1 if !@entries;
+	for my $entry (@entries)
+	{
+		my $kind = first_field_value($entry, AUTH_KIND) || 0;
+		my $name = first_field_value($entry, AUTH_NAME);
+		my $value = first_field_value($entry, AUTH_VALUE);
+		my $field = $FIELD_OF_AUTH_KIND{$kind};
+		$self->{$field}{$name} = $field eq 'users' ? user_fingerprint($value) : $value;
+	}
+	return;
+}
+
+sub add_framed_snapshot
+{
+	my ($self, $file) = @_;
+	my $offset = FRAMED_MAGIC_BYTES;
+	while (!$self->{is_complete})
+	{
+		my $length = unpack('N', PgQuorum::Bolt::bytes_at($file, $offset, FRAME_LENGTH_BYTES));
+		$offset += FRAME_LENGTH_BYTES;
+		$self->add_chunk(PgQuorum::Bolt::bytes_at($file, $offset, $length));
+		$offset += $length;
+	}
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# Snapshot files.  src/backup/schema.h describes their buckets; $meta is the bucket "meta".
+
+# The revision of the store: that of the last change, unless a compaction has removed that
+sub database_revision
+{
+	my ($bolt, $meta) = @_;
+	my @packed = grep { defined } $meta->{scheduledCompactRev}, $meta->{finishedCompactRev};
+	my $take_last = sub {
+		my ($revision) = @_;
+		push(@packed, $revision);
+		return 0;
+	};
+	$bolt->walk_backwards('key', $take_last);
+	return max(1, map { unpack('q>', $_) } @packed);
+}
+
+# The number of keys whose last change is no deletion.  This reads the whole history.
+sub count_keys
+{
+	my ($bolt) = @_;
+	my $count = 0;
+	my %was_seen;
+	my $count_change = sub {
+		my ($revision, $key_value) = @_;
+		my $key = first_field_value($key_value, KEY_VALUE_KEY);
+		return 1 if $key eq '' || $was_seen{$key};
+		$was_seen{$key} = 1;
+		return 1 if $revision =~ $TOMBSTONE;
+		$count++;
+		progress('counting the keys', $count) if $count % 10_000 == 0;
+		return 1;
+	};
+	$bolt->walk_backwards('key', $count_change);
+	return $count;
+}
+
+# pg_quorum writes a label with the cluster's id and the number of keys into its snapshot files.
+# etcd keeps the label when it changes such a file, so it counts only at its own index and revision.
+sub add_cluster_and_keys
+{
+	my ($self, $bolt, $meta) = @_;
+	my ($cluster_id, $index, $revision, $keys) = unpack('(Q>)4', $meta->{'pg_quorum.label'} // '');
+	if ($cluster_id && $index == $self->{index} && $revision == $self->{revision})
+	{
+		$self->{cluster} = format_cluster_id($cluster_id);
+		$self->{keys} = $keys;
+	}
+	else
+	{
+		$self->{cluster} = undef;
+		$self->{keys} = count_keys($bolt);
+	}
+	return;
+}
+
+sub add_members
+{
+	my ($self, $json_by_id) = @_;
+	for my $id (keys %$json_by_id)
+	{
+		my ($name) = $json_by_id->{$id} =~ /"name":"([^"]+)"/;
+		$self->{members}{$id} = $name // $id;
+	}
+	return;
+}
+
+sub add_users
+{
+	my ($self, $user_by_name) = @_;
+	for my $name (keys %$user_by_name)
+	{
+		my $user = $user_by_name->{$name};
+		$self->{users}{$name} = user_fingerprint($user);
+		for my $postgres_role (field_values($user, USER_MAPPED_ROLES))
+		{
+			$self->{mapped}{$postgres_role} = $name;
+		}
+	}
+	return;
+}
+
+# Each role for applications is stored as the Command that makes it.
+sub add_logins
+{
+	my ($self, $meta) = @_;
+	my @login_keys = grep { m{\Apg_quorum/login/} } keys %$meta;
+	my @logins = map { field_values($meta->{$_}, COMMAND_LOGIN) } @login_keys;
+	for my $login (@logins)
+	{
+		# A role that was dropped has no privileges.
+		my ($privileges) = field_values($login, LOGIN_PRIVILEGES);
+		next if !$privileges;
+		my $name = first_field_value($login, LOGIN_NAME);
+		$self->{logins}{$name} = $NAME_OF_PRIVILEGES{$privileges};
+	}
+	return;
+}
+
+sub add_database
+{
+	my ($self, $bolt) = @_;
+	my $meta = $bolt->bucket('meta');
+	my $auth_enabled = $bolt->bucket('auth')->{authEnabled} // '';
+	$self->{auth} = $auth_enabled eq "\1";
+	$self->{roles} = $bolt->bucket('authRoles');
+	$self->add_users($bolt->bucket('authUsers'));
+	$self->add_members($bolt->bucket('members'));
+	$self->add_logins($meta);
+	$self->{revision} = database_revision($bolt, $meta);
+	$self->{index} = unpack('Q>', $meta->{consistent_index} // '') // 0;
+	$self->add_cluster_and_keys($bolt, $meta);
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# Constructors
+
+# Read a file of any format.  Adds nothing if it has none of them, and may die if it is damaged.
+sub add_file
+{
+	my ($self, $file) = @_;
+	my $head = PgQuorum::Bolt::bytes_at($file, 0, FILE_HEAD_BYTES);
+	if ($file->{is_copy})
+	{
+		PgQuorum::Copy::each_row($file, sub { return $self->add_chunk(@_) });
+	}
+	elsif (PgQuorum::Snapshot::is_framed($head))
+	{
+		$self->add_framed_snapshot($file);
+	}
+	elsif (PgQuorum::Snapshot::is_snapshot($head))
+	{
+		$self->add_database(PgQuorum::Bolt->new($file));
+	}
+	return;
+}
+
+# Returns the contents of a file of PgQuorum::Snapshot::open_file().  They are "unknown" if it is
+# damaged.  Whether the file can be restored is for the server to say.
 sub of_file
 {
 	my ($class, $file) = @_;
 	my $self = $class->new(has_wal => $file->{wal});
+
+	# Data that ends too early shows as a warning about an undefined value.
 	local $SIG{__WARN__} = sub { die "it is damaged\n" };
-	return eval {
-		my $head = PgQuorum::Bolt::bytes_at($file, 0, 20);
-		if ($file->{is_copy})
-		{
-			PgQuorum::Copy::each_row($file, sub { $self->add_chunk(@_) });
-		}
-		elsif (PgQuorum::Snapshot::is_framed($head)) { $self->add_frames($file) }
-		elsif (PgQuorum::Snapshot::is_snapshot($head))
-		{
-			$self->add_database(PgQuorum::Bolt->new($file));
-		}
-		$self->{revision} && $self;
-	} || $class->new(unknown => 'it is damaged, or no snapshot file');
+	my $is_read = eval {
+		$self->add_file($file);
+		1;
+	};
+	return $self if $is_read && $self->{revision};
+	return $class->new(unknown => 'it is damaged, or no snapshot file');
 }
 
+# Returns the contents of the snapshot file at a path; "unknown" if that cannot be opened or read.
 sub of_path
 {
 	my ($class, $path) = @_;
@@ -178,40 +313,65 @@ sub of_path
 	return $class->of_file({ name => $path, in => $in, size => -s $in });
 }
 
-# Of a member's own store, in whatever state that is
+# Add the first chunks of a member's store.  How many have users and roles is not known before, so
+# the export is repeated with a rising limit.  Returns the cause of a failure, or nothing.
+sub add_store
+{
+	my ($self, $member) = @_;
+	for (my $limit = 3; !$self->{is_complete}; $limit *= 8)
+	{
+		my $rows = 0;
+		my $add_row = sub {
+			my ($row) = @_;
+			$rows++;
+			$self->add_chunk($row);
+			return;
+		};
+		my $cause = PgQuorum::Export::each_row(
+			$member, $add_row,
+			arguments => 'serializable => true',
+			limit => $limit,
+			before => q{SET pg_quorum.request_timeout = '5s'; SET lock_timeout = '5s'},
+			offline => $self->{offline});
+		return $cause if defined $cause;
+		last if $rows < $limit;
+	}
+	return;
+}
+
+# Returns the contents of a member's own store; "unknown" if that cannot be read.  The member
+# needs no majority, and may be stopped.
 sub of_member
 {
 	my ($class, $member) = @_;
 	my $self = $class->new(offline => !$member->is_running);
-	my $cause;
-	for (my $limit = 3; !$self->{is_read} && !defined $cause; $limit *= 8)
-	{
-		my $rows = 0;
-		$cause = PgQuorum::Export::each_row(
-			$member, sub { $rows++; $self->add_chunk(@_) },
-			arguments => 'serializable => true',
-			limit => $limit,
-			before => q{SET pg_quorum.request_timeout = '5s'; SET lock_timeout = '5s'},
-			%$self{'offline'});
-		last if $rows < $limit;
-	}
+	my $cause = $self->add_store($member);
 	return $self if $self->{revision} && !defined $cause;
 
-	# the worker knows this much of a store that is damaged
-	my $outline = !$self->{offline} && $member->try_sql(
-		q{SET statement_timeout = '5s';
-		SELECT 'cluster ' || cluster_id || ', revision ' || revision || ', ' || keys || ' keys' FROM quorum.status}
-	);
+	# The Raft worker knows this much even of a store that is damaged.
+	my $outline;
+	if (!$self->{offline})
+	{
+		$outline = $member->try_sql(<<'SQL');
+SET statement_timeout = '5s';
+SELECT 'cluster ' || cluster_id || ', revision ' || revision || ', ' || keys || ' keys' FROM quorum.status
+SQL
+	}
 	return $class->new(unknown => $cause || 'the server has not answered', outline => $outline);
 }
 
+# ---------------------------------------------------------------------------
+# Comparing and describing
+
+# Is it known that the store never had a key, and has no users or roles?
 sub is_blank
 {
 	my ($self) = @_;
-	return !$self->{unknown} && $self->{revision} <= 1 && !any { %{ $self->{$_} } }
-	  qw(users roles logins);
+	return 0 if $self->{unknown} || $self->{revision} > 1;
+	return !%{ $self->{users} } && !%{ $self->{roles} } && !%{ $self->{logins} };
 }
 
+# Are both from the same cluster?  If one lacks the cluster's id, a common member decides.
 sub has_cluster_of
 {
 	my ($self, $other) = @_;
@@ -219,31 +379,56 @@ sub has_cluster_of
 	return any { $other->{members}{$_} } keys %{ $self->{members} };
 }
 
-# Names for a message.  They can have any bytes.
+# A name can have any bytes, and control characters must not reach the terminal.
+sub quote_name
+{
+	my ($name) = @_;
+	$name =~ s/([\0-\x1f\x7f])/sprintf('\x%02x', ord($1))/ge;
+	return "\"$name\"";
+}
+
+# Returns names as a list for a message: sorted, quoted, and cut short if they are many.
 sub listed
 {
 	my (@names) = @_;
-	return join(', ',
-		map { '"' . s/([\0-\x1f\x7f])/sprintf('\x%02x', ord($1))/ger . '"' } head(20, sort @names))
-	  . (@names > 20 ? ' and ' . (@names - 20) . ' more' : '');
+	my @shown = head(LISTED_NAMES, sort @names);
+	my $list = join(', ', map { quote_name($_) } @shown);
+	my $left_out = @names - @shown;
+	return $left_out ? "$list and $left_out more" : $list;
 }
 
-sub counted { my ($count, $noun) = @_; return "$count $noun" . ($count == 1 ? '' : 's') }
+sub count_in_words
+{
+	my ($count, $noun) = @_;
+	return $count == 1 ? "$count $noun" : "$count ${noun}s";
+}
 
+sub cluster_in_words
+{
+	my ($self) = @_;
+	return "cluster $self->{cluster}" if $self->{cluster};
+	my @member_names = values %{ $self->{members} };
+	return 'the cluster of ' . listed(@member_names) if @member_names;
+	return 'an unknown cluster';
+}
+
+# Returns the summary as a part of a sentence: "cluster 1a..., revision 7, 3 keys, 0 users, ..."
 sub in_words
 {
 	my ($self) = @_;
-	return $self->{outline} || "unknown contents ($self->{unknown})" if $self->{unknown};
-	my @members = values %{ $self->{members} };
-	return join(', ',
-		  $self->{cluster} ? "cluster $self->{cluster}"
-		: @members ? 'the cluster of ' . listed(@members)
-		: 'an unknown cluster',
+	if ($self->{unknown})
+	{
+		return $self->{outline} || "unknown contents ($self->{unknown})";
+	}
+	my $user_count = keys %{ $self->{users} };
+	my @parts = (
+		$self->cluster_in_words,
 		"revision $self->{revision}",
-		counted($self->{keys}, 'key'),
-		counted(scalar keys %{ $self->{users} }, 'user'),
-		'authentication ' . ($self->{auth} ? 'on' : 'off'),
-		$self->{has_wal} ? 'and the last writes of its WAL' : ());
+		count_in_words($self->{keys}, 'key'),
+		count_in_words($user_count, 'user'),
+		$self->{auth} ? 'authentication on' : 'authentication off');
+	push(@parts, 'and the last writes of its WAL') if $self->{has_wal};
+	return join(', ', @parts);
 }
 
 1;
