@@ -1,4 +1,8 @@
-# PgQuorum::Backup - the command "backup".
+# PgQuorum::Backup - the command "backup": saving the store as a snapshot file of etcd.
+#
+# A new backup replaces a file of the same name only when it is complete.  If the earlier file may
+# be worth more, for example because the cluster has lost its keys since, that is kept as
+# NAME.kept, NAME.kept2 and so on.  This is no error, so that a nightly script does not fail.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -11,101 +15,166 @@ use strict;
 use warnings;
 use Fcntl qw(O_WRONLY S_IWOTH);
 use File::Basename qw(basename dirname);
-use POSIX 'isatty';
+use POSIX qw(isatty STDOUT_FILENO STDERR_FILENO);
 use PgQuorum::Common;
 use PgQuorum::Contents;
 use PgQuorum::Export;
 use PgQuorum::Files;
 use PgQuorum::Lock;
 
-# Scripts and cron take any output for a problem.
-sub sum_up { my ($sentence) = @_; summary($sentence) if isatty(2); return }
+# Print a closing sentence and the time taken, but only at a terminal: scripts and cron take any
+# output for a problem.
+sub sum_up
+{
+	my ($sentence) = @_;
+	summary($sentence) if isatty(STDERR_FILENO);
+	return;
+}
 
+# Returns a size such as "37 kB" or "1.5 MB".
 sub size_in_words
 {
 	my ($bytes) = @_;
-	return $bytes < 1e6 ? sprintf('%.0f kB', $bytes / 1e3) : sprintf('%.1f MB', $bytes / 1e6);
+	return sprintf('%.0f kB', $bytes / 1e3) if $bytes < 1e6;
+	return sprintf('%.1f MB', $bytes / 1e6);
 }
 
-# Why new contents must not take the place of old ones; false if they are only a later state.
-sub objection
+# Compare the PgQuorum::Contents of two backups.  Returns why the old one must be kept, as the rest
+# of a sentence about it; empty if the new one is only a later state of the same cluster.
+sub reason_to_keep
 {
 	my ($old, $new) = @_;
 	return 'is not a backup that this command can read' if $old->{unknown} || $new->{unknown};
 	return 'is of another cluster' if !$old->has_cluster_of($new);
-	return 'has a later state'
-	  if ($old->{revision} <=> $new->{revision} || ($old->{index} // 0) <=> ($new->{index} // 0)) >
-	  0;
-	return $old->{keys} && !$new->{keys} && 'has keys, and the store has none';
+
+	# A change of users or roles raises only the index of the Raft log.
+	my $revision_order = $old->{revision} <=> $new->{revision};
+	my $index_order = ($old->{index} // 0) <=> ($new->{index} // 0);
+	return 'has a later state' if ($revision_order || $index_order) > 0;
+	return 'has keys, and the store has none' if $old->{keys} && !$new->{keys};
+	return '';
 }
 
-# Before a draft replaces a file that may be worth more, give that another name.  A nightly script
-# must not fail for it.  What was set aside earlier gives way by the same rule.
-sub set_aside
+# May a backup with these contents be kept at this path?  Yes if nothing is there, or a file of
+# this user that reason_to_keep() lets it replace.
+sub may_keep_at
 {
-	my ($name, $draft) = @_;
-	return if -l $name || !-s $name;
-	my ($old, $new) = map { PgQuorum::Contents->of_path($_) } $name, $draft;
-	my $objection = objection($old, $new) or return;
-	my ($kept, $number) = ("$name.kept", 1);
-	$kept = "$name.kept" . ++$number
-	  while lstat($kept) && (!-f _ || !-o _ || objection(PgQuorum::Contents->of_path($kept), $old));
-	remove_file($kept);
-	link_file($name, $kept);
-	warning("the earlier \"$name\" $objection, so it is kept as \"$kept\"\n  earlier: "
-		  . $old->in_words
-		  . "\n  now:     "
-		  . $new->in_words);
+	my ($path, $contents) = @_;
+	return 1 if !lstat($path);
+	return 0 if !-f _ || !-o _;
+	my $kept_earlier = PgQuorum::Contents->of_path($path);
+	return !reason_to_keep($kept_earlier, $contents);
+}
+
+# The file at $draft is about to replace that at $path.  Give that a second name if it must be kept.
+sub keep_earlier_backup
+{
+	my ($path, $draft) = @_;
+	return if -l $path || !-s $path;
+	my $old = PgQuorum::Contents->of_path($path);
+	my $new = PgQuorum::Contents->of_path($draft);
+	my $reason = reason_to_keep($old, $new);
+	return if !$reason;
+
+	my $kept_path = "$path.kept";
+	for (my $number = 2; !may_keep_at($kept_path, $old); $number++)
+	{
+		$kept_path = "$path.kept$number";
+	}
+	remove_file($kept_path);
+	link_file($path, $kept_path);
+	my @lines = (
+		"the earlier \"$path\" $reason, so it is kept as \"$kept_path\"",
+		'  earlier: ' . $old->in_words,
+		'  now:     ' . $new->in_words);
+	warning(join("\n", @lines));
 	return;
 }
 
-# Save the store in a file, a pipe, or the standard output for "-".  Only the owner may read a
-# new file: it has all values, and the hashes of the passwords.
-sub save
+# Write the snapshot to an open handle, which messages call $target.  Returns the number of bytes.
+sub write_snapshot
 {
-	my ($member, $name) = @_;
-	my $stream = sub { PgQuorum::Export::stream($member, @_, errors => \&relay) };
-	if ($name eq '-' || $name eq '/dev/stdout')
+	my ($member, $target, $out) = @_;
+	return PgQuorum::Export::stream($member, $target, $out, errors => \&relay);
+}
+
+sub save_to_stdout
+{
+	my ($member) = @_;
+	if (isatty(STDOUT_FILENO))
 	{
-		fail('the standard output is a terminal', 'Name a file, or use a pipe.') if isatty(1);
-		keep_stdout_for_data();
-		return $stream->('to the standard output', \*STDOUT);
+		fail('the standard output is a terminal', 'Name a file, or use a pipe.');
 	}
-	fail("\"$name\" is a folder", 'Name a file in it.') if -d $name;
-	# a pipe or a device must not be replaced
-	if (-e $name && !-f $name || $name =~ m{\A/dev/fd/})
+	keep_stdout_for_data();
+	return write_snapshot($member, 'to the standard output', \*STDOUT);
+}
+
+# Write into a pipe or a device, which must not be replaced.
+sub save_to_special_file
+{
+	my ($member, $path) = @_;
+
+	# Anybody may have put a pipe into a folder such as /tmp, to get the backup.
+	my $owner = (lstat($path))[4] // -1;
+	if ($owner != $> && $owner != 0)
 	{
-		# anybody may have put it into a folder such as /tmp, to get the backup
-		my $owner = (lstat($name))[4] // -1;
-		fail("\"$name\" belongs to another user, and is in a folder in which all may write",
-			'Choose another name, or write to "-".')
-		  if $owner != $> && $owner != 0 && (stat(dirname($name)))[2] & S_IWOTH;
-		sysopen(my $pipe, $name, O_WRONLY) or fail("could not open \"$name\": $!");
-		my $bytes = $stream->("\"$name\"", $pipe);
-		close($pipe) or fail("could not write \"$name\": $!");
-		return $bytes;
+		my $folder_mode = (stat(dirname($path)))[2];
+		if ($folder_mode & S_IWOTH)
+		{
+			fail("\"$path\" belongs to another user, and is in a folder in which all may write",
+				'Choose another name, or write to "-".');
+		}
 	}
-	PgQuorum::Lock::take(dirname($name) . '/.' . basename($name) . '.lock',
-		"another backup to \"$name\"");
-	my $bytes;
-	my $fill = sub {
-		my ($out, $draft) = @_;
-		$bytes = $stream->("\"$name\"", $out);
-		set_aside($name, $draft);
-		return 1;
-	};
-	replace_files({ name => $name, mode => oct(600), content => $fill })
-	  or fail("could not write \"$name\": $!");
-	sync_paths(dirname($name));
+
+	sysopen(my $out, $path, O_WRONLY) or fail("could not open \"$path\": $!");
+	my $bytes = write_snapshot($member, "\"$path\"", $out);
+	close($out) or fail("could not write \"$path\": $!");
 	return $bytes;
 }
 
+# Only the owner may read the new file: it has all values, and the hashes of the passwords.
+sub save_to_regular_file
+{
+	my ($member, $path) = @_;
+	my $lock_path = dirname($path) . '/.' . basename($path) . '.lock';
+	PgQuorum::Lock::take($lock_path, "another backup to \"$path\"");
+
+	my $bytes;
+	my $write_content = sub {
+		my ($out, $draft) = @_;
+		$bytes = write_snapshot($member, "\"$path\"", $out);
+		keep_earlier_backup($path, $draft);
+		return 1;
+	};
+	replace_files({ name => $path, mode => oct(600), content => $write_content })
+	  or fail("could not write \"$path\": $!");
+	sync_paths(dirname($path));
+	return $bytes;
+}
+
+# Save the store of a running member in a file, a pipe, a device, or for "-" the standard output.
+# Returns the number of bytes.  Ends the command if the backup is not complete.
+sub save
+{
+	my ($member, $path) = @_;
+	return save_to_stdout($member) if $path eq '-' || $path eq '/dev/stdout';
+	fail("\"$path\" is a folder", 'Name a file in it.') if -d $path;
+	my $is_special = (-e $path && !-f $path) || $path =~ m{\A/dev/fd/};
+	return save_to_special_file($member, $path) if $is_special;
+	return save_to_regular_file($member, $path);
+}
+
+# The command "backup"
 sub backup
 {
-	my ($member, undef, $name) = @_;
+	my ($member, undef, $path) = @_;
 	$member->must_run;
-	local @SIG{qw(INT TERM HUP)} = (sub { fail('the backup was interrupted') }) x 3;
-	sum_up('Saved ' . size_in_words(save($member, $name)) . '.');
+
+	# Unlike death by a signal, fail() removes the incomplete file.
+	my $on_signal = sub { fail('the backup was interrupted') };
+	local @SIG{qw(INT TERM HUP)} = ($on_signal) x 3;
+	my $bytes = save($member, $path);
+	sum_up('Saved ' . size_in_words($bytes) . '.');
 	return;
 }
 

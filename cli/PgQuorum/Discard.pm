@@ -1,4 +1,11 @@
-# PgQuorum::Discard - what happens before data goes: say which, ask, and keep a copy.
+# PgQuorum::Discard - before a command discards data: say which, ask, and keep a copy.
+#
+# A copy is a snapshot file of the member's store, which "pg_quorum restore" can load.  Its name
+# is MEMBER@NUMBER-DATE.snapshot.  The numbers give the order, since the clock may be wrong.
+# Routine commands put their copies into a "series" of their own, whose names begin with
+# MEMBER+SERIES, so that these do not push the others out.
+#
+# A $store here is the PgQuorum::Contents of the member.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,6 +16,7 @@ package PgQuorum::Discard;
 
 use strict;
 use warnings;
+use Fcntl 'SEEK_END';
 use List::Util qw(head max min);
 use POSIX 'strftime';
 use PgQuorum::Child;
@@ -19,132 +27,208 @@ use PgQuorum::Files;
 use PgQuorum::Member;
 use PgQuorum::Volume;
 
-# How many copies are kept for each name of a member
+# How many copies are kept for each name of a member, and each series
 use constant COPIES => 5;
 
-# A folder of this user, which "destroy" leaves alone.  In a container, only the data directory lasts.
-sub folder
+# By default a member keeps an eighth of its volume free, within these limits
+# (src/member/volume/disks.c).
+use constant { LEAST_RESERVE_BYTES => 48 * 2**20, MOST_RESERVE_BYTES => 256 * 2**20 };
+
+use constant INFINITY => 9**9**9;
+
+# The folder for the copies.  It belongs to this user, and "destroy" leaves it alone.
+sub folder_for_copies
 {
 	my ($member) = @_;
-	return $member->shown . '/discarded'
-	  if $member->is_launched && -o $member->shown && -o $member->{data_dir};
+
+	# "pg_quorum etcd" may run in a container, where only the data directory lasts.
+	if ($member->is_launched && -o $member->shown && -o $member->{data_dir})
+	{
+		return $member->shown . '/discarded';
+	}
 	my $home = PgQuorum::Member::home();
-	return ($home eq PgQuorum::Member::ROOTS_HOME ? '/var/lib/pg_quorum' : $home) . '/.discarded';
+	return '/var/lib/pg_quorum/.discarded' if $home eq PgQuorum::Member::ROOTS_HOME;
+	return "$home/.discarded";
 }
 
-# The free bytes beyond the default reserve of a member (src/member/volume/disks.c)
+# Returns how many bytes can be written into a folder without taking the reserve of a member on
+# the same volume.  That may be negative, and is infinite if the file system does not tell.
 sub spare_bytes
 {
 	my ($folder) = @_;
 	my $space = PgQuorum::Volume::space($folder);
-	return 9**9**9 if !defined $space->{free};
-	return $space->{free} - max(48 * 2**20, min($space->{size} / 8, 256 * 2**20));
+	return INFINITY if !defined $space->{free};
+	my $reserve = max(LEAST_RESERVE_BYTES, min($space->{size} / 8, MOST_RESERVE_BYTES));
+	return $space->{free} - $reserve;
 }
 
-sub digest_of
+# The digest at the end of a snapshot file; undef if it cannot be read
+sub stored_digest
 {
 	my ($path) = @_;
-	my $in;
-	open($in, '<:raw', $path) or return $path;    ## no critic (RequireBriefOpen)
-	seek($in, -PgQuorum::Export::DIGEST_BYTES(), 2) or return $path;
-	return read_all($in) // $path;
+	open(my $in, '<:raw', $path) or return;    ## no critic (RequireBriefOpen)
+	seek($in, -PgQuorum::Export::DIGEST_BYTES(), SEEK_END) or return;
+	return read_all($in);
 }
 
-# Returns the path of the copy.  The copies are numbered, since the clock may be wrong.
-sub save
+sub have_same_digest
 {
-	my ($member, $store, $spared, $series) = @_;
-	my $name = join('+', $member->{name}, $series // ());
-	my $folder = folder($member);
-	make_folder($folder, oct(700));
-	my %number =
-	  map { /\A\Q$name\E@(\d+)-[\d-]+\.snapshot(?:\.new-\w+)?\z/ ? ("$folder/$_" => $1) : () }
-	  files_in($folder);
-	remove_file($_) for grep { !/\.snapshot\z/ } keys %number;
-	my @older = sort { $number{$a} <=> $number{$b} } grep { /\.snapshot\z/ } keys %number;
-	my $path =
-		"$folder/$name\@"
-	  . (@older ? $number{ $older[-1] } + 1 : 1)
-	  . strftime('-%Y-%m-%d.snapshot', localtime);
+	my ($one_path, $other_path) = @_;
+	my $one = stored_digest($one_path);
+	my $other = stored_digest($other_path);
+	return defined $one && defined $other && $one eq $other;
+}
 
-	# the server sorts the store in temporary files, perhaps on the same disk
-	my ($size, $has_leader) =
-	  $store->{offline}
-	  ? ()
-	  : split(/\|/,
-		$member->try_sql('SELECT size_in_use, leader IS NOT NULL FROM quorum.status') // '');
-	my $room = spare_bytes($folder) - ($size || 0);
-	fail("there is too little room in \"$folder\"") if $room < ($size || 0);
-	my $fill = sub {
-		PgQuorum::Export::stream(
-			$member, "\"$path\"", $_[0], %$store{'offline'},
-			own => ($has_leader // '') ne 't',
+# The copies whose names begin with $stem, the oldest first, as hashes with "path" and "number".
+# It removes the incomplete ones that a killed command has left.
+sub tidy_and_list_copies
+{
+	my ($folder, $stem) = @_;
+	my @copies;
+	for my $name (files_in($folder))
+	{
+		my ($number, $draft_suffix) = $name =~ /\A\Q$stem\E@(\d+)-[\d-]+\.snapshot(\.new-\w+)?\z/;
+		next if !defined $number;
+		if ($draft_suffix)
+		{
+			remove_file("$folder/$name");
+		}
+		else
+		{
+			push(@copies, { path => "$folder/$name", number => $number });
+		}
+	}
+	my @sorted = sort { $a->{number} <=> $b->{number} } @copies;
+	return @sorted;
+}
+
+# Save the store at a path in a folder.  Ends the process if that fails, or the room is too little.
+sub write_copy
+{
+	my ($member, $store, $folder, $path) = @_;
+	my ($store_bytes, $has_leader) = (0, 0);
+	if (!$store->{offline})
+	{
+		my $row = $member->try_sql('SELECT size_in_use, leader IS NOT NULL FROM quorum.status');
+		my @columns = split(/\|/, $row // '');
+		$store_bytes = $columns[0] || 0;
+		$has_leader = ($columns[1] // '') eq 't';
+	}
+
+	# The server sorts the store in temporary files, perhaps on the same disk.
+	my $room = spare_bytes($folder) - $store_bytes;
+	fail("there is too little room in \"$folder\"") if $room < $store_bytes;
+
+	my $write_content = sub {
+		my ($out) = @_;
+		return PgQuorum::Export::stream(
+			$member, "\"$path\"", $out,
+			offline => $store->{offline},
+			serializable => !$has_leader,
 			room => $room);
 	};
-	replace_files({ name => $path, mode => oct(600), content => $fill })
+	replace_files({ name => $path, mode => oct(600), content => $write_content })
 	  or fail("could not write \"$path\": $!");
 	sync_paths($folder);
+	return;
+}
 
-	# a command that is repeated must not push the other copies out
-	if (@older && digest_of($older[-1]) eq digest_of($path))
+# Make a copy, remove the oldest ones except the file $spared, and return the path of the copy.
+sub save_copy
+{
+	my ($member, $store, $spared, $series) = @_;
+	my $stem = defined $series ? "$member->{name}+$series" : $member->{name};
+	my $folder = folder_for_copies($member);
+	make_folder($folder, oct(700));
+	my @earlier = tidy_and_list_copies($folder, $stem);
+	my $latest = $earlier[-1];
+	my $number = $latest ? $latest->{number} + 1 : 1;
+	my $date = strftime('%Y-%m-%d', localtime);
+	my $path = "$folder/$stem\@$number-$date.snapshot";
+	write_copy($member, $store, $folder, $path);
+
+	# A command that is repeated must not push the other copies out.
+	if ($latest && have_same_digest($latest->{path}, $path))
 	{
 		remove_file($path);
-		return $older[-1];
+		return $latest->{path};
 	}
-	remove_file($_) for grep { !is_same_file($_, $spared // $path) } head(1 - COPIES, @older);
+
+	my $surplus = max(0, @earlier + 1 - COPIES);
+	for my $old (head($surplus, @earlier))
+	{
+		remove_file($old->{path}) if !is_same_file($old->{path}, $spared // $path);
+	}
 	return $path;
 }
 
+# save_copy() in a child process, since a failure ends the process.  Returns the path, or undef and
+# the cause.
+sub try_to_save_copy
+{
+	my (@arguments) = @_;
+	my $save = sub { return write_all(\*STDOUT, save_copy(@arguments)) };
+	my $child = PgQuorum::Child->start($save, output => \my $path, errors => \my $errors);
+	return $path if $child->finish == 0;
+	return (undef, $child->error) if defined $child->error;
+
+	# These are the message and the hint of fail().
+	my @messages = $errors =~ /(?:pg_quorum|Hint): (.*)/g;
+	return (undef, join(': ', @messages) || 'it was interrupted');
+}
+
 # Keep a copy of the member's store, and say where it is or why there is none.  Returns whether
-# there is one.
+# there is one.  All arguments after the member may be missing; see announce() for the last two.
 sub keep
 {
-	my ($member, $store, @how) = @_;
+	my ($member, $store, $spared, $series) = @_;
 	$store //= PgQuorum::Contents->of_member($member);
-	my $cause = $store->{unknown};
+	my ($path, $cause) = (undef, $store->{unknown});
 	if (!defined $cause)
 	{
 		progress('keeping a copy');
-		# in a child, since a failure ends the process
-		my $child = PgQuorum::Child->start(
-			sub { write_all(\*STDOUT, save($member, $store, @how)) },
-			output => \my $path,
-			errors => \my $errors);
-		if ($child->finish == 0)
-		{
-			say_line("A copy is kept in \"$path\", for \"pg_quorum restore\".");
-			return 1;
-		}
-		$cause = $child->error
-		  // (join(': ', $errors =~ /(?:pg_quorum|Hint): (.*)/g) || 'it was interrupted');
+		($path, $cause) = try_to_save_copy($member, $store, $spared, $series);
 	}
-	plan("No copy is kept: $cause.");
-	return 0;
+	if (!defined $path)
+	{
+		plan("No copy is kept: $cause.");
+		return 0;
+	}
+	say_line("A copy is kept in \"$path\", for \"pg_quorum restore\".");
+	return 1;
 }
 
-# Returns only if the command may go on.  Besides the arguments of confirm():
+# Call this before a member's data is discarded.  It says what will happen and what the store has,
+# asks, and keeps a copy.  Returns only if the command may go on.  %how has the arguments of
+# confirm() in Common.pm, and these:
 #
-#   plan     sentences that say what will happen
-#   store    its Contents, if the plan has told them
+#   plan     a reference to sentences that say what will happen
+#   store    the PgQuorum::Contents of the member, if the plan describes them already
 #   spared   a file that must stay, even if it is the oldest copy
-#   series   for routine copies, which must not push the others out
+#   series   the name of a series for the copy
 sub announce
 {
 	my ($member, $option, %how) = @_;
-	my $store = $how{store} // ($member->is_made ? PgQuorum::Contents->of_member($member) : undef);
+	my $store = $how{store};
+	$store = PgQuorum::Contents->of_member($member) if !$store && $member->is_made;
 	my $has_data = $store && !$store->is_blank;
-	plan(
-		@{ $how{plan} // [] },
-		$has_data && !$how{store}
-		? "The store of member \"$member->{name}\": " . $store->in_words . '.'
-		: ());
-	my $is_readable = $has_data && !$store->{unknown};
-	keep($member, $store) if $has_data && !$is_readable;
-	confirm($option, %how);
 
-	# Clients write while the person thinks, who may have counted on the copy.
-	confirm($option, optional => 1, %how{qw(if_typed otherwise)})
-	  if $is_readable && !keep($member, $store, @how{qw(spared series)});
+	my @sentences = @{ $how{plan} // [] };
+	if ($has_data && !$how{store})
+	{
+		push(@sentences, "The store of member \"$member->{name}\": " . $store->in_words . '.');
+	}
+	plan(@sentences);
+
+	# If the store cannot be read, the person learns before the question that there is no copy.
+	keep($member, $store) if $has_data && $store->{unknown};
+	confirm($option, %how);
+	return if !$has_data || $store->{unknown};
+
+	# The copy comes after the question, since clients write while the person thinks.  If it fails,
+	# ask again: the answer may have counted on it.
+	return if keep($member, $store, $how{spared}, $how{series});
+	confirm($option, optional => 1, if_typed => $how{if_typed}, otherwise => $how{otherwise});
 	return;
 }
 

@@ -1,6 +1,9 @@
-# PgQuorum::Export - reading the store of a member, whether that runs or not.
+# PgQuorum::Export - reading a member's store with quorum.export(), whether it runs or not.
 #
 # A stopped member is read in single-user mode.  If it were started, it would vote and serve.
+#
+# As in etcd, a "serializable" read takes the member's own state, without asking a majority
+# whether that is up to date.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -16,6 +19,7 @@ use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Files;
 
+# A snapshot file ends with the SHA-256 of all that comes before.
 use constant DIGEST_BYTES => 32;
 
 # In the catalog of the first release, quorum.export() has no argument "format".
@@ -27,7 +31,8 @@ DO $$ BEGIN
 END $$;
 SQL
 
-# A backup is wanted most when the majority is lost.
+# A backup is wanted most when the majority is lost.  This tries a read that needs one.  If there
+# is none, it warns, and switches on backup.serializable, a variable of the session.
 my $CHOOSE_STATE = <<'SQL';
 SET pg_quorum.request_timeout = '5s';
 SET backup.serializable = off;
@@ -54,69 +59,115 @@ END $$;
 SET pg_quorum.request_timeout = '10min';
 SQL
 
-# Call a function for each row of quorum.export().  Returns the cause if that has failed.
+# The command that runs the server of a stopped member in single-user mode
+sub single_user_command
+{
+	my ($member) = @_;
+	my @settings =
+	  qw(exit_on_error=on search_path=pg_catalog quorum.prefix= lc_messages=C log_destination=stderr);
+	my @options = map { ('-c', $_) } @settings;
+	return ("$member->{bin}/postgres", '--single', '-D', $member->config_folder, @options,
+		'postgres');
+}
+
+# The first error among the server's messages, or else their first line
+sub cause_in
+{
+	my ($messages) = @_;
+	my ($error) = $messages =~ /(?:ERROR|FATAL|PANIC): +(.*)/;
+	return $error if defined $error;
+	return $messages =~ s/\n.*//sr;
+}
+
+# Call a function with the bytes of each row of quorum.export().  Returns nothing after a success,
+# and otherwise the cause, which may be empty.
 #
-#   arguments  of the call
-#   limit      of the rows
-#   before     statements to execute first
-#   offline    the member is stopped
-#   errors     a function for the server's messages
+#   arguments   those of quorum.export(), as SQL
+#   limit       the most rows that are read
+#   before      statements to execute first
+#   offline     the member is stopped
+#   errors      a function that gets each line of the server's messages; the cause then lacks them
 sub each_row
 {
-	my ($member, $take, %how) = @_;
-	my @queries = (
-		REQUIRE_EXTENSION, $REQUIRE_FORMAT, $how{before} // (),
-		"COPY (SELECT encode(quorum.export($how{arguments}), 'hex') LIMIT "
-		  . ($how{limit} // 'ALL')
-		  . ') TO STDOUT');
-	my @command =
-	   !$how{offline}
-	  ? $member->psql(map { ('-c', $_) } @queries)
-	  : (
-		"$member->{bin}/postgres",
-		'--single',
-		'-D',
-		$member->config_folder,
-		(   map { ('-c', $_) }
-			  qw(exit_on_error=on search_path=pg_catalog quorum.prefix= lc_messages=C log_destination=stderr)
-		),
-		'postgres');
-	$member->remove_stale_lock if $how{offline};
-	my $errors = '';
+	my ($member, $on_row, %how) = @_;
+	my $limit = $how{limit} // 'ALL';
+	my @queries = (REQUIRE_EXTENSION, $REQUIRE_FORMAT);
+	push(@queries, $how{before}) if defined $how{before};
+	push(@queries,
+		"COPY (SELECT encode(quorum.export($how{arguments}), 'hex') LIMIT $limit) TO STDOUT");
+
+	my @command;
+	if ($how{offline})
+	{
+		@command = single_user_command($member);
+		$member->remove_stale_lock;
+	}
+	else
+	{
+		@command = $member->psql(map { ('-c', $_) } @queries);
+	}
+
+	my $on_line = sub {
+		my ($line) = @_;
+
+		# Single-user mode prints its prompt before the first row.
+		my ($digits) = $line =~ /\A(?:backend> )*([0-9a-f]+)$/;
+		$on_row->(pack('H*', $digits)) if defined $digits;
+		return;
+	};
+	my $messages = '';
 	my $child = PgQuorum::Child->start(
 		[ as_user($member->{user}, @command) ],
 		lines => 1,
-		errors => $how{errors} // \$errors,
-		output => sub {
-			my ($digits) = $_[0] =~ /\A(?:backend> )*([0-9a-f]+)$/ or return;
-			$take->(pack('H*', $digits));
-		});
-	$child->feed(join('', map { tr/\n/ /r . "\n" } @queries)) if $how{offline};
+		output => $on_line,
+		errors => $how{errors} // \$messages);
+	if ($how{offline})
+	{
+		# Single-user mode takes each line for a whole query.
+		my @lines = map { tr/\n/ /r } @queries;
+		$child->feed(join("\n", @lines) . "\n");
+	}
 	return if $child->finish == 0;
-	return $child->error // ($errors =~ /(?:ERROR|FATAL|PANIC): +(.*)/)[0] // $errors =~ s/\n.*//sr;
+	return $child->error // cause_in($messages);
 }
 
-# Write a snapshot file to a handle, and return the number of bytes.  With "own", the member does
-# not ask the others whether it is up to date.  "room" limits the bytes.
+# Write the store as a snapshot file of etcd to an open handle, which messages call $target.
+# Returns the number of bytes.  Ends the command unless all is written, and fits its digest.
+#
+#   serializable      do not try to reach a majority first
+#   room              end the command when more bytes than this have been written
+#   offline, errors   as for each_row()
 sub stream
 {
 	my ($member, $target, $out, %how) = @_;
-	my ($sha, $tail, $bytes) = (Digest::SHA->new(256), '', 0);
-	my $take = sub {
+	my $sha = Digest::SHA->new(256);
+	my $bytes = 0;
+
+	# The last DIGEST_BYTES so far.  They are hashed only when more follow.
+	my $tail = '';
+
+	my $write_piece = sub {
 		my ($piece) = @_;
 		fail("there is too little room for $target") if defined $how{room} && $bytes > $how{room};
 		write_all($out, $piece) or fail("could not write $target: $!");
+		$bytes += length($piece);
 		$tail .= $piece;
-		$sha->add(substr($tail, 0, -DIGEST_BYTES(), ''));
-		progress('saving, megabytes', ($bytes += length($piece)) >> 20);
+		my $before_tail = substr($tail, 0, -DIGEST_BYTES(), '');
+		$sha->add($before_tail);
+		progress('saving, megabytes', $bytes >> 20);
+		return;
 	};
 	my $cause = each_row(
-		$member, $take, %how,
-		before => $how{own} ? 'SET backup.serializable = on' : $CHOOSE_STATE,
+		$member, $write_piece,
 		arguments =>
-		  q{serializable => current_setting('backup.serializable')::boolean, format => 'etcd'});
-	fail($bytes ? 'the backup is not complete' : 'nothing was saved', $cause || undef)
-	  if defined $cause;
+		  q{serializable => current_setting('backup.serializable')::boolean, format => 'etcd'},
+		before => $how{serializable} ? 'SET backup.serializable = on' : $CHOOSE_STATE,
+		offline => $how{offline},
+		errors => $how{errors});
+	if (defined $cause)
+	{
+		fail($bytes ? 'the backup is not complete' : 'nothing was saved', $cause || undef);
+	}
 	fail('the backup is damaged: its digest does not match its contents') if $sha->digest ne $tail;
 	return $bytes;
 }

@@ -1,4 +1,12 @@
-# PgQuorum::History - how much history the cluster keeps.
+# PgQuorum::History - the command "history": how many old revisions the cluster keeps.
+#
+# The leader compacts the store according to the cluster's retention, which is a text in one of
+# the forms of quorum.set_retention():
+#
+#   "30m", "7d"        a time, with the unit s, m, h or d
+#   "1000 revisions"   a number of revisions
+#   "all"              nothing is compacted
+#   ""                 none was ever chosen, which has the same effect
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,125 +21,181 @@ use POSIX 'ceil';
 use PgQuorum::Common;
 use PgQuorum::Discard;
 use PgQuorum::Majority;
+use PgQuorum::Member;
 
 # For new clusters
-use constant DEFAULT => '1d';
+use constant DEFAULT_RETENTION => '1d';
 
-my %UNITS = (s => 'second', m => 'minute', h => 'hour', d => 'day');
-my %SECONDS = (s => 1, m => 60, h => 3600, d => 86_400);
+# The beginning of the message of a failure
+use constant UNCHANGED => 'the amount of history was not changed';
 
-# An amount as people write it, in the form of quorum.set_retention()
-sub parse
+my %NAME_OF_UNIT = (s => 'second', m => 'minute', h => 'hour', d => 'day');
+my %SECONDS_OF_UNIT = (s => 1, m => 60, h => 3600, d => 86_400);
+
+# The retention for a number and a unit as people write it, in lower case; nothing for other units
+sub retention_of
+{
+	my ($number, $unit) = @_;
+	return "$number revisions" if $unit =~ /\Arev(?:ision)?s?\z/;
+	return ceil($number * 365 / 12) . 'd' if $unit =~ /\Amo(?:n|nth)?s?\z/;
+	return ($number * 365) . 'd' if $unit =~ /\A(?:y|yrs?|years?)\z/;
+	return ($number * 7) . 'd' if $unit =~ /\Aw(?:eeks?)?\z/;
+	if ($unit =~ /\A(?:[smhd]|(?:sec|second|min|minute|hr|hour|day)s?)\z/)
+	{
+		return $number . substr($unit, 0, 1);
+	}
+	return;
+}
+
+# The retention for the arguments of the command.  Ends the command if they are none.
+sub parse_retention
 {
 	my ($text) = @_;
 	return 'all' if $text =~ /\A(?:all|off|forever)\z/i;
 	my ($number, $unit) = lc($text) =~ /\A\s*0*([1-9]\d*)\s*([a-z]*)\s*\z/a;
 	if (defined $number)
 	{
-		fail("\"$text\" has no unit", "Write \"${number}h\" for hours, or \"$number revisions\".")
-		  if $unit eq '';
-		return "$number revisions" if $unit =~ /\Arev(?:ision)?s?\z/;
+		if ($unit eq '')
+		{
+			fail("\"$text\" has no unit",
+				"Write \"${number}h\" for hours, or \"$number revisions\".");
+		}
+
+		# Releases took a capital M for minutes.  That stands where it cannot mean months, since a
+		# year is the longest retention.
 		if ($text =~ /\d\s*M\s*\z/)
 		{
-			# Releases took it for minutes.  That stands where it cannot be months: a year is the most.
 			$unit = $number > 12 ? 'minutes' : 'months';
 			warning("\"$text\" is taken as $unit; write \"min\" or \"month\" to be clear");
 		}
-		return ceil($number * 365 / 12) . 'd' if $unit =~ /\Amo(?:n|nth)?s?\z/;
-		return $number * 365 . 'd' if $unit =~ /\A(?:y|yrs?|years?)\z/;
-		return $number * 7 . 'd' if $unit =~ /\Aw(?:eeks?)?\z/;
-		return $number . substr($unit, 0, 1)
-		  if $unit =~ /\A(?:[smhd]|(?:sec|second|min|minute|hr|hour|day)s?)\z/;
+		my $retention = retention_of($number, $unit);
+		return $retention if defined $retention;
 	}
 	return fail(
 		"\"$text\" is not an amount of history",
-		'Write a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".'
-	);
+		'Write a time such as 30min, 12h, 7d or 1month, '
+		  . 'a number such as "10000 revisions", or "all".');
 }
 
+sub keeps_all
+{
+	my ($retention) = @_;
+	return $retention eq 'all' || $retention eq '';
+}
+
+sub counts_revisions
+{
+	my ($retention) = @_;
+	return scalar($retention =~ /revisions/);
+}
+
+# What a retention keeps, as the object of a sentence
 sub in_words
 {
-	my ($amount) = @_;
-	return 'all history' if $amount eq 'all' || $amount eq '';
-	return "the history of the last $amount" if $amount =~ /revisions/;
-	my ($number, $unit) = $amount =~ /(\d+)(.)/;
-	return 'the history of the last ' . ($number == 1 ? $UNITS{$unit} : "$number $UNITS{$unit}s");
+	my ($retention) = @_;
+	return 'all history' if keeps_all($retention);
+	return "the history of the last $retention" if counts_revisions($retention);
+	my ($number, $unit) = $retention =~ /(\d+)(.)/;
+	return "the history of the last $NAME_OF_UNIT{$unit}" if $number == 1;
+	return "the history of the last $number $NAME_OF_UNIT{$unit}s";
 }
 
-# May the new amount keep less than the old one?  A time and a number cannot be compared.
-sub may_be_less
+# The seconds of a time, or the number of revisions
+sub magnitude
+{
+	my ($retention) = @_;
+	my ($number, $unit) = $retention =~ /(\d+)(.)/;
+	return $number * ($SECONDS_OF_UNIT{$unit} // 1);
+}
+
+# May a new retention keep less than the old one?
+sub may_keep_less
 {
 	my ($new, $old) = @_;
-	return $new ne 'all' if grep { !/\d/ } $new, $old;
-	return 1 if $new =~ /revisions/ xor $old =~ /revisions/;
-	my ($after, $before) = map { /(\d+)(.)/ && $1 * ($SECONDS{$2} // 1) } $new, $old;
-	return $after < $before;
+	return 0 if keeps_all($new);
+	return 1 if keeps_all($old);
+
+	# A time and a number of revisions cannot be compared.
+	return 1 if counts_revisions($new) != counts_revisions($old);
+	return magnitude($new) < magnitude($old);
 }
 
-sub choose
+sub set_retention
 {
-	my ($member, $amount) = @_;
-	PgQuorum::Majority::change(
-		$member,
-		'the amount of history was not changed',
-		'SELECT quorum.set_retention(' . PgQuorum::Member::quote($amount) . ')');
+	my ($member, $retention) = @_;
+	my $literal = PgQuorum::Member::quote($retention);
+	PgQuorum::Majority::change($member, UNCHANGED, "SELECT quorum.set_retention($literal)");
 	return;
 }
 
-# Refuse what choose() would, and return the present amount.
-# The function looks at the amount before it looks at the transaction.
-sub check
+# End the command if the server would refuse a retention, and return the present one.  Nothing is
+# changed: quorum.set_retention() checks its argument before it notices a read-only transaction.
+sub try_retention
 {
-	my ($member, $amount) = @_;
-	return PgQuorum::Majority::change(
-		$member,
-		'the amount of history was not changed',
-		"BEGIN READ ONLY; DO \$\$ BEGIN PERFORM quorum.set_retention('$amount'); EXCEPTION WHEN read_only_sql_transaction THEN NULL; END \$\$; ROLLBACK;"
-		  . 'SELECT quorum.retention()');
+	my ($member, $retention) = @_;
+	my $sql =
+		"BEGIN READ ONLY; DO \$\$ BEGIN PERFORM quorum.set_retention('$retention'); "
+	  . 'EXCEPTION WHEN read_only_sql_transaction THEN NULL; END $$; ROLLBACK;'
+	  . 'SELECT quorum.retention()';
+	return PgQuorum::Majority::change($member, UNCHANGED, $sql);
 }
 
-# For "create".  A backup may have brought an amount along.
+# Set the retention.  If that may discard history, first ask, and keep a copy of the store.
+sub change_retention
+{
+	my ($member, $option, $retention) = @_;
+	my $present = try_retention($member, $retention);
+	if (may_keep_less($retention, $present))
+	{
+		my $new_words = in_words($retention);
+		my $present_words = in_words($present);
+		my @plan = (
+			"The cluster will keep $new_words, in place of $present_words.",
+			'Older versions of keys will be removed for good, on all members. '
+			  . 'The keys themselves stay.');
+		PgQuorum::Discard::announce(
+			$member, $option,
+			plan => \@plan,
+			series => 'history',
+			optional => 1,
+			if_typed => 1,
+			otherwise => UNCHANGED);
+	}
+	set_retention($member, $retention);
+	return;
+}
+
+# For "create": give a new cluster the default retention, unless a restored backup has brought one
+# along, and say what it keeps.  Ends the command if that fails.
 sub begin
 {
 	my ($member) = @_;
-	my $amount = $member->sql('SELECT quorum.retention()');
-	choose($member, $amount = DEFAULT) if $amount eq '';
-	say_line('The cluster keeps ' . in_words($amount) . '; "pg_quorum history" changes that.');
+	my $retention = $member->sql('SELECT quorum.retention()');
+	if ($retention eq '')
+	{
+		$retention = DEFAULT_RETENTION;
+		set_retention($member, $retention);
+	}
+	say_line('The cluster keeps ' . in_words($retention) . '; "pg_quorum history" changes that.');
 	return;
 }
 
+# The command "history": set the retention if there are arguments, and show it.
 sub command
 {
 	my ($member, $option, @words) = @_;
-	my $amount = @words ? parse("@words") : undef;
+	my $retention = @words ? parse_retention("@words") : undef;
 	$member->must_run;
-	my $own = $member->sql('SHOW pg_quorum.auto_compaction_retention');
-	warning(
-		"while this member leads, its own setting pg_quorum.auto_compaction_retention = '$own' counts instead of the cluster's choice"
-	) if $own =~ /[1-9]/;
-	if (defined $amount)
+	my $own_setting = $member->sql('SHOW pg_quorum.auto_compaction_retention');
+	if ($own_setting =~ /[1-9]/)
 	{
-		my $present = check($member, $amount);
-		PgQuorum::Discard::announce(
-			$member, $option,
-			optional => 1,
-			if_typed => 1,
-			series => 'history',
-			otherwise => 'the amount of history was not changed',
-			plan => [
-				'The cluster will keep '
-				  . in_words($amount)
-				  . ', in place of '
-				  . in_words($present) . '.',
-				'Older versions of keys will be removed for good, on all members. The keys themselves stay.'
-			]) if may_be_less($amount, $present);
-		choose($member, $amount);
+		warning('while this member leads, its own setting pg_quorum.auto_compaction_retention = '
+			  . "'$own_setting' counts instead of the cluster's choice");
 	}
-	say_line(
-		'The cluster keeps '
-		  . in_words(
-			$member->answer('the amount of history is not known', 'SELECT quorum.retention()'))
-		  . '.');
+	change_retention($member, $option, $retention) if defined $retention;
+	my $present =
+	  $member->answer('the amount of history is not known', 'SELECT quorum.retention()');
+	say_line('The cluster keeps ' . in_words($present) . '.');
 	return;
 }
 

@@ -1,8 +1,23 @@
-# PgQuorum::Import - gives a backup to quorum.import(), and tells what has come of it.
+# PgQuorum::Import - loading a backup with quorum.import(), and telling what has come of it.
 #
-# The server reports each chunk before it sends it to the members.  That shows the progress,
-# and whether the last step may have been taken.  And when this process is killed, the next
-# report ends psql, and with it the import.
+# One psql copies the file into a temporary table, and then calls the function.  The server checks
+# the backup, and sends it to the members in chunks.  Only the last chunk replaces the store.
+#
+# The server reports each chunk in a debug message before it sends it.  That shows the progress,
+# and after a failure whether the last chunk may have gone out.  And when this process is killed,
+# the next message ends psql, and with it the import.
+#
+# $import is a hash with what is known so far:
+#
+#   has_begun          psql has got as far as the call
+#   is_before_last     the last chunk that the server has reported is not the final one
+#   has_failed_early   the server has reported an error at such a time
+#   is_replaced        the server has reported that the store is replaced
+#   sqlstate           that of the call
+#   revision           its result
+#   messages           the other output of psql, for the operator
+#   is_interrupted     this process has got a signal
+#   has_resent_sigint  psql has got a second SIGINT for that
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -20,7 +35,14 @@ use PgQuorum::Snapshot;
 
 my @SIGNALS = qw(INT TERM HUP);
 
-# The server's hints name the arguments of import(), not the options of a command.
+use constant { SUCCESSFUL_COMPLETION => '00000', CONNECTION_FAILURE => '08006' };
+
+# These SQLSTATEs can come after the last chunk was proposed: a lost connection (class 08), and a
+# cancel or a shutdown (class 57), except cannot_connect_now.
+my $UNCERTAIN_SQLSTATE = qr/^(?:08|57(?!P03))/;
+
+# By the reason of the error.  The server's own hints name the arguments of quorum.import(), not
+# the options of a command.
 my %HINT_FOR = (
 	import_not_empty =>
 	  'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
@@ -28,8 +50,9 @@ my %HINT_FOR = (
 	  'Add "--revision bump", or a greater revision, to restore them as later ones.',
 	import_damaged => 'Take another backup.');
 
-# With cluster version 1 and many keys, the last step of an import takes longer than other calls may.
-my $BEFORE = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
+# What psql gets before the rows.  With cluster version 1 and many keys, the last step of an import
+# takes longer than the usual timeout.
+my $SCRIPT_BEFORE_ROWS = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
 SET pg_quorum.request_timeout = '10min';
 SET client_connection_check_interval = '100ms';
 CREATE TEMP TABLE snapshot (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);
@@ -37,83 +60,155 @@ ALTER TABLE snapshot ALTER chunk SET STORAGE EXTERNAL;
 COPY snapshot (chunk) FROM STDIN;
 SQL
 
-sub send_file
+# What psql gets after the rows.  It prints "begins" before the call, and "ends" with the outcome.
+sub script_after_rows
 {
-	my ($run, $child, $file, $arguments) = @_;
-	$child->feed($BEFORE);
-	PgQuorum::Snapshot::each_row(
-		$file,
-		sub {
-			$child->feed('\\\\x' . unpack('H*', $_[0]) . "\n") if !$run->{interrupted};
-			progress('sending', tell($file->{in}), $file->{size});
-		});
-	$child->feed("\\.\nSET client_min_messages = debug1;\n\\warn begins\n\\set ON_ERROR_STOP off\n"
-		  . "SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset\n"
-		  . "\\warn ends :SQLSTATE :revision\n")
-	  if !$run->{interrupted};
+	my ($revision, $replace) = @_;
+	my $arguments = "revision => '$revision', replace => " . ($replace ? 'true' : 'false');
+	return <<"SQL";
+\\.
+SET client_min_messages = debug1;
+\\warn begins
+\\set ON_ERROR_STOP off
+SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset
+\\warn ends :SQLSTATE :revision
+SQL
+}
+
+# Give psql all of its input.  After a signal it gets no more, and so makes no call.
+sub send_input
+{
+	my ($import, $child, $file, $final_script) = @_;
+	$child->feed($SCRIPT_BEFORE_ROWS);
+	my $send_row = sub {
+		my ($row) = @_;
+		$child->feed('\\\\x' . unpack('H*', $row) . "\n") if !$import->{is_interrupted};
+		progress('sending', tell($file->{in}), $file->{size});
+		return;
+	};
+	PgQuorum::Snapshot::each_row($file, $send_row);
+	$child->feed($final_script) if !$import->{is_interrupted};
 	return;
 }
 
-# Take in a line of psql.
-sub hear
+# Record what a line of psql's output tells.  src/sql/copy/copy.c writes the server's reports.
+sub record_line
 {
-	my ($run, $line) = @_;
-	return $run->{has_begun} = 1 if $line eq "begins\n";
-	return @$run{qw(state revision)} = ($1, $2) if $line =~ /\Aends (\w+) (\S+)/;
-	$line =~ s/\Apsql:<stdin>:\d+: //;
-	return $run->{is_replaced} = 1
-	  if $line =~
-	  /import has replaced the store$/;   # no error of SQL: progress, which copy.c reports for this
-	if (my ($verb, $number, $total) = $line =~ /import (checks|sends) chunk (\d+)(?: of (\d+))?$/)
+	my ($import, $line) = @_;
+	if ($line eq "begins\n")
 	{
-		$run->{is_early} = !defined $total || $number < $total;
-		return progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number,
-			$total);
+		$import->{has_begun} = 1;
+		return;
 	}
-	$run->{has_failed_early} = 1 if $run->{is_early} && $line =~ /\A(?:ERROR|FATAL):/;
-	$run->{said} .= $line
-	  if $line !~ /\A(?:DEBUG:|CONTEXT:|Cancel request sent)/;    # no error of SQL: psql's own line
+	if ($line =~ /\Aends (\w+) (\S+)/)
+	{
+		$import->{sqlstate} = $1;
+		$import->{revision} = $2;
+		return;
+	}
+
+	$line =~ s/\Apsql:<stdin>:\d+: //;
+	if ($line =~ /import has replaced the store$/)    # no error of SQL: a debug message
+	{
+		$import->{is_replaced} = 1;
+		return;
+	}
+	my ($verb, $number, $total) = $line =~ /import (checks|sends) chunk (\d+)(?: of (\d+))?$/;
+	if (defined $verb)
+	{
+		$import->{is_before_last} = !defined $total || $number < $total;
+		progress($verb eq 'sends' ? 'restoring' : 'the server checks it, chunks', $number, $total);
+		return;
+	}
+
+	$import->{has_failed_early} = 1 if $import->{is_before_last} && $line =~ /\A(?:ERROR|FATAL):/;
+	return if $line =~ /\A(?:DEBUG|CONTEXT):/;
+	return if $line =~ /\ACancel request sent/;    # no error of SQL: psql's own line
+	$import->{messages} .= $line;
 	return;
 }
 
-# Load an open file into a running cluster, and print its revision.  For $revision and $replace see
-# quorum.import().  The command is psql with its options.
+# psql ignores a signal between two statements.  So it gets another once the call is seen to run.
+sub repeat_cancel
+{
+	my ($import, $child) = @_;
+	return if !$import->{is_interrupted} || !$import->{is_before_last};
+	return if $import->{has_resent_sigint};
+	$import->{has_resent_sigint} = 1;
+	$child->signal('INT');
+	return;
+}
+
+# Pass on psql's messages.  Then print the store's revision, or end the command with what is known.
+sub report_outcome
+{
+	my ($import) = @_;
+	my $error = PgQuorum::Error->parse($import->{messages});
+	my $hint = $HINT_FOR{ PgQuorum::Error::reason($error) };
+	my $messages = "$error";
+	$messages =~ s/^HINT: .*\n//mg if $hint;
+	relay($messages);
+
+	if ($import->{sqlstate} eq SUCCESSFUL_COMPLETION)
+	{
+		say_line("the store is at revision $import->{revision}");
+		return;
+	}
+	if ($import->{is_replaced})
+	{
+		fail('the store was restored, but roles for applications may be missing',
+			'"pg_quorum role" lists them.');
+	}
+	my $may_have_sent_all = $import->{has_begun} && !$import->{has_failed_early};
+	if ($may_have_sent_all && $import->{sqlstate} =~ $UNCERTAIN_SQLSTATE)
+	{
+		fail('it is not known whether the store was restored', 'Look at its revision and keys.');
+	}
+	return fail('nothing was restored', $hint);
+}
+
+# Load a file of PgQuorum::Snapshot::open_file() into a running cluster, and print the new revision.
+# $revision and $replace are the arguments of quorum.import(), and @psql is a command that ends with
+# psql's options.  A failure ends the command; its message says whether the store was restored.
 sub load
 {
 	my ($file, $revision, $replace, @psql) = @_;
-	my $run = { said => '', state => '08006' };   # until it is known, the connection counts as lost
-	my $child;
-	my $take = sub {
-		hear($run, $_[0]);
 
-		# psql ignores a signal between two statements
-		$child->signal('INT') if $run->{interrupted} && $run->{is_early} && !$run->{cancelled}++;
+	# Until psql tells the outcome, the connection counts as lost.
+	my $import = { messages => '', sqlstate => CONNECTION_FAILURE };
+	my $child;
+	my $on_line = sub {
+		my ($line) = @_;
+		record_line($import, $line);
+		repeat_cancel($import, $child);
+		return;
 	};
-	local $ENV{LANGUAGE} = 'C';                   # as in Error::capture_psql()
+	my $on_signal = sub {
+		$import->{is_interrupted} = 1;
+		$child->signal('INT');
+		return;
+	};
+
+	# libpq would translate the names of the fields of an error.
+	local $ENV{LANGUAGE} = 'C';
 	$child = PgQuorum::Child->start(
 		[ @psql, '-q', '-v', 'VERBOSITY=verbose' ],
-		output => $take,
-		errors => $take,
+		output => $on_line,
+		errors => $on_line,
 		lines => 1);
-	local @SIG{@SIGNALS} = (sub { $run->{interrupted} = 1; $child->signal('INT') }) x @SIGNALS;
-	send_file($run, $child, $file,
-		"revision => '$revision', replace => " . ($replace ? 'true' : 'false'));
-	my $is_sent = !$child->error;
+	local @SIG{@SIGNALS} = ($on_signal) x @SIGNALS;
+	send_input($import, $child, $file, script_after_rows($revision, $replace));
+	my $has_sent_input = !$child->error;
 	$child->finish;    # unchecked: what psql has said tells more than its status
-	warning($child->error) if $child->error;
-	$run->{has_begun} = 1 if $child->error && $is_sent;
-	my $said = PgQuorum::Error->parse($run->{said});
-	my $hint = $HINT_FOR{ PgQuorum::Error::reason($said) };
-	relay($hint ? $said =~ s/^HINT: .*\n//mgr : "$said");
-	return say_line("the store is at revision $run->{revision}") if $run->{state} eq '00000';
-	fail('the store was restored, but roles for applications may be missing',
-		'"pg_quorum role" lists them.')
-	  if $run->{is_replaced};
+	if ($child->error)
+	{
+		warning($child->error);
 
-	# a cancel or a shutdown can come after the last command was proposed
-	fail('it is not known whether the store was restored', 'Look at its revision and keys.')
-	  if $run->{has_begun} && !$run->{has_failed_early} && $run->{state} =~ /^(?:08|57(?!P03))/;
-	return fail('nothing was restored', $hint);
+		# This process may have missed the line "begins".
+		$import->{has_begun} = 1 if $has_sent_input;
+	}
+	report_outcome($import);
+	return;
 }
 
 1;
