@@ -1,7 +1,19 @@
-# PgQuorum::Authority - "renew --authority", and "revoke" for machines.
+# PgQuorum::Authority - the commands "renew --authority" and "revoke --member".
 #
-# Every member has the authority's key, and can make any certificate with it.  So only a new
-# authority shuts a machine out, and only if no certificate of the old one counts afterwards.
+# Both replace the cluster's certificate authority.  Every member has the authority's key, and can
+# make any certificate with it.  So only a new authority shuts a lost machine out, and only if no
+# certificate of the old one counts afterwards.  There are two kinds of change:
+#
+#   routine   the clients' certificates of the old authority stay valid until that expires
+#   revoke    all certificates of the old authority end at once
+#
+# This module decides whether and which change is made, and talks to the operator.  Rollover.pm
+# brings the files to the members.  The variables here mean:
+#
+#   $own        the member of this machine, as a PgQuorum::Peers
+#   $rollover   a PgQuorum::Rollover: the certificate files of all members, as read at one time.
+#               Its "present" members can take part in a change, and its "absent" ones cannot.
+#   notes       lines in ca.key that record the state of a change and the lost machines (Pem.pm)
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,7 +24,7 @@ package PgQuorum::Authority;
 
 use strict;
 use warnings;
-use List::Util qw(all any first);
+use List::Util qw(any first);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
@@ -24,278 +36,436 @@ use PgQuorum::Peers;
 use PgQuorum::Pem;
 use PgQuorum::Rollover;
 
-# How often a change is tried that another command, or a fault, gets in the way of
+# How often a change is tried if another command, or a fault, gets in its way
 use constant ATTEMPTS => 5;
 
-sub quoted
-{
-	my (@names) = @_;
-	return join(', ', map { "\"$_\"" } @names);
-}
+# How long this member has to find a leader
+use constant LEADER_WAIT_SECONDS => 5;
 
-sub ids_of
+# The values of "standing" in quorum.assess() for a member that does not work
+my %IS_DOWN = map { ($_ => 1) } qw(silent lost refuses);
+
+# The reasons of errors with which a member shows that it can never take files from this command
+my %NEEDS_COPY = map { ($_ => 1) } qw(undefined_schema undefined_function foreign_certificates);
+
+# The ids of these members as one text, for comparing two lists
+sub id_list
 {
 	my (@records) = @_;
-	return join(' ', sort map { $_->{id} } @records);
+	my @ids = map { $_->{id} } @records;
+	return join(' ', sort @ids);
 }
 
-sub by_hand
+# The key identifier of the authority that this member had when its files were last read
+sub authority_id
+{
+	my ($own) = @_;
+	return key_id(PgQuorum::Rollover::root_of($own));
+}
+
+# Read the certificate files of the cluster's members.  Returns a PgQuorum::Rollover.
+sub survey_members
+{
+	my ($own) = @_;
+	my @records = PgQuorum::Membership::current_members($own->{member});
+	return PgQuorum::Rollover->survey($own, @records);
+}
+
+# The end of a sentence that begins with "copy": how to bring the authority to others by hand
+sub what_to_copy
 {
 	my ($member) = @_;
-	return
-		'ca.crt and ca.key from '
-	  . $member->file('tls')
-	  . ' to the same folder on their machines, and run "pg_quorum renew" there.';
+	my $folder = $member->file('tls');
+	return "ca.crt and ca.key from $folder to the same folder on their machines, "
+	  . 'and run "pg_quorum renew" there.';
 }
 
-sub announce
+# ---------------------------------------------------------------------------
+# The change on all members
+
+# Say what will happen, and ask before certificates are revoked.  An empty $kind means that an
+# earlier change is only finished.
+sub announce_change
 {
 	my ($rollover, $option, $kind) = @_;
-	my $members = join(', ',
-		sort map { "$_->{name} at " . PgQuorum::Address::with_port(@$_{qw(host port)}) }
-		  $rollover->present);
-	my @lost = $rollover->lost;
-	plan(
-		(   $kind
-			? 'These members will get a new certificate authority'
-			: 'The last change of the authority will be finished on these members')
-		. ", while they serve: $members.");
+	my @members =
+	  map { "$_->{name} at " . PgQuorum::Address::with_port($_->{host}, $_->{port}) }
+	  $rollover->present;
+	my $member_list = join(', ', sort @members);
+	my $what =
+	  $kind
+	  ? 'These members will get a new certificate authority'
+	  : 'The last change of the authority will be finished on these members';
+	plan("$what, while they serve: $member_list.");
 	return if $kind ne 'revoke';
-	plan(
-		@lost ? 'The old key may still be on the machine of ' . quoted(@lost) . '.' : (),
-		'All certificates of the old authority will end at once, also those of clients, and so will their connections.',
-		$option->{authority} && !$option->{'keep-clients'}
-		? 'For a routine change, --keep-clients gives them time.'
-		: ());
-	confirm($option, optional => $option->{authority}, if_typed => $option->{authority});
+
+	my $lost_list = join(', ', map { "\"$_\"" } $rollover->lost);
+	plan("The old key may still be on the machine of $lost_list.") if $lost_list ne '';
+	plan(   'All certificates of the old authority will end at once, also those of clients, '
+		  . 'and so will their connections.');
+	if ($option->{authority} && !$option->{'keep-clients'})
+	{
+		plan('For a routine change, --keep-clients gives them time.');
+	}
+
+	# Scripts for a release run "renew --authority" without --yes.  "revoke" needs an answer.
+	my $is_renew = $option->{authority};
+	confirm($option, optional => $is_renew, if_typed => $is_renew);
 	return;
 }
 
-# Does the cluster work without the absent members already?
-sub are_down
+# Does the cluster already work without all of the absent members?
+sub are_absent_members_down
 {
 	my ($rollover) = @_;
-	return all
+	for my $peer ($rollover->absent)
 	{
-		(PgQuorum::Judge::ask($rollover->{member}, 'stop', $_->{id})->{standing} // '') =~
-		  /\A(?:silent|lost|refuses)\z/
-	} $rollover->absent;
+		my $assessment = PgQuorum::Judge::ask($rollover->{member}, 'stop', $peer->{id});
+		return 0 if !$IS_DOWN{ $assessment->{standing} // '' };
+	}
+	return 1;
 }
 
-sub require_all
+# End the command if a member cannot take part in the change, and must not be left out.
+sub require_all_members
 {
 	my ($rollover, $option, $has_begun) = @_;
-	my @absent = $rollover->absent or return;
+	my @absent = $rollover->absent;
+	return if !@absent;
+
+	# --force can leave out the others, but not this member.
 	return if $option->{force} && $rollover->{own}{seen};
 
-	# the end of a stolen key cannot wait for them
-	return if !$option->{'keep-clients'} && are_down($rollover);
+	# The end of a stolen key cannot wait for members that are down.
+	return if !$option->{'keep-clients'} && are_absent_members_down($rollover);
+
 	my $outcome =
 	  $has_begun ? 'the change of the authority is not finished' : 'the authority was not changed';
-	return fail(
-		join("\n  ",
-			"$outcome, because not all members can take part",
-			map { "$_->{name}: $_->{problem}" } @absent),
-		'Mend that, and repeat this command. If a machine is lost, run "pg_quorum revoke --member NAME". --force leaves them out, which cuts them off.'
-		  . ' If they have another authority, copy '
-		  . by_hand($rollover->{member}));
+	my @problems = map { "$_->{name}: $_->{problem}" } @absent;
+	my $message = join("\n  ", "$outcome, because not all members can take part", @problems);
+	my $hint =
+		'Mend that, and repeat this command. '
+	  . 'If a machine is lost, run "pg_quorum revoke --member NAME". '
+	  . '--force leaves them out, which cuts them off. '
+	  . 'If they have another authority, copy '
+	  . what_to_copy($rollover->{member});
+	return fail($message, $hint);
 }
 
-# The kind of new authority that is still needed; empty if the present one will do.  Another
-# command may have made it.
-sub needed
+# The kind of change that still needs a new authority; empty if the present one will do.
+# $is_new tells whether that has come since the command began, by this command or another.
+sub needed_kind
 {
-	my ($rollover, $wanted, $is_new) = @_;
-	my $notes = $rollover->{own}{notes};
-	my $ends_old = PgQuorum::Rollover::stage_of($notes) eq 'revoke' || !noted('trusts', $notes);
-	return 'revoke'
-	  if $rollover->is_being_revoked
-	  || $wanted eq 'revoke' && ($rollover->lost || !($is_new && $ends_old));
-	return !$is_new && !$rollover->is_under_way ? 'routine' : '';
+	my ($rollover, $wanted_kind, $is_new) = @_;
+
+	# Another command has begun to revoke the authority of this member.
+	return 'revoke' if $rollover->is_being_revoked;
+
+	if ($wanted_kind eq 'revoke')
+	{
+		my $notes = $rollover->{own}{notes};
+		my @trusted_earlier = noted('trusts', $notes);
+		my $ends_earlier = PgQuorum::Rollover::stage_of($notes) eq 'revoke' || !@trusted_earlier;
+		my @lost_with_key = $rollover->lost;
+		return 'revoke' if @lost_with_key || !$is_new || !$ends_earlier;
+	}
+	return '' if $is_new || $rollover->is_under_way;
+	return 'routine';
 }
 
-# Go on until a survey shows that all members have one authority, as wanted: "routine" for a new
-# one, "revoke" for one that also ends the old.
-sub change
+# Bring a new authority of this kind to the members, or for an empty $kind the one that this member
+# has.  Returns the cause of a failure, or undef.
+sub distribute_authority
 {
-	my ($own, $option, $wanted, @lost) = @_;
-	my $member = $own->{member};
-	my $old = key_id(PgQuorum::Rollover::root_of($own));
-	my ($problem, %announced) = ('another command changes it too');
+	my ($rollover, $records, $kind, @lost_names) = @_;
+	my $authority = $kind ? $rollover->new_authority($kind, @lost_names) : $rollover->own_authority;
+	my $has_same_members = sub {
+		my @present_records = PgQuorum::Membership::current_members($rollover->{member});
+		return id_list(@present_records) eq id_list(@$records);
+	};
+	my ($cause) = $rollover->bring($authority, $has_same_members);
+	return $cause;
+}
+
+# Make a change of the wanted kind.  @lost_names are noted as shut out.  Returns the survey which
+# shows that all present members have the new authority, or ends the command.
+#
+# Other commands may do the same at the same time, and there is no lock.  So each pass of the loop
+# reads all members' files again and does what is still needed.  The last pass only checks.
+sub change_authority
+{
+	my ($own, $option, $wanted_kind, @lost_names) = @_;
+	my $old_id = authority_id($own);
+	my $last_problem = 'another command changes it too';
+	my ($has_begun, $has_announced_revoke, $has_distributed) = (0, 0, 0);
+	my %was_retried;
 	for my $attempt (0 .. ATTEMPTS)
 	{
-		my @records = PgQuorum::Membership::current_members($member);
+		my $is_last = $attempt == ATTEMPTS;
+		my @records = PgQuorum::Membership::current_members($own->{member});
 		my $rollover = PgQuorum::Rollover->survey($own, @records);
+		next if $rollover->is_outdated;
 
-		# a login fails while another command replaces the files, or ends the sessions
-		next
-		  if $rollover->is_outdated
-		  || $attempt < ATTEMPTS && any { $_->{server} && !$announced{absent}{ $_->{id} }++ }
-		  $rollover->absent;
-		require_all($rollover, $option, $announced{any});
-		my $kind = needed($rollover, $wanted, key_id(PgQuorum::Rollover::root_of($own)) ne $old);
+		# A login fails while another command replaces the files, or ends the sessions.  So an
+		# absent member whose server is there gets a second chance.
+		my $to_retry = first { $_->{server} && !$was_retried{ $_->{id} } } $rollover->absent;
+		if ($to_retry && !$is_last)
+		{
+			$was_retried{ $to_retry->{id} } = 1;
+			next;
+		}
+		require_all_members($rollover, $option, $has_begun);
+
+		# An earlier change that this command has only finished counts as new too.
+		my $is_new = $has_distributed || authority_id($own) ne $old_id;
+		my $kind = needed_kind($rollover, $wanted_kind, $is_new);
 		return $rollover if !$kind && $rollover->is_settled;
-		last if $attempt == ATTEMPTS;
-		announce($rollover, $option, $kind)
-		  if $kind eq 'revoke' ? !$announced{revoke}++ : !$announced{any};
-		$announced{any} = 1;
-		my ($cause) = $rollover->bring(
-			$kind ? $rollover->new_authority($kind, @lost) : $rollover->own_authority,
-			sub { ids_of(PgQuorum::Membership::current_members($member)) eq ids_of(@records) });
-		$rollover->await_rest if $cause;
-		$problem = $cause // $problem;
-		$old = '' if !$cause;    # also if it has only finished an earlier change
+		last if $is_last;
+
+		if (!$has_begun || ($kind eq 'revoke' && !$has_announced_revoke))
+		{
+			announce_change($rollover, $option, $kind);
+		}
+		$has_begun = 1;
+		$has_announced_revoke = 1 if $kind eq 'revoke';
+
+		my $problem = distribute_authority($rollover, \@records, $kind, @lost_names);
+		if ($problem)
+		{
+			$last_problem = $problem;
+			$rollover->await_rest;
+		}
+		else
+		{
+			$has_distributed = 1;
+		}
 	}
-	return fail("the change of the authority is not finished: $problem",
+	return fail(
+		"the change of the authority is not finished: $last_problem",
 		'The cluster works meanwhile. Remove the cause, and repeat this command.');
 }
 
-sub report
+# The dates are those of the earlier authorities that are still trusted, the oldest authority last.
+sub report_on_clients
 {
-	my ($rollover) = @_;
-	my $member = $rollover->{member};
-	my @ends = map { PgQuorum::Certificates::end_of($_) } noted('trusts', $rollover->{own}{notes});
-	my $needs = $member->file('tls/ca.crt')
+	my ($rollover, @expiry_dates) = @_;
+	my $new_files = $rollover->{member}->file('tls/ca.crt')
 	  . ', and those with a certificate a new one from "pg_quorum client-certificate NAME"';
-	say_line(($rollover->absent ? 'The members that answer' : 'All members')
-		. ' have the new authority. Earlier tokens for "join" have ended.');
-	if (@ends)
+	if (!@expiry_dates)
 	{
-		say_line(
-			"Clients can go on with their files until $ends[-1]. By then all need the new $needs.");
-		warning('clients whose ca.crt is from before the last '
-			  . PgQuorum::Rollover::ANCESTORS
-			  . ' changes need the new one now')
-		  if @ends > PgQuorum::Rollover::ANCESTORS;
-		say_line(
-			'Until then the old key can make certificates too. If it may have been copied, repeat this without --keep-clients.'
-		);
-	}
-	else
-	{
-		say_line(
-			"No certificate of an earlier authority is accepted. All clients need the new $needs.");
-	}
-	warning("member \"$_->{name}\" was left out, and still trusts the old authority: $_->{problem}")
-	  for $rollover->absent;
-	say_line(
-		'If such a machine is lost, run "pg_quorum revoke --member NAME" now, or the next change takes it in again.'
-	) if $rollover->absent;
-	say_line(
-		'When they run this version, "pg_quorum renew --authority --keep-clients" here takes them in. Or copy '
-		  . by_hand($member))
-	  if $rollover->absent;
-	return;
-}
-
-sub stops_change_by_hand
-{
-	my ($cause) = @_;
-	return is_stopped_by_person(
-		"Only this member would get a new authority, which cuts it off until the others have a copy ($cause)."
-	);
-}
-
-# Why the authority can be changed only by copying files; empty if the members can take it themselves
-sub why_by_hand
-{
-	my ($own, $option) = @_;
-	my $member = $own->{member};
-	my $obstacle = PgQuorum::Rollover::obstacle($own);
-	return $obstacle if $obstacle;
-	return 'it is ' . ($own->says('role') || 'not ready') if !$own->takes_part;
-	return 'it has no leader'
-	  if !$own->await_leader(5) && !PgQuorum::Diagnosis::of_server($member)->{leader};
-
-	# these get the refusal of require_all(), or leave the member out
-	return '' if $option->{force} || $option->{'keep-clients'};
-	my $unable = first
-	{
-		($_->{reason} // '') =~ /\A(?:undefined_schema|undefined_function|foreign_certificates)\z/
-	} PgQuorum::Rollover->survey($own, PgQuorum::Membership::current_members($member))->absent;
-	return '' if !$unable;
-	my $cause = "$unable->{name}: $unable->{problem}";
-	return stops_change_by_hand($cause) ? '' : $cause;
-}
-
-sub renew
-{
-	my ($member, $option) = @_;
-	fail('--keep-clients needs --authority') if $option->{'keep-clients'} && !$option->{authority};
-	return PgQuorum::Move::renew($member, $option) if !$option->{authority};
-	$member->start;
-	my $own = PgQuorum::Peers->own($member);
-	if (my $cause = why_by_hand($own, $option))
-	{
-		my $is_alone = $own->members == 1 || $own->says('role') eq 'removed';
-		my $problem =
-		  "member \"$member->{name}\" cannot change the authority of the others: $cause";
-
-		# a script that was written for a release goes on to copy the files
-		fail($problem, '--force changes only its own, which cuts it off until they have a copy.')
-		  if !$option->{force}
-		  && ($option->{'keep-clients'} || !$is_alone && stops_change_by_hand($cause));
-		warning("$problem\nOnly its own is changed, which cuts it off until they have a copy.")
-		  if !$is_alone;
-		return PgQuorum::Move::renew($member, $option);
-	}
-	PgQuorum::Move::renew($member, { %$option, authority => 0 })
-	  if any { defined } @$option{qw(address client-url)};
-	return report(change($own, $option, $option->{'keep-clients'} ? 'routine' : 'revoke'));
-}
-
-# Make sure that a lost machine is no member.  If the name is noted, a member that has it now is
-# the successor.
-sub take_out
-{
-	my ($own, $option, $name) = @_;
-	my $member = $own->{member};
-	my $rollover = PgQuorum::Rollover->survey($own, PgQuorum::Membership::current_members($member));
-	my $holder = first { $_->{name} eq $name || $_->{id} eq $name } $rollover->present,
-	  $rollover->absent;
-	if (any { $_ eq $name } $rollover->lost, $rollover->all_noted('revoked'))
-	{
-		my $hint = "If its machine is lost too, run \"pg_quorum remove $name\" first.";
-		fail(
-			"the present member \"$name\" has joined later, and does not answer: $holder->{problem}",
-			"Start it. $hint") if $holder && !$holder->{report} && !$option->{force};
-		say_line("The present member \"$name\" has joined later, and stays. $hint") if $holder;
+		say_line('No certificate of an earlier authority is accepted. '
+			  . "All clients need the new $new_files.");
 		return;
 	}
 
-	# a recovery, SQL and etcd's API leave no note
-	fail(
-		"the cluster has no member \"$name\"",
-		'Check the spelling. "pg_quorum renew --authority" shuts out every machine that is no member.'
-	) if !$holder;
-	fail(
-		"member \"$name\" is alive",
-		'To shut it out all the same, '
-		  . ($holder == $own ? 'run this on another member, with' : 'add')
-		  . ' --force.') if $holder == $own || $holder->takes_part && !$option->{force};
-	return PgQuorum::Membership::remove($member, $option, $name);
+	say_line("Clients can go on with their files until $expiry_dates[-1]. "
+		  . "By then all need the new $new_files.");
+	my $chain_length = PgQuorum::Rollover::ANCESTORS;
+	if (@expiry_dates > $chain_length)
+	{
+		warning("clients whose ca.crt is from before the last $chain_length changes "
+			  . 'need the new one now');
+	}
+	say_line('Until then the old key can make certificates too. '
+		  . 'If it may have been copied, repeat this without --keep-clients.');
+	return;
 }
 
+# After a change, say what the clients and the members that were left out need now.
+sub report_change
+{
+	my ($rollover) = @_;
+	my @trusted_earlier = noted('trusts', $rollover->{own}{notes});
+	my @expiry_dates = map { PgQuorum::Certificates::end_of($_) } @trusted_earlier;
+	my @absent = $rollover->absent;
+	my $who = @absent ? 'The members that answer' : 'All members';
+	say_line("$who have the new authority. Earlier tokens for \"join\" have ended.");
+	report_on_clients($rollover, @expiry_dates);
+	return if !@absent;
+
+	for my $peer (@absent)
+	{
+		warning("member \"$peer->{name}\" was left out, "
+			  . "and still trusts the old authority: $peer->{problem}");
+	}
+	say_line('If such a machine is lost, run "pg_quorum revoke --member NAME" now, '
+		  . 'or the next change takes it in again.');
+	say_line('When they run this version, "pg_quorum renew --authority --keep-clients" here '
+		  . 'takes them in. Or copy '
+		  . what_to_copy($rollover->{member}));
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# "renew --authority"
+#
+# If the other members cannot take files from this command, only this member gets a new authority
+# (a "local change"), and the operator copies it.  Scripts for a release expect that.
+
+# Announce a local change to a person at the terminal.  Returns whether that person stops it.
+sub is_local_change_declined
+{
+	my ($cause) = @_;
+	return is_stopped_by_person('Only this member would get a new authority, '
+		  . "which cuts it off until the others have a copy ($cause).");
+}
+
+# Why the change can only be local; empty if it is to be tried on all members
+sub cause_of_local_change
+{
+	my ($own, $option) = @_;
+	my $obstacle = PgQuorum::Rollover::obstacle($own);
+	return $obstacle if $obstacle;
+	return 'it is ' . ($own->says('role') || 'not ready') if !$own->takes_part;
+	if (!$own->await_leader(LEADER_WAIT_SECONDS))
+	{
+		my $diagnosis = PgQuorum::Diagnosis::of_server($own->{member});
+		return 'it has no leader' if !$diagnosis->{leader};
+	}
+
+	# With these options, require_all_members() refuses the change or leaves the absent ones out.
+	return '' if $option->{force} || $option->{'keep-clients'};
+
+	my $unable = first { $NEEDS_COPY{ $_->{reason} // '' } } survey_members($own)->absent;
+	return '' if !$unable;
+	my $cause = "$unable->{name}: $unable->{problem}";
+	return '' if is_local_change_declined($cause);
+	return $cause;
+}
+
+# Give only this member a new authority, unless the options or a person forbid that.
+sub change_locally
+{
+	my ($own, $option, $cause) = @_;
+	my $member = $own->{member};
+	my @members = $own->members;
+	my $is_alone = @members == 1 || $own->says('role') eq 'removed';
+	my $problem = "member \"$member->{name}\" cannot change the authority of the others: $cause";
+	if (!$option->{force})
+	{
+		my $hint = '--force changes only its own, which cuts it off until they have a copy.';
+		fail($problem, $hint) if $option->{'keep-clients'};
+		fail($problem, $hint) if !$is_alone && is_local_change_declined($cause);
+	}
+	if (!$is_alone)
+	{
+		warning("$problem\nOnly its own is changed, which cuts it off until they have a copy.");
+	}
+	PgQuorum::Move::renew($member, $option);
+	return;
+}
+
+# The command "renew".  Without --authority, only the member's own certificate is new.
+sub renew
+{
+	my ($member, $option) = @_;
+	if (!$option->{authority})
+	{
+		fail('--keep-clients needs --authority') if $option->{'keep-clients'};
+		PgQuorum::Move::renew($member, $option);
+		return;
+	}
+
+	$member->start;
+	my $own = PgQuorum::Peers->own($member);
+	my $cause = cause_of_local_change($own, $option);
+	if ($cause)
+	{
+		change_locally($own, $option, $cause);
+		return;
+	}
+
+	# The change keeps the hosts of each member's certificate, so new ones must be in it before.
+	if (defined $option->{address} || defined $option->{'client-url'})
+	{
+		PgQuorum::Move::renew($member, { %$option, authority => 0 });
+	}
+	my $kind = $option->{'keep-clients'} ? 'routine' : 'revoke';
+	my $rollover = change_authority($own, $option, $kind);
+	report_change($rollover);
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# "revoke --member"
+
+# A member has joined under the name of a removed one.  It stays, and must get the new authority.
+sub keep_successor
+{
+	my ($successor, $option, $name) = @_;
+	my $hint = "If its machine is lost too, run \"pg_quorum remove $name\" first.";
+	if (!$successor->{report} && !$option->{force})
+	{
+		fail(
+			"the present member \"$name\" has joined later, "
+			  . "and does not answer: $successor->{problem}",
+			"Start it. $hint");
+	}
+	say_line("The present member \"$name\" has joined later, and stays. $hint");
+	return;
+}
+
+# Remove the member of a lost machine from the cluster, unless the notes say that it was removed.
+sub remove_lost_member
+{
+	my ($own, $option, $name) = @_;
+	my $rollover = survey_members($own);
+	my @peers = ($rollover->present, $rollover->absent);
+	my $named = first { $_->{name} eq $name || $_->{id} eq $name } @peers;
+	my @removed_names = ($rollover->lost, $rollover->all_noted('revoked'));
+	if (any { $_ eq $name } @removed_names)
+	{
+		keep_successor($named, $option, $name) if $named;
+		return;
+	}
+
+	# A removal by a recovery, by SQL or by etcd's API leaves no note.
+	if (!$named)
+	{
+		fail(
+			"the cluster has no member \"$name\"",
+			'Check the spelling. '
+			  . '"pg_quorum renew --authority" shuts out every machine that is no member.');
+	}
+	if ($named == $own)
+	{
+		fail("member \"$name\" is alive",
+			'To shut it out all the same, run this on another member, with --force.');
+	}
+	if ($named->takes_part && !$option->{force})
+	{
+		fail("member \"$name\" is alive", 'To shut it out all the same, add --force.');
+	}
+	PgQuorum::Membership::remove($own->{member}, $option, $name);
+	return;
+}
+
+# The command "revoke --member": remove that member, and end the authority whose key it has.
+# $client is the command's argument, which must be missing.
 sub revoke
 {
 	my ($member, $option, $client) = @_;
 	my $name = $option->{member};
 	fail('name a client or --member, but not both') if defined $client;
 	fail("\"$name\" is not the name of a member") if $name !~ /\A[\w.-]+\z/a;
-	my $own = PgQuorum::Peers->own($member->must_run);
+	$member->must_run;
+	my $own = PgQuorum::Peers->own($member);
 	my $obstacle = PgQuorum::Rollover::obstacle($own);
 	fail("member \"$member->{name}\" cannot change the authority: $obstacle") if $obstacle;
-	take_out($own, $option, $name);
+	remove_lost_member($own, $option, $name);
 
-	# also if one of this name was shut out before: its successor may be lost now
-	report(change($own, $option, 'revoke', $name));
+	# This is needed also if a machine of this name was shut out before: its successor may be lost.
+	my $rollover = change_authority($own, $option, 'revoke', $name);
+	report_change($rollover);
+
 	say_line("The old machine of \"$name\" is shut out of these members. This cannot be ended:");
-	say_line("  $_")
-	  for
-	  'It keeps the data that it had, with the hashes of passwords. Change the secrets in the store, and the passwords.',
-	  'It can pose as a member to clients that still have the old ca.crt.',
-	  'It may have added roles, users or members. Check "pg_quorum role", quorum.users and "pg_quorum status".',
-	  "Where etcd's API asks for no certificate, it is a client like any other. Tokens there end if you disable authentication and enable it again.";
+	say_line('  It keeps the data that it had, with the hashes of passwords. '
+		  . 'Change the secrets in the store, and the passwords.');
+	say_line('  It can pose as a member to clients that still have the old ca.crt.');
+	say_line('  It may have added roles, users or members. '
+		  . 'Check "pg_quorum role", quorum.users and "pg_quorum status".');
+	say_line("  Where etcd's API asks for no certificate, it is a client like any other. "
+		  . 'Tokens there end if you disable authentication and enable it again.');
 	return;
 }
 

@@ -1,4 +1,11 @@
-# PgQuorum::Lost - remembering the machines of removed members, which keep the authority's key.
+# PgQuorum::Lost - remembering which machines of removed members still have the authority's key.
+#
+# Every member has the key of the cluster's certificate authority, and its machine keeps that when
+# the member is removed.  Until "revoke --member" replaces the authority, such a machine could pose
+# as a member.  So the remaining members keep a note "lost ID NAME" in their ca.key (Pem.pm), and
+# "doctor" warns about it.  A note counts only while no member has its id.
+#
+# A member of "pg_quorum etcd" has no such authority, and gets no notes.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,54 +16,97 @@ package PgQuorum::Lost;
 
 use strict;
 use warnings;
-use List::Util 'any';
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Peers;
 use PgQuorum::Rollover;
 
-# Change the list of lost machines on the members that can be reached.
-sub edit_lost
+# A member refuses the notes if another command has changed its files since they were read.
+use constant ATTEMPTS => 2;
+
+# The records of the members that are not known to be unreachable, each with "is_self".  $own is
+# the member of this machine, as a PgQuorum::Peers.
+sub reachable_members
+{
+	my ($own) = @_;
+	my $diagnosis = PgQuorum::Diagnosis::ask($own->{member});
+	my %is_unreachable;
+	for my $record (@{ $diagnosis->{members} })
+	{
+		$is_unreachable{ $record->{id} } = defined $record->{reachable} && !$record->{reachable};
+	}
+
+	my $own_id = $own->says('member_id');
+	my @records;
+	for my $record ($own->members)
+	{
+		next if $is_unreachable{ $record->{id} };
+		push(@records, { %$record, is_self => $record->{id} eq $own_id });
+	}
+	return @records;
+}
+
+# Change the notes on the members that can be reached.  $edit gets the values "ID NAME" that a
+# member has, and returns the new ones.  If not all take them, that is only a warning.
+sub edit_lost_notes
 {
 	my ($member, $edit) = @_;
 	my $own = PgQuorum::Peers->own($member);
+
+	# There are no notes if, for example, the operator has brought other certificates.
 	return if PgQuorum::Rollover::obstacle($own);
-	my %is_gone = map { ($_->{id} => 1) }
-	  grep { !($_->{reachable} // 1) } @{ PgQuorum::Diagnosis::ask($member)->{members} };
-	my @records = map { +{ %$_, is_self => $_->{id} eq $own->says('member_id') } }
-	  grep { !$is_gone{ $_->{id} } } $own->members;
-	any { PgQuorum::Rollover->survey($own, @records)->edit_notes('lost', $edit) } 1 .. 2
-	  or warning('not all members could note which machines have the key of the authority');
+
+	my @records = reachable_members($own);
+	for my $attempt (1 .. ATTEMPTS)
+	{
+		my $rollover = PgQuorum::Rollover->survey($own, @records);
+		my $is_done = $rollover->edit_notes('lost', $edit);
+		return if $is_done;
+	}
+	warning('not all members could note which machines have the key of the authority');
 	return;
 }
 
-# Before the removal of a member, so that no interruption hides it from the doctor
+# Add the note for the member $target, a hash with its "id" and its "name".  Call this before the
+# removal, so that no interruption hides the machine from "doctor".
 sub note_lost
 {
 	my ($member, $target) = @_;
 	return if $member->is_launched;
-	my $name = ($target->{name} // '') =~ /\A\w[\w.-]*\z/a ? $target->{name} : $target->{id};
-	return edit_lost($member, sub { (@_, "$target->{id} $name") });
+
+	# A member that was added by SQL or by etcd's API may have no name, or one that is not a word.
+	my $name = $target->{name} // '';
+	$name = $target->{id} if $name !~ /\A\w[\w.-]*\z/a;
+	my $add_note = sub {
+		my (@notes) = @_;
+		return (@notes, "$target->{id} $name");
+	};
+	edit_lost_notes($member, $add_note);
+	return;
 }
 
+# Remove the note of a removed member that has joined again.  It is found by the id that the member
+# had, since the note of a predecessor may have the same name.
+sub note_found
+{
+	my ($member, $former_id) = @_;
+	my $remove_note = sub {
+		my (@notes) = @_;
+		return grep { !/\A\Q$former_id\E / } @notes;
+	};
+	edit_lost_notes($member, $remove_note);
+	return;
+}
+
+# After the removal of the member with this name, say how to shut its machine out.  That is not
+# needed if the removal is a part of "revoke --member".
 sub advise
 {
 	my ($member, $option, $name) = @_;
 	return if $member->is_launched || defined $option->{member};
-	return say_line(
-		"Its machine still has the authority's key. If it is lost, shut it out: pg_quorum revoke --member $name"
-	);
-}
-
-# After a removed member has come back.  Its name may also be that of a predecessor.
-sub note_found
-{
-	my ($member, $former_id) = @_;
-	return edit_lost(
-		$member,
-		sub {
-			grep { !/\A\Q$former_id\E / } @_;
-		});
+	say_line("Its machine still has the authority's key. "
+		  . "If it is lost, shut it out: pg_quorum revoke --member $name");
+	return;
 }
 
 1;
