@@ -1,6 +1,17 @@
-# PgQuorum::Access - after a change of access: where it does not hold, and what it has not ended.
+# PgQuorum::Access - checking that a change of roles or a revocation holds on all members.
 #
-# All of this goes to the standard error, since scripts read the output of "role".
+# The cluster stores the PostgreSQL roles for applications, and the revocations of clients'
+# certificates.  Each member applies them to its own instance, some time after the commit.
+# "role", "revoke" and "restore" wait here until the members have done so, and warn about those
+# that have not.  Warnings go to the standard error, since scripts read the output of "role".
+#
+# A member answers with a list of "problems".  Each has the "name" of a role, unless it concerns
+# all, and one of these words in "problem":
+#
+#   pending     the member has not applied the change yet
+#   remains     a dropped role still exists there
+#   unmanaged   the role there does not follow the cluster
+#   anonymous   the member serves etcd's API without any authentication
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -18,111 +29,159 @@ use PgQuorum::Common;
 use PgQuorum::Files;
 use PgQuorum::Peers;
 
-my %PROBLEM = (
-	remains =>
-	  'cannot log in, but stays on member "%s", where it has objects or privileges; run DROP OWNED there',
-	unmanaged =>
-	  'does not follow the cluster on member "%s", where roles were made by hand; change it there with SQL'
-);
+# Warnings about a role, by problem.  %s is the name of the member.
+my %ROLE_WARNING = (
+	remains => 'cannot log in, but stays on member "%s", where it has objects or privileges; '
+	  . 'run DROP OWNED there',
+	unmanaged => 'does not follow the cluster on member "%s", where roles were made by hand; '
+	  . 'change it there with SQL');
 
-# What the cluster has about a name: has_authentication and is_user
+# Returns a hash: "has_authentication" tells whether the store has etcd's authentication enabled,
+# and "is_user" whether it has a user of this name.  The caller has checked that the name needs
+# no quoting.  Ends the command if the query fails.
 sub facts
 {
 	my ($member, $name) = @_;
-	return JSON::PP->new->decode($member->answer('the users are not known', <<"SQL"));
+	my $json = $member->answer('the users are not known', <<"SQL");
 SELECT to_json(f) FROM (SELECT enabled AS has_authentication,
 	EXISTS (SELECT FROM quorum.users WHERE name = '$name') AS is_user FROM quorum.auth_status()) f
 SQL
+	return JSON::PP->new->decode($json);
 }
 
-# The stamp of the last revocation that this member enforces for a name, or 0.  It needs no server.
+# Returns the stamp of the last revocation that this member enforces for a client, or 0 if there
+# is none.  A stamp is a number that rises with each revocation.  The server need not run, since
+# this reads the file of src/member/upkeep/logins_file.c.
 sub enforced_stamp
 {
 	my ($member, $name) = @_;
 	my $file = "$member->{data}/pg_quorum.logins";
-	my $hex = unpack('H*', $name);
-	return -e $file && read_file($file, $member->{user}) =~ /^revoked (\d+) $hex$/m ? $1 : 0;
+	return 0 if !-e $file;
+	my $hex_name = unpack('H*', $name);
+	my ($stamp) = read_file($file, $member->{user}) =~ /^revoked (\d+) $hex_name$/m;
+	return $stamp // 0;
 }
 
-sub print_answer
+# Runs in a child process: print a member's answer as JSON.  Returns whether it was written.
+sub print_login_problems
 {
-	my ($peer, $cluster) = @_;
-	my $problems = $peer->call('login_problems', $cluster);
-	return write_all(\*STDOUT,
-		$problems // JSON::PP->new->encode({ silence => "$peer->{problem}" }));
+	my ($peer, $cluster_id) = @_;
+	my $json = $peer->call('login_problems', $cluster_id);
+	$json //= JSON::PP->new->encode({ failure => "$peer->{problem}" });
+	return write_all(\*STDOUT, $json);
 }
 
-# Ask all members at once.  For each name: its problems, or the cause of its silence.
+# Ask all members at the same time.  Returns a hash for each member's name, with its "problems",
+# or with "failure", which says why it has not answered.
 sub ask_members
 {
 	my ($member) = @_;
-	my $cluster = $member->sql('SELECT cluster_id FROM quorum.status');
-	my (%child, %answer);
+	my $cluster_id = $member->sql('SELECT cluster_id FROM quorum.status');
+	my (%child_of, %json_of);
 	progress('asking the members');
-	for my $known ($member->records)
+	for my $record ($member->records)
 	{
-		my $peer = PgQuorum::Peers->at($member, $known);
-		$peer->{is_local} = $known->{is_self};
-		$child{ $known->{name} } = PgQuorum::Child->start(sub { print_answer($peer, $cluster) },
-			output => \$answer{ $known->{name} });
+		my $name = $record->{name};
+		my $peer = PgQuorum::Peers->at($member, $record);
+		$peer->{is_local} = $record->{is_self};
+		my $ask = sub { return print_login_problems($peer, $cluster_id) };
+		$child_of{$name} = PgQuorum::Child->start($ask, output => \$json_of{$name});
 	}
-	$child{$_}->finish == 0
-	  or fail("the cluster has the change, but member \"$_\" could not be asked", $child{$_}->error)
-	  for sort keys %child;
-	return map { ($_ => JSON::PP->new->decode($answer{$_})) } keys %answer;
+
+	my %answer_of;
+	for my $name (sort keys %child_of)
+	{
+		my $child = $child_of{$name};
+		if ($child->finish != 0)
+		{
+			fail("the cluster has the change, but member \"$name\" could not be asked",
+				$child->error);
+		}
+		$answer_of{$name} = JSON::PP->new->decode($json_of{$name});
+	}
+	return %answer_of;
 }
 
-# Wait until all members follow the cluster for this role, or without a name for all, and name those
-# that do not.  Returns the members that serve anybody.
+# The problems in a member's answer that concern a role; all of them if the role is undef
+sub problems_of_role
+{
+	my ($answer, $role) = @_;
+	my @problems = @{ $answer->{problems} // [] };
+	return @problems if !defined $role;
+	return grep { !defined $_->{name} || $_->{name} eq $role } @problems;
+}
+
+sub has_problem
+{
+	my ($problems, $word) = @_;
+	return any { $_->{problem} eq $word } @$problems;
+}
+
+# Wait until all members have applied what the cluster stores for a role, or for all roles if it
+# is undef, and warn about those that have not.  Returns the names of the members that serve
+# etcd's API without authentication.  A member that does not answer is no failure.
 sub confirm_members
 {
-	my ($member, $name) = @_;
-	my %answer = ask_members($member);
-	my @open;
-	for my $who (sort keys %answer)
+	my ($member, $role) = @_;
+	my %answer_of = ask_members($member);
+	my @unprotected;
+	for my $member_name (sort keys %answer_of)
 	{
-		my @problems = grep { !defined $name || ($_->{name} // $name) eq $name }
-		  @{ $answer{$who}{problems} // [] };
-		my $has = sub {
-			my ($word) = @_;
-			any { $_->{problem} eq $word } @problems;
-		};
-		my $cause = $answer{$who}{silence} // (
-			$has->('pending')
-			? 'it has not updated its roles; see "pg_quorum doctor" there'
-			: undef);
-		warning(
-			"member \"$who\" has not confirmed the change, and admits clients as before until it has it: $cause"
-		) if defined $cause;
-		warning("role \"$_->{name}\" " . sprintf($PROBLEM{ $_->{problem} }, $who))
-		  for grep { $PROBLEM{ $_->{problem} } } @problems;
-		push(@open, $who) if $has->('anonymous');
+		my $answer = $answer_of{$member_name};
+		my @problems = problems_of_role($answer, $role);
+
+		my $cause = $answer->{failure};
+		if (!defined $cause && has_problem(\@problems, 'pending'))
+		{
+			$cause = 'it has not updated its roles; see "pg_quorum doctor" there';
+		}
+		if (defined $cause)
+		{
+			warning("member \"$member_name\" has not confirmed the change, "
+				  . "and admits clients as before until it has it: $cause");
+		}
+
+		for my $problem (@problems)
+		{
+			my $format = $ROLE_WARNING{ $problem->{problem} };
+			next if !defined $format;
+			warning("role \"$problem->{name}\" " . sprintf($format, $member_name));
+		}
+		push(@unprotected, $member_name) if has_problem(\@problems, 'anonymous');
 	}
-	return @open;
+	return @unprotected;
 }
 
-# A restore may have changed any role.
+# confirm_members() after a restore, which may have changed any role.  Does nothing for a member
+# of "pg_quorum etcd", which has no such roles, or if the extension lacks the functions to ask.
 sub confirm_restore
 {
 	my ($member) = @_;
-	confirm_members($member) if !$member->is_launched && $member->try_sql(<<'SQL');
+	return if $member->is_launched;
+	my $can_ask = $member->try_sql(<<'SQL');
 SELECT true WHERE to_regprocedure('quorum.login_problems()') IS NOT NULL AND to_regnamespace('quorum_move') IS NOT NULL
 SQL
+	confirm_members($member) if $can_ask;
 	return;
 }
 
-# A client has been shut out.  Name the ways that it still has.  $facts are from before that.
+# confirm_members() after a client's role was dropped or its certificates were revoked.  Also
+# warns about the ways in that the client still has.  $facts is what facts() returned before.
 sub confirm_out
 {
 	my ($member, $name, $facts) = @_;
-	my @open = confirm_members($member, $name);
-	warning("etcd's API asks for neither a certificate nor a password on "
-		  . join(', ', @open)
-		  . '; see "pg_quorum serve" there')
-	  if @open;
-	warning(
-		"the store has a user \"$name\" too, whose password and tokens stay valid; quorum.user_delete('$name') ends them"
-	) if $facts->{is_user};
+	my @unprotected = confirm_members($member, $name);
+	if (@unprotected)
+	{
+		my $names = join(', ', @unprotected);
+		warning("etcd's API asks for neither a certificate nor a password on $names; "
+			  . 'see "pg_quorum serve" there');
+	}
+	if ($facts->{is_user})
+	{
+		warning("the store has a user \"$name\" too, whose password and tokens stay valid; "
+			  . "quorum.user_delete('$name') ends them");
+	}
 	return;
 }
 

@@ -1,4 +1,8 @@
-# PgQuorum::Actions - the commands that start, stop and remove the member of this machine.
+# PgQuorum::Actions - the commands "token", "psql", "start", "stop", "restart" and "destroy".
+#
+# They act on the member of this machine.  As Commands.pm describes, the function of a command
+# gets that PgQuorum::Member, a hash of the options, and the arguments.  It returns nothing, and
+# ends the process with a message if it fails.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -21,8 +25,12 @@ use PgQuorum::Roles;
 use PgQuorum::Trust;
 use PgQuorum::Unit;
 
-# The others tell a member that it is removed or quarantined, so it gets the time of an election.
-use constant AWAIT_PART => <<'SQL';
+# For how long a token for "join" is valid
+use constant TOKEN_MINUTES => 60;
+
+# A member that has just started learns only from the others who leads, or that it is removed or
+# quarantined.  This gives it two election timeouts for that, and four seconds at most.
+use constant AWAIT_LEADER_SQL => <<'SQL';
 SET statement_timeout = '10s';
 DO $$ BEGIN
   FOR attempt IN 1 .. (SELECT least(2 * setting::int, 4000) / 50 FROM pg_settings WHERE name = 'pg_quorum.election_timeout') LOOP
@@ -33,46 +41,71 @@ END $$;
 SELECT leader IS NOT NULL FROM quorum.status;
 SQL
 
-# End the command if the member is out of its cluster until a person does something.
+# Does the member have a leader, or get one within the time of an election?
+sub finds_leader
+{
+	my ($member) = @_;
+	my $has_leader = $member->try_sql(AWAIT_LEADER_SQL) // '';
+	return $has_leader eq 't';
+}
+
+# End the command if the member is stopped, or is out of its cluster until an operator acts:
+# removed, quarantined or misconfigured.  In these cases the message begins with $outcome.
 sub must_take_part
 {
 	my ($member, $outcome) = @_;
-	my ($obstacle, $hint) = $member->must_run->obstacle;
+	$member->must_run;
+	my ($obstacle, $hint) = $member->obstacle;
 	fail("$outcome: $obstacle", $hint) if $obstacle;
 	return;
 }
 
-# With a name, the invitation is for the one machine that is to have it.
+# Make a token, and print it with the "join" command that other machines have to run.  With
+# $new_name, the text is for the one machine that is to get this name.  The options are not used.
 sub invite
 {
-	my ($member, undef, $name) = @_;
-	my $token = PgQuorum::Trust::make_token($member, 60);
-	my $address =
-		$member->{port} == PgQuorum::Member::DEFAULT_PORT
-	  ? $member->{address}
-	  : PgQuorum::Address::with_port(@$member{qw(address port)});
-	# brackets are a pattern for the shell
+	my ($member, undef, $new_name) = @_;
+	my $token = PgQuorum::Trust::make_token($member, TOKEN_MINUTES);
+	my $address = $member->{address};
+	if ($member->{port} != PgQuorum::Member::DEFAULT_PORT)
+	{
+		$address = PgQuorum::Address::with_port($address, $member->{port});
+	}
+
+	# The shell would take the brackets of an IPv6 address for a pattern.
 	$address = "'$address'" if $address =~ /\[/;
-	say_line(
-		defined $name
-		? 'Run this on the new machine within an hour, with its address:'
-		: 'Run this on the other machines within an hour, each with its own name and address:');
-	say_line('  pg_quorum join --name ' . ($name // 'NAME') . " --address ADDRESS $address");
+
+	if (defined $new_name)
+	{
+		say_line('Run this on the new machine within an hour, with its address:');
+	}
+	else
+	{
+		say_line(
+			'Run this on the other machines within an hour, each with its own name and address:');
+	}
+	my $shown_name = $new_name // 'NAME';
+	say_line("  pg_quorum join --name $shown_name --address ADDRESS $address");
 	say_line('It asks for this token:');
 	say_line("  $token");
 	return;
 }
 
+# The command "token"
 sub token
 {
 	my ($member) = @_;
 	must_take_part($member, 'no machine can join here');
-	warning(
-		'this member has no leader, and admits no machine until it has one; see "pg_quorum doctor"')
-	  if ($member->try_sql(AWAIT_PART) // '') ne 't';
-	return invite($member);
+	if (!finds_leader($member))
+	{
+		warning('this member has no leader, and admits no machine until it has one; '
+			  . 'see "pg_quorum doctor"');
+	}
+	invite($member);
+	return;
 }
 
+# The command "psql".  It replaces this process.
 sub psql
 {
 	my ($member, undef, @arguments) = @_;
@@ -80,79 +113,112 @@ sub psql
 	return;
 }
 
-# A member that takes no part must run all the same: for "doctor", "backup" and "rejoin".
+# The command "start".  It only warns if the member then serves no cluster, because "doctor",
+# "backup" and "rejoin" need such a member to run.
 sub start
 {
 	my ($member) = @_;
 	$member->start;
-	return warning(
-		"member \"$member->{name}\" runs, but \"create\" or \"join\" has not finished; repeat that command"
-	) if $member->stage;
-	return if PgQuorum::Unit::is_caller($member) || ($member->try_sql(AWAIT_PART) // '') eq 't';
+	if ($member->stage)
+	{
+		warning("member \"$member->{name}\" runs, "
+			  . 'but "create" or "join" has not finished; repeat that command');
+		return;
+	}
+
+	# If the member's systemd unit runs this command, it does not wait for a leader.
+	return if PgQuorum::Unit::is_caller($member);
+	return if finds_leader($member);
+
 	my ($obstacle, $hint) = $member->obstacle;
-	warning(
-		$obstacle
-		? "the server runs, but serves no cluster: $obstacle\nHint: $hint"
-		: "member \"$member->{name}\" runs, but has no leader yet; see \"pg_quorum doctor\"");
+	if ($obstacle)
+	{
+		warning("the server runs, but serves no cluster: $obstacle\nHint: $hint");
+	}
+	else
+	{
+		warning("member \"$member->{name}\" runs, but has no leader yet; see \"pg_quorum doctor\"");
+	}
 	return;
 }
 
-# What the judge has against a step.  Whatever the server answers, the step can be taken.
-sub objection
+# Returns a sentence on the harm that "stop" or "destroy" would do to the cluster, or nothing.
+# Both commands must work whatever the server answers, so an answer that is not valid is ignored.
+sub harm_of
 {
 	my ($member, $step) = @_;
-	my $ruling = eval { PgQuorum::Judge::ask_once($member, $step) } // return;
-	my $is_one_of_two = $ruling->{reason} eq 'too_few_voters'
-	  && $member->try_sql('SELECT true FROM quorum.members WHERE NOT is_learner AND NOT is_self');
-	return $is_one_of_two || PgQuorum::Judge::objects($ruling) ? $ruling->{cause} : ();
+	my $assessment = eval { PgQuorum::Judge::ask_once($member, $step) };
+	return if !defined $assessment;
+	return $assessment->{cause} if PgQuorum::Judge::is_refusal($assessment);
+
+	# With two voters the step is not refused, but it leaves the other without a majority.
+	return if $assessment->{reason} ne 'too_few_voters';
+	my $has_other_voter =
+	  $member->try_sql('SELECT true FROM quorum.members WHERE NOT is_learner AND NOT is_self');
+	return if !$has_other_voter;
+	return $assessment->{cause};
 }
 
-# Scripts stop all members, also from a terminal.
+# The command "stop".  If that harms the cluster, a person who has typed the command is asked.  A
+# script gets only a warning, also at a terminal, since scripts stop all members on purpose.
 sub stop
 {
 	my ($member, $option) = @_;
-	if (my ($cause) = PgQuorum::Unit::is_caller($member) ? () : objection($member, 'stop'))
+	my $harm = PgQuorum::Unit::is_caller($member) ? undef : harm_of($member, 'stop');
+	if (defined $harm)
 	{
-		my $is_asked = !$option->{yes} && is_typed();
-		$is_asked ? plan($cause) : warning(lcfirst($cause));
-		confirm($option, optional => 1, otherwise => 'the member was not stopped') if $is_asked;
+		if (!$option->{yes} && is_typed())
+		{
+			plan($harm);
+			confirm($option, optional => 1, otherwise => 'the member was not stopped');
+		}
+		else
+		{
+			warning(lcfirst($harm));
+		}
 	}
 	$member->stop;
 	return;
 }
 
+# The command "restart".  It follows an upgrade, so it also adds what a member lacks if an earlier
+# release has made it: logins by certificate, the cluster's roles, and the functions for peers.
 sub restart
 {
 	my ($member, $option) = @_;
-	# an earlier release may have made the member
 	PgQuorum::Roles::allow_certificates($member);
 	PgQuorum::Restart::restart($member, $option);
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
-	warning(
-		'the member may not have all roles of the cluster yet: ' . PgQuorum::Peers::cause($output))
-	  if $status != 0 && PgQuorum::Error::reason($output) ne 'undefined_function';
+	if ($status != 0 && PgQuorum::Error::reason($output) ne 'undefined_function')
+	{
+		my $cause = PgQuorum::Peers::cause($output);
+		warning("the member may not have all roles of the cluster yet: $cause");
+	}
 	PgQuorum::Peers::serve($member);
 	return;
 }
 
+# The command "destroy"
 sub destroy
 {
 	my ($member, $option) = @_;
-	my $others = $member->try_sql(
-		"SELECT count(*) FROM quorum.members WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'"
-	) // 0;
+	my @plan =
+	  ("Member \"$member->{name}\" and all of its data in $member->{data} will be removed.");
+	my $other_members = $member->try_sql('SELECT count(*) FROM quorum.members '
+		  . "WHERE NOT is_self AND (SELECT role FROM quorum.status) <> 'removed'");
+	if ($other_members)
+	{
+		push(@plan,
+				'It still belongs to a cluster, '
+			  . 'whose other members will count it until it is removed there.');
+		push(@plan, harm_of($member, 'destroy'));
+	}
 	PgQuorum::Discard::announce(
 		$member, $option,
+		plan => \@plan,
 		name => $member->{name},
 		from_pipe => 1,
-		otherwise => 'nothing was removed',
-		plan => [
-			"Member \"$member->{name}\" and all of its data in $member->{data} will be removed.",
-			$others
-			? ( 'It still belongs to a cluster, whose other members will count it until it is removed there.',
-				objection($member, 'destroy'))
-			: ()
-		]);
+		otherwise => 'nothing was removed');
 	$member->remove;
 	say_line("Member \"$member->{name}\" is removed from this machine.");
 	return;

@@ -1,7 +1,11 @@
 # PgQuorum::Diagnosis - the diagnosis of a member's server, and what only its machine knows.
 #
-# The extension makes the diagnosis (src/health), and docs/operate/monitoring.md describes it.  A check
-# belongs here only if the server cannot make it.
+# A diagnosis is the JSON of quorum.diagnose() as a hash; docs/operate/monitoring.md describes it.
+# It says whether the cluster "works", lists its "members", and has a list of "findings", each of
+# which is one problem.  The extension makes it (src/health).  This module makes one of the same
+# form if the server cannot, and adds the checks that the server cannot make.
+#
+# A server that is stopped or does not answer is no failure here, but a finding.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,7 +17,7 @@ package PgQuorum::Diagnosis;
 use strict;
 use warnings;
 use JSON::PP;
-use List::Util qw(all any first max sum);
+use List::Util qw(any first max sum);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -23,22 +27,30 @@ use PgQuorum::Error;
 use PgQuorum::Library;
 use PgQuorum::Lineage ();
 
-# How many seconds these findings may last before they are reported.  A script may ask right after
-# a start, during an election or a short pause of a worker, and must not fail for that.
-my %patience = (
+# How long the findings with these ids must last before they are reported.  A script may ask right
+# after a start, during an election or a short pause of a worker, and must not fail for that.
+my %GRACE_SECONDS = (
 	'no-quorum' => 2,
-	prefix => 3,
-	moving => 3,
-	logins => 2,
+	'logins' => 2,
+	'prefix' => 3,
+	'moving' => 3,
 	'member-left-behind' => 3,
-	map { ($_ => 10) } qw(starting connecting election leader-unreachable worker-hangs));
+	'starting' => 10,
+	'connecting' => 10,
+	'election' => 10,
+	'leader-unreachable' => 10,
+	'worker-hangs' => 10);
 
-# What the library of a release knows
-use constant ASK_RELEASE => <<'SQL';
+# The worst comes first.
+my @SEVERITIES = qw(critical warning advice);
+
+# For an old library, which has no quorum.diagnose(): the views that it has
+use constant READ_VIEWS_SQL => <<'SQL';
 SET statement_timeout = '30s';
 SELECT json_build_object('status', s, 'members', (SELECT coalesce(json_agg(m ORDER BY name), '[]') FROM quorum.members m)) FROM quorum.status s
 SQL
 
+# A finding.  $command mends the problem if it is run on the member $run_on; both may be missing.
 sub finding
 {
 	my ($id, $severity, $text, $command, $run_on) = @_;
@@ -51,300 +63,419 @@ sub finding
 	};
 }
 
-# A diagnosis in which nothing is known
-sub blank
+# Does a diagnosis have a finding with one of these ids?
+sub has_finding
+{
+	my ($diagnosis, @ids) = @_;
+	my %is_wanted = map { ($_ => 1) } @ids;
+	return any { $is_wanted{ $_->{id} } } @{ $diagnosis->{findings} };
+}
+
+sub remove_findings
+{
+	my ($diagnosis, @ids) = @_;
+	my %is_unwanted = map { ($_ => 1) } @ids;
+	$diagnosis->{findings} = [ grep { !$is_unwanted{ $_->{id} } } @{ $diagnosis->{findings} } ];
+	return;
+}
+
+# A diagnosis in which nothing is known but its summary and these findings
+sub blank_diagnosis
 {
 	my ($member, $sentence, @findings) = @_;
+	my %unknown =
+	  map { ($_ => undef) } qw(works survives cluster role leader revision keys lineage);
+	my %empty = map { ($_ => []) } qw(alarms members leader_changes);
 	return {
-		(map { ($_ => undef) } qw(works survives cluster role leader revision keys lineage)),
-		(map { ($_ => []) } qw(alarms members leader_changes)),
+		%unknown, %empty,
 		sentence => $sentence,
 		member => $member->{name},
 		findings => \@findings
 	};
 }
 
+# The same for a member in a $state such as "is not running"
 sub cannot_tell
 {
-	my ($member, $why, @findings) = @_;
-	return blank($member,
-		"Member \"$member->{name}\" $why, so this machine cannot tell whether the cluster works.",
-		@findings);
+	my ($member, $state, @findings) = @_;
+	my $sentence = "Member \"$member->{name}\" $state, "
+	  . 'so this machine cannot tell whether the cluster works.';
+	return blank_diagnosis($member, $sentence, @findings);
 }
 
-sub member_of_release
+# The last two arguments of finding() for a restart.  This command cannot restart a member of
+# "pg_quorum etcd".
+sub restart_remedy
+{
+	my ($member) = @_;
+	return if $member->is_launched;
+	return ('pg_quorum restart', $member->{name});
+}
+
+# ---------------------------------------------------------------------------
+# A server that still runs the library that it had before an upgrade
+
+# An element of "members" from a row of quorum.members
+sub member_from_view
 {
 	my ($row) = @_;
+	my %unknown = map { ($_ => undef) }
+	  qw(stays_learner former_address standing lag round_trip_ms version size disk_free cannot_reach);
+	my $is_connected = ($row->{state} // '') =~ /\A(?:connected|replicate|snapshot)\z/;
+	my $role = 'follower';
+	$role = 'learner' if $row->{is_learner};
+	$role = 'leader' if $row->{is_leader};
 	return {
-		(   map { ($_ => undef) }
-			  qw(stays_learner former_address standing lag round_trip_ms version size disk_free cannot_reach)
-		),
-		%$row{qw(id name is_self)},
-		reachable => $row->{is_self}
-		  || ($row->{state} // '') =~ /\A(?:connected|replicate|snapshot)\z/
-		? JSON::PP::true
-		: undef,
+		%unknown,
+		id => $row->{id},
+		name => $row->{name},
+		is_self => $row->{is_self},
 		address => $row->{conninfo},
-		role => $row->{is_leader} ? 'leader' : $row->{is_learner} ? 'learner' : 'follower'
+		role => $role,
+		reachable => ($row->{is_self} || $is_connected) ? JSON::PP::true : undef
 	};
 }
 
-# The server still runs the library that it had before an upgrade.
-sub of_release
+# The findings in the row of quorum.status
+sub findings_from_view
+{
+	my ($member, $status, $works) = @_;
+	my @alarms = @{ $status->{alarms} };
+	my $problem = $status->{quarantined} // $status->{reason};
+	$problem //= "Alarms are on: @alarms." if @alarms;
+
+	my @findings;
+	if (defined $problem)
+	{
+		push(@findings, finding('trouble', $works ? 'warning' : 'critical', $problem));
+	}
+	elsif (!defined $status->{leader})
+	{
+		push(@findings, finding('election', 'critical', 'This member has no leader.'));
+	}
+	my $text = 'This member still runs an older pg_quorum, which can tell no more. Restart it.';
+	push(@findings, finding('old-library', 'warning', $text, restart_remedy($member)));
+	return @findings;
+}
+
+# A diagnosis from the result of READ_VIEWS_SQL
+sub diagnosis_from_views
 {
 	my ($member, $views) = @_;
 	my $status = $views->{status};
-	my $problem = $status->{quarantined} // $status->{reason}
-	  // (@{ $status->{alarms} } ? "Alarms are on: @{ $status->{alarms} }." : undef);
 	my $works = defined $status->{leader} && !@{ $status->{alarms} };
-	my @found = (
-		defined $problem ? finding('trouble', $works ? 'warning' : 'critical', $problem) : (),
-		!defined $status->{leader}
-		  && !defined $problem ? finding('election', 'critical', 'This member has no leader.') : (),
-		finding(
-			'old-library',
-			'warning',
-			'This member still runs an older pg_quorum, which can tell no more. Restart it.',
-			$member->is_launched ? () : ('pg_quorum restart', $member->{name})));
-	my $diagnosis =
-	  $status->{role} =~ /\A(?:leader|follower|candidate|learner)\z/
-	  ? {
-		%{
-			blank(
-				$member,
-				$works
-				? 'The cluster works.'
-				: 'The cluster does not work, or this member is cut off from it.',
-				@found)
-		},
-		works => $works ? JSON::PP::true : JSON::PP::false
-	  }
-	  : cannot_tell($member, "is $status->{role}", @found);
-	return {
-		%$diagnosis, %$status{qw(role leader revision keys alarms)},
-		cluster => $status->{cluster_id},
-		members => [ map { member_of_release($_) } @{ $views->{members} } ]
-	};
-}
+	my @findings = findings_from_view($member, $status, $works);
 
-sub ask
-{
-	my ($member) = @_;
-	my ($status, $output) =
-	  $member->execute("SET statement_timeout = '30s';\n" . PgQuorum::Library::call('diagnose'),
-		'-A', '-t');
-	return JSON::PP->new->decode($output) if $status == 0;
-	return cannot_tell(
-		$member,
-		'is not running',
-		finding(
-			'stopped', 'critical',
-			'Start the member' . ($member->is_launched ? ', with the flags that it had.' : '.'),
-			$member->start_command, $member->{name})) if !$member->is_running;
-	if (PgQuorum::Error::has_reason($output, 'undefined_function'))
+	my $diagnosis;
+	if ($status->{role} =~ /\A(?:leader|follower|candidate|learner)\z/)
 	{
-		($status, $output) = $member->execute(ASK_RELEASE, '-A', '-t');
-		return of_release($member, JSON::PP->new->decode($output)) if $status == 0;
+		my $sentence =
+		  $works
+		  ? 'The cluster works.'
+		  : 'The cluster does not work, or this member is cut off from it.';
+		$diagnosis = blank_diagnosis($member, $sentence, @findings);
+		$diagnosis->{works} = $works ? JSON::PP::true : JSON::PP::false;
 	}
-	return cannot_tell(
-		$member,
-		'does not answer',
-		finding('no-answer', 'critical', $output =~ s/\n.*//sr =~ s/\Apsql:\S* +//r));
-}
+	else
+	{
+		$diagnosis = cannot_tell($member, "is $status->{role}", @findings);
+	}
 
-sub has_finding
-{
-	my ($diagnosis, $ids) = @_;
-	return any { $_->{id} =~ /\A(?:$ids)\z/ } @{ $diagnosis->{findings} };
-}
-
-sub of_server
-{
-	my ($member) = @_;
-	my ($diagnosis, %since);
-	wait_for(
-		sum(values %patience),
-		sub {
-			$diagnosis = ask($member);
-			my $now = clock_gettime(CLOCK_MONOTONIC);
-			all
-			{
-				max($_->{seconds} // 0, $now - ($since{ $_->{id} } //= $now)) >=
-				  ($patience{ $_->{id} } // 0)
-			} @{ $diagnosis->{findings} };
-		});
+	for my $column (qw(role leader revision keys alarms))
+	{
+		$diagnosis->{$column} = $status->{$column};
+	}
+	$diagnosis->{cluster} = $status->{cluster_id};
+	$diagnosis->{members} = [ map { member_from_view($_) } @{ $views->{members} } ];
 	return $diagnosis;
 }
 
-# The address from which this machine would send to one of these hosts.  Nothing is sent.
-sub own_address
+# ---------------------------------------------------------------------------
+# Asking the server
+
+# Returns the diagnosis of this moment.
+sub ask
+{
+	my ($member) = @_;
+	my $sql = "SET statement_timeout = '30s';\n" . PgQuorum::Library::call('diagnose');
+	my ($status, $output) = $member->execute($sql, '-A', '-t');
+	return JSON::PP->new->decode($output) if $status == 0;
+
+	if (!$member->is_running)
+	{
+		my $text =
+		  $member->is_launched
+		  ? 'Start the member, with the flags that it had.'
+		  : 'Start the member.';
+		my $stopped =
+		  finding('stopped', 'critical', $text, $member->start_command, $member->{name});
+		return cannot_tell($member, 'is not running', $stopped);
+	}
+	if (PgQuorum::Error::has_reason($output, 'undefined_function'))
+	{
+		($status, $output) = $member->execute(READ_VIEWS_SQL, '-A', '-t');
+		return diagnosis_from_views($member, JSON::PP->new->decode($output)) if $status == 0;
+	}
+
+	my $first_line = $output =~ s/\n.*//sr;
+	$first_line =~ s/\Apsql:\S* +//;
+	return cannot_tell($member, 'does not answer', finding('no-answer', 'critical', $first_line));
+}
+
+# Have all findings lasted for their GRACE_SECONDS?  $first_seen has the time from which each id is
+# measured here.  That of a finding begins only when those before it have lasted.
+sub have_findings_lasted
+{
+	my ($diagnosis, $first_seen) = @_;
+	my $now = clock_gettime(CLOCK_MONOTONIC);
+	for my $finding (@{ $diagnosis->{findings} })
+	{
+		my $id = $finding->{id};
+		$first_seen->{$id} //= $now;
+
+		# The server knows the age of some findings.
+		my $age = max($finding->{seconds} // 0, $now - $first_seen->{$id});
+		return 0 if $age < ($GRACE_SECONDS{$id} // 0);
+	}
+	return 1;
+}
+
+# The same as ask(), but it asks again until passing findings have gone, or have lasted.
+sub of_server
+{
+	my ($member) = @_;
+	my ($diagnosis, %first_seen);
+	my $is_settled = sub {
+		$diagnosis = ask($member);
+		return have_findings_lasted($diagnosis, \%first_seen);
+	};
+	wait_for(sum(values %GRACE_SECONDS), $is_settled);
+	return $diagnosis;
+}
+
+# ---------------------------------------------------------------------------
+# Checks on the machine.  Each check_ function returns a list of findings, which is mostly empty.
+
+# The hosts of these elements of "members", as far as they have valid addresses
+sub hosts_of
+{
+	my (@records) = @_;
+	my @hosts;
+	for my $record (@records)
+	{
+		my ($host) = PgQuorum::Address::of_record($record->{address} // '');
+		push(@hosts, $host) if defined $host;
+	}
+	return @hosts;
+}
+
+# The IP address from which this machine would send to one of these hosts, or nothing
+sub source_address
 {
 	my (@hosts) = @_;
-	my $socket =
-	  first { defined }
-	  map { PgQuorum::Address::open_socket(PeerHost => $_, PeerPort => 9, Proto => 'udp') }
-	  grep { PgQuorum::Address::is_ip($_) && !PgQuorum::Address::is_loopback($_) } @hosts;
-	return $socket && $socket->sockhost;
+	for my $host (@hosts)
+	{
+		next if !PgQuorum::Address::is_ip($host) || PgQuorum::Address::is_loopback($host);
+		my $socket = PgQuorum::Address::open_socket(
+			PeerHost => $host,
+			PeerPort => PgQuorum::Address::DISCARD_PORT,
+			Proto => 'udp');
+		return $socket->sockhost if $socket;
+	}
+	return;
 }
 
-sub host_of
+# A finding that advises a move to a host, which is undef if there is no good guess
+sub advise_move
 {
-	my ($record) = @_;
-	return (PgQuorum::Address::of_record($record->{address} // ''))[0] // ();
+	my ($member, $diagnosis, $text, $host) = @_;
+	my $severity = $diagnosis->{leader} ? 'warning' : 'critical';
+	my $command = 'pg_quorum move --address ' . ($host // 'ADDRESS');
+	return finding('address', $severity, $text, $command, $member->{name});
 }
 
-# Does the member's address lead to this machine?  If the member has a leader among others
-# and the cluster has this address for it, it does, perhaps through NAT.
+# Does the cluster have the member's address, and does that lead to this machine?
 sub check_address
 {
 	my ($member, $diagnosis) = @_;
 	my $address = $member->{address};
 	my @records = @{ $diagnosis->{members} };
-	my ($recorded) = map { host_of($_) } grep { $_->{is_self} } @records;
-	my $move = sub {
-		my ($text, $to) = @_;
-		return finding(
-			'address', $diagnosis->{leader} ? 'warning' : 'critical',
-			$text, 'pg_quorum move --address ' . ($to // 'ADDRESS'),
-			$member->{name});
-	};
-	return $move->(
-		"The cluster has the address $recorded for this member, but it was set up for $address. Move it to the right one.",
-		first { PgQuorum::Address::is_here($_) } $recorded,
-		$address) if $recorded && !PgQuorum::Address::same($recorded, $address);
+	my ($recorded) = hosts_of(grep { $_->{is_self} } @records);
+	if ($recorded && !PgQuorum::Address::same($recorded, $address))
+	{
+		my $right_one = first { PgQuorum::Address::is_here($_) } $recorded, $address;
+		my $text = "The cluster has the address $recorded for this member, "
+		  . "but it was set up for $address. Move it to the right one.";
+		return advise_move($member, $diagnosis, $text, $right_one);
+	}
+
 	my ($ips, $problem) = PgQuorum::Address::look_up($address);
-	return finding('address', 'warning', ucfirst("$problem. It is the address of this member."))
-	  if !@$ips;
-	return ()
-	  if (any { PgQuorum::Address::is_here($_) } @$ips)
-	  || $diagnosis->{leader}
-	  && any { !$_->{is_self} && $_->{reachable} && $_->{role} ne 'awaited' } @records;
-	return $move->(
-		"This machine does not have the member's address, $address. If it has got another one for good, move the member there.",
-		own_address((map { host_of($_) } @records), @$ips));
+	if (!@$ips)
+	{
+		my $text = ucfirst("$problem. It is the address of this member.");
+		return finding('address', 'warning', $text);
+	}
+	return if any { PgQuorum::Address::is_here($_) } @$ips;
+
+	# If the member works with others, the address leads here all the same, perhaps through NAT.
+	my $reaches_others =
+	  any { !$_->{is_self} && $_->{reachable} && $_->{role} ne 'awaited' } @records;
+	return if $diagnosis->{leader} && $reaches_others;
+
+	my $likely_address = source_address(hosts_of(@records), @$ips);
+	my $text = "This machine does not have the member's address, $address. "
+	  . 'If it has got another one for good, move the member there.';
+	return advise_move($member, $diagnosis, $text, $likely_address);
 }
 
+# Does this machine have the addresses at which the member is to serve etcd's API?
 sub check_client_urls
 {
 	my ($member) = @_;
-	return map {
-		finding(
-			'client-url', 'warning',
-			"\"pg_quorum.listen_client_urls\" names $_, which is not an address of this machine.",
-			'pg_quorum renew --client-url URL',
-			$member->{name})
-	  }
-	  grep { !PgQuorum::Address::is_here($_) }
-	  PgQuorum::Address::hosts_of_urls($member->try_sql('SHOW pg_quorum.listen_client_urls') // '');
+	my $urls = $member->try_sql('SHOW pg_quorum.listen_client_urls') // '';
+	my $command = 'pg_quorum renew --client-url URL';
+	my @findings;
+	for my $host (PgQuorum::Address::hosts_of_urls($urls))
+	{
+		next if PgQuorum::Address::is_here($host);
+		my $text =
+		  "\"pg_quorum.listen_client_urls\" names $host, which is not an address of this machine.";
+		push(@findings, finding('client-url', 'warning', $text, $command, $member->{name}));
+	}
+	return @findings;
 }
 
+# Would the others accept the member's certificate?  The server's own findings take precedence.
 sub check_certificate
 {
 	my ($member, $diagnosis) = @_;
-	return () if has_finding($diagnosis, 'authority|certificate|invalid-certificate');
-	my $flaw = PgQuorum::Certificates::flaw($member) or return ();
-	return finding(
-		'invalid-certificate',
-		'warning',
-		"The certificate of this member is not valid for $member->{address}: $flaw.",
-		'pg_quorum renew'
-		  . (
-			PgQuorum::Certificates::expires_soon($member, 'ca.crt')
-			? ' --authority --keep-clients'
-			: ''),
-		$member->{name});
+	return if has_finding($diagnosis, qw(authority certificate invalid-certificate));
+	my $flaw = PgQuorum::Certificates::flaw($member);
+	return if !$flaw;
+	my $text = "The certificate of this member is not valid for $member->{address}: $flaw.";
+	my $command = 'pg_quorum renew';
+	if (PgQuorum::Certificates::expires_soon($member, 'ca.crt'))
+	{
+		$command .= ' --authority --keep-clients';
+	}
+	return finding('invalid-certificate', 'warning', $text, $command, $member->{name});
 }
 
-# The server cannot tell a former member with another authority from a stranger at its address.
+# The server may have found another authority at the address of a former member.  It cannot tell
+# that member from a stranger, so its finding is removed from the diagnosis, and made here anew.
 sub check_other_authority
 {
 	my ($member, $diagnosis) = @_;
-	my ($host, $port) =
-	  PgQuorum::Address::of_record(($diagnosis->{lineage} // {})->{other_authority} // return);
-	@{ $diagnosis->{findings} } =
-	  grep { $_->{id} ne 'other-authority' } @{ $diagnosis->{findings} };
-	return () if !PgQuorum::Lineage::had_same_authority($member, $host, $port);
-	return finding('other-authority', 'warning',
-			'A former member runs at '
-		  . PgQuorum::Address::with_port($host, $port)
-		  . ', and cannot be asked, because the certificate authority was changed. Run "pg_quorum doctor" there. If it has a leader, two clusters can grant the same lock.'
-		  . ' Give up one side: run "pg_quorum destroy" and "pg_quorum join" on its machines.');
+	my $lineage = $diagnosis->{lineage} // {};
+	return if !defined $lineage->{other_authority};
+	my ($host, $port) = PgQuorum::Address::of_record($lineage->{other_authority});
+	remove_findings($diagnosis, 'other-authority');
+	return if !PgQuorum::Lineage::had_same_authority($member, $host, $port);
+
+	my $address = PgQuorum::Address::with_port($host, $port);
+	my $text =
+		"A former member runs at $address, and cannot be asked, "
+	  . 'because the certificate authority was changed. Run "pg_quorum doctor" there. '
+	  . 'If it has a leader, two clusters can grant the same lock. '
+	  . 'Give up one side: run "pg_quorum destroy" and "pg_quorum join" on its machines.';
+	return finding('other-authority', 'warning', $text);
 }
 
-# The server sees that only if the members have the same address.
+# Are all members on this machine?  The server sees that only if they have the same address.
 sub check_one_machine
 {
 	my ($diagnosis) = @_;
-	my @hosts = map { host_of($_) } @{ $diagnosis->{members} };
-	return ()
-	  if @hosts < 2
-	  || has_finding($diagnosis, 'one-machine')
-	  || !all { PgQuorum::Address::is_ip($_) && PgQuorum::Address::is_here($_) } @hosts;
-	return finding('one-machine', 'advice',
-		'All members run on this machine. If it fails, nothing works.');
+	my @hosts = hosts_of(@{ $diagnosis->{members} });
+	return if @hosts < 2 || has_finding($diagnosis, 'one-machine');
+	for my $host (@hosts)
+	{
+		return if !PgQuorum::Address::is_ip($host) || !PgQuorum::Address::is_here($host);
+	}
+	my $text = 'All members run on this machine. If it fails, nothing works.';
+	return finding('one-machine', 'advice', $text);
 }
 
-# The server does not know that new packages have been installed.
+# A version such as "1.10.2" as a string that compares in the order of the versions
+sub comparable_version
+{
+	my ($version) = @_;
+	return pack('N*', $version =~ /\d+/g);
+}
+
+# Is the server's library older than this command?  The server does not notice new packages.
 sub check_library
 {
 	my ($member, $diagnosis) = @_;
-	my ($running) = map { $_->{version} // () } grep { $_->{is_self} } @{ $diagnosis->{members} }
-	  or return ();
-	my ($its, $ours) = map { pack('N*', /\d+/g) } $running, PgQuorum::Commands::VERSION_OF_RELEASE;
-	return () if $its ge $ours || has_finding($diagnosis, 'old-library');
-	return finding(
-		'old-library',
-		'warning',
-		'This member runs an older pg_quorum than this command. Restart it with the new library.',
-		$member->is_launched ? () : ('pg_quorum restart', $member->{name}));
+	my $record = first { $_->{is_self} && defined $_->{version} } @{ $diagnosis->{members} };
+	return if !$record || has_finding($diagnosis, 'old-library');
+	my $running = comparable_version($record->{version});
+	my $installed = comparable_version(PgQuorum::Commands::VERSION_OF_RELEASE);
+	return if $running ge $installed;
+	my $text =
+	  'This member runs an older pg_quorum than this command. Restart it with the new library.';
+	return finding('old-library', 'warning', $text, restart_remedy($member));
 }
 
-# The same as of_server(), with the findings of this machine.  These come first, as they may be
-# the cause of the others.
+# Has "create", "join" or "destroy" left the member in a state in which its server can tell nothing?
+sub is_incomplete
+{
+	my ($member) = @_;
+	return 1 if $member->is_only_named;
+	my $stage = $member->stage;
+	return 0 if !$stage;
+	return 1 if $stage ne 'start';
+
+	# In the last stage, the server can tell more once it has the extension.
+	return has_finding(ask($member), 'no-answer');
+}
+
+sub diagnose_incomplete
+{
+	my ($member) = @_;
+	my $text = 'A command for this member was interrupted. Repeat it.';
+	my @remedy;
+
+	# In these stages the member has no data yet, or was to be removed.
+	if ($member->stage =~ /\A(?:initdb|settings|destroy)\z/ || $member->is_only_named)
+	{
+		$text = 'A command for this member was interrupted. Repeat it, or remove what is left.';
+		@remedy = ("pg_quorum destroy --name $member->{name}", $member->{name});
+	}
+	my $interrupted = finding('interrupted', 'critical', $text, @remedy);
+	return cannot_tell($member, 'is not complete', $interrupted);
+}
+
+# Returns what of_server() does, with the findings of this machine added, and the worst first.
+# Within a severity those of the machine come first, as they may be the cause of the others.
 sub with_machine
 {
 	my ($member) = @_;
-	# in the last stage, the server can tell more once it has the extension
-	my $interrupted = $member->is_only_named
-	  || $member->stage && ($member->stage ne 'start' || has_finding(ask($member), 'no-answer'));
-	my @removal =
-	  $member->stage =~ /\A(?:initdb|settings|destroy)\z/ || $member->is_only_named
-	  ? ("pg_quorum destroy --name $member->{name}", $member->{name})
-	  : ();
-	my $diagnosis =
-	  $interrupted
-	  ? cannot_tell(
-		$member,
-		'is not complete',
-		finding(
-			'interrupted',
-			'critical',
-			'A command for this member was interrupted. Repeat it'
-			  . (@removal ? ', or remove what is left.' : '.'),
-			@removal))
-	  : of_server($member);
-	my @found = (check_library($member, $diagnosis), check_one_machine($diagnosis));
+	my $diagnosis = is_incomplete($member) ? diagnose_incomplete($member) : of_server($member);
+	my @findings = (check_library($member, $diagnosis), check_one_machine($diagnosis));
 	if ($member->is_made && !$member->is_launched)
 	{
-		my @address = check_address($member, $diagnosis);
-		push(@found,
-			@address,
-			check_certificate($member, $diagnosis),
-			check_other_authority($member, $diagnosis),
-			$diagnosis->{role} ? check_client_urls($member) : ());
+		my @address_findings = check_address($member, $diagnosis);
+		push(@findings, @address_findings);
+		push(@findings, check_certificate($member, $diagnosis));
+		push(@findings, check_other_authority($member, $diagnosis));
 
-		# the others are not lost: this member is
-		@{ $diagnosis->{findings} } =
-		  grep { $_->{id} !~ /\A(?:lost-majority|unreachable)\z/ } @{ $diagnosis->{findings} }
-		  if any { $_->{severity} eq 'critical' } @address;
+		# Without a role, the server has not answered.
+		push(@findings, check_client_urls($member)) if $diagnosis->{role};
+
+		# If this member has the wrong address, the others only seem to be lost.
+		if (any { $_->{severity} eq 'critical' } @address_findings)
+		{
+			remove_findings($diagnosis, qw(lost-majority unreachable));
+		}
 	}
-	push(@found, @{ $diagnosis->{findings} });
-	$diagnosis->{findings} = [
-		map {
-			my $severity = $_;
-			grep { $_->{severity} eq $severity } @found
-		} qw(critical warning advice)
-	];
+	push(@findings, @{ $diagnosis->{findings} });
+
+	my @sorted;
+	for my $severity (@SEVERITIES)
+	{
+		push(@sorted, grep { $_->{severity} eq $severity } @findings);
+	}
+	$diagnosis->{findings} = \@sorted;
 	return $diagnosis;
 }
 

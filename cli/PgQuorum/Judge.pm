@@ -1,6 +1,15 @@
 # PgQuorum::Judge - asking the server whether the cluster survives a step.
 #
-# The extension decides (src/judge).  docs/operate/cluster.md lists the steps and the reasons.
+# A $step is a word such as "stop", "remove" or "replace".  quorum.assess() decides (src/judge), and
+# docs/operate/cluster.md lists the steps.  Its result is an "assessment", a hash with:
+#
+#   safe       whether the step does no harm
+#   reason     a word such as "ok" or "costs_majority"; "unknown" if the server cannot tell
+#   cause      the same as sentences for the operator
+#   standing   how well the member in question works, if the server knows it
+#
+# $target is the name or the id of the member in question.  If it is undef, that is $member, the one
+# of this machine, which is always the one that is asked.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,104 +21,141 @@ package PgQuorum::Judge;
 use strict;
 use warnings;
 use JSON::PP;
-use List::Util qw(any first);
+use List::Util 'first';
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Error;
 use PgQuorum::Library;
 
-# How long members that have just connected may take to settle, in seconds
-use constant PATIENCE => 30;
+# How long members that have just connected may take to count as working
+use constant SETTLE_SECONDS => 30;
 
-# How long a member may take to hear of a start or an election, in seconds
-use constant NEWS => 3;
+# How long a member may take to hear of another's start, or of an election
+use constant RECHECK_SECONDS => 3;
 
-# The server runs the library of a release, which has no judge.  Its last restart must not cost the majority.
-sub of_release
+# The reasons that let a step go on.  If the member cannot tell, the step may be what mends it.  And
+# a cluster of one or two voters can never spare one, so it could never be restarted.
+my %ALLOWS_STEP = map { ($_ => 1) } qw(ok unknown too_few_voters);
+
+sub cannot_tell
 {
-	my ($member, $step, $name) = @_;
-	my $diagnosis = PgQuorum::Diagnosis::ask($member);
-	my @members = @{ $diagnosis->{members} };
-	my $target =
-	  first { defined $name ? $_->{id} eq $name || ($_->{name} // '') eq $name : $_->{is_self} }
-	  @members;
-	return if !$diagnosis->{leader} || !$target || !$target->{reachable};
-	return (reason => 'member_works', cause => "Member \"$target->{name}\" is alive.")
-	  if $step eq 'replace';
-	my @voters = grep { $_->{role} !~ /\A(?:learner|awaited)\z/ } @members;
-	my $rest = grep { $_ != $target && $_->{reachable} && $_->{role} ne 'suspended' } @voters;
-	return if $step ne 'stop' && $step ne 'move' || @voters < 2 || $rest > @voters / 2;
-	return (
-		reason => @voters == 2 ? 'too_few_voters' : 'costs_majority',
-		cause => 'The cluster would have no majority without this member.');
+	my ($member) = @_;
+	return { safe => 0, reason => 'unknown', cause => "Member \"$member->{name}\" cannot tell." };
 }
 
-sub ask_once
+# Is this element of a diagnosis's "members" the target?
+sub is_target
 {
-	my ($member, $step, $name) = @_;
-	my ($status, $output) = $member->execute(
-		"SET statement_timeout = '30s';\n" . PgQuorum::Library::call('assess', $step, $name),
-		'-A', '-t');
+	my ($record, $target) = @_;
+	return $record->{is_self} if !defined $target;
+	return $record->{id} eq $target || ($record->{name} // '') eq $target;
+}
+
+# An assessment for a server whose library is too old to have quorum.assess().  The restart that
+# upgrades it must not cost the majority.  This finds only the clear cases of harm.
+sub assess_from_diagnosis
+{
+	my ($member, $step, $target) = @_;
+	my $diagnosis = PgQuorum::Diagnosis::ask($member);
+	my @records = @{ $diagnosis->{members} };
+	my $record = first { is_target($_, $target) } @records;
+	return cannot_tell($member) if !$diagnosis->{leader} || !$record || !$record->{reachable};
+	if ($step eq 'replace')
+	{
+		my $cause = "Member \"$record->{name}\" is alive.";
+		return { safe => 0, reason => 'member_works', cause => $cause };
+	}
+	return cannot_tell($member) if $step ne 'stop' && $step ne 'move';
+
+	my @voters = grep { $_->{role} ne 'learner' && $_->{role} ne 'awaited' } @records;
+	my @remaining = grep { $_ != $record && $_->{reachable} && $_->{role} ne 'suspended' } @voters;
+	return cannot_tell($member) if @voters < 2 || @remaining > @voters / 2;
 	return {
 		safe => 0,
-		reason => 'unknown',
-		cause => "Member \"$member->{name}\" cannot tell.",
-		PgQuorum::Error::has_reason($output, 'undefined_function')
-		? of_release($member, $step, $name)
-		: ()
-	  }
-	  if $status != 0;
-	my $ruling = JSON::PP->new->decode($output);
-	$ruling->{cause} =~ s/\.  /. /g;
-	return $ruling;
+		reason => @voters == 2 ? 'too_few_voters' : 'costs_majority',
+		cause => 'The cluster would have no majority without this member.'
+	};
 }
 
-# What quorum.assess() says about a step of the member with this name or id, or else of this one.
-# If the server gives no answer, the reason is "unknown".
+# Returns the assessment of this moment.  If the query fails, its reason is "unknown".
+sub ask_once
+{
+	my ($member, $step, $target) = @_;
+	my $sql =
+	  "SET statement_timeout = '30s';\n" . PgQuorum::Library::call('assess', $step, $target);
+	my ($status, $output) = $member->execute($sql, '-A', '-t');
+	if (PgQuorum::Error::has_reason($output, 'undefined_function'))
+	{
+		return assess_from_diagnosis($member, $step, $target);
+	}
+	return cannot_tell($member) if $status != 0;
+
+	# The server puts two spaces between sentences, and the command one.
+	my $assessment = JSON::PP->new->decode($output);
+	$assessment->{cause} =~ s/\.  /. /g;
+	return $assessment;
+}
+
+# The same as ask_once(), but it waits while the answer depends on members that have just connected.
 sub ask
 {
-	my ($member, $step, $name) = @_;
-	my $ruling;
-	wait_for(
-		PATIENCE,
-		sub {
-			$ruling = ask_once($member, $step, $name);
-			return 1 if $ruling->{reason} ne 'unsettled';
-			progress('waiting for members that have only just connected');
-			return 0;
-		});
-	return $ruling;
+	my ($member, $step, $target) = @_;
+	my $assessment;
+	my $is_settled = sub {
+		$assessment = ask_once($member, $step, $target);
+		return 1 if $assessment->{reason} ne 'unsettled';
+		progress('waiting for members that have only just connected');
+		return 0;
+	};
+	wait_for(SETTLE_SECONDS, $is_settled);
+	return $assessment;
 }
 
-# Is the step refused?  Not if the member cannot tell, for the step may be what mends it.  Nor in a
-# cluster of one or two, which can never spare a member.
-sub objects
+# Does an assessment forbid the step?
+sub is_refusal
 {
-	my ($ruling) = @_;
-	return !any { $_ eq $ruling->{reason} } qw(ok unknown too_few_voters);
+	my ($assessment) = @_;
+	return !$ALLOWS_STEP{ $assessment->{reason} };
 }
 
-# End the command if the step is refused.  With --force, only warn; with "insists" too, but not
-# before a member that is coming back has had its time.  "if_typed" insists unless a person is
-# there.  Returns the ruling.
+sub is_overruled
+{
+	my ($assessment, $option) = @_;
+	return 1 if $option->{force} || $option->{insists};
+	return $option->{if_typed} && !is_stopped_by_person($assessment->{cause});
+}
+
+# End the command if a step is refused, and otherwise return the assessment.  These keys of $option
+# turn a refusal into a warning, except that of the last voter's removal:
+#
+#   force      at once
+#   insists    after a member that is coming back has had its time
+#   if_typed   the same, unless a person at the terminal stops the command
 sub require_safe
 {
-	my ($member, $option, $step, $name) = @_;
-	my $ruling = ask_once($member, $step, $name);
-	wait_for(NEWS, sub { !objects($ruling = ask($member, $step, $name)) })
-	  if objects($ruling) && !$option->{force};
-	return $ruling if !objects($ruling);
-	fail("nothing was changed. $ruling->{cause}", 'To end the cluster, run "pg_quorum destroy".')
-	  if $ruling->{reason} eq 'last_voter';
-	my $goes_on =
-		 $option->{force}
-	  || $option->{insists}
-	  || $option->{if_typed} && !is_stopped_by_person($ruling->{cause});
-	fail("nothing was changed. $ruling->{cause}",
-		'See "pg_quorum doctor". To go on all the same, add --force.')
-	  if !$goes_on;
-	warning(lcfirst($ruling->{cause}));
-	return $ruling;
+	my ($member, $option, $step, $target) = @_;
+	my $assessment = ask_once($member, $step, $target);
+	if (is_refusal($assessment) && !$option->{force})
+	{
+		my $is_allowed = sub {
+			$assessment = ask($member, $step, $target);
+			return !is_refusal($assessment);
+		};
+		wait_for(RECHECK_SECONDS, $is_allowed);
+	}
+	return $assessment if !is_refusal($assessment);
+
+	my $message = "nothing was changed. $assessment->{cause}";
+	if ($assessment->{reason} eq 'last_voter')
+	{
+		fail($message, 'To end the cluster, run "pg_quorum destroy".');
+	}
+	if (!is_overruled($assessment, $option))
+	{
+		fail($message, 'See "pg_quorum doctor". To go on all the same, add --force.');
+	}
+	warning(lcfirst($assessment->{cause}));
+	return $assessment;
 }
 
 1;

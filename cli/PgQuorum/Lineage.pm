@@ -1,4 +1,16 @@
-# PgQuorum::Lineage - which cluster a peer is in, and taking members from one to another.
+# PgQuorum::Lineage - how the clusters of two members are related, and moving members between them.
+#
+# A recovery founds a new cluster from the data of a member of an old one.  The old cluster, and
+# those from which that was recovered, are the "ancestors" of the new one.  A new cluster may keep
+# the cluster id, but always has a "uid" of its own.  The lineage in a member's diagnosis has:
+#
+#   uid         of its cluster
+#   ancestors   for each its "uid", its "members", and the "revision" at which it was left
+#   relative    a member of a related cluster, if the server has found one
+#
+# A $peer is a member as a PgQuorum::Peers, and the functions look at its last report.  A $cluster
+# is such a peer too, which stands for the cluster that it is in.  A "record" is a hash with the
+# "name" and the "conninfo" of a member.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -17,127 +29,183 @@ use PgQuorum::Common;
 use PgQuorum::Pem;
 use PgQuorum::Remote;
 
-our @EXPORT_OK =
-  qw(names lineage finding are_together are_related descends lacking_writes former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
+our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes
+  former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
 
+# A sentence to follow one about writes that are lost
 use constant LOST_ACCESS =>
   'Drops of roles, new passwords and revocations among them are lost too: repeat them.';
 
+# Returns the names of peers or records, as a list for a message.
 sub names
 {
-	my (@named) = @_;
-	return join(', ', map { $_->{name} } @named);
+	my (@members) = @_;
+	return join(', ', map { $_->{name} } @members);
 }
 
-# That part of the peer's diagnosis; empty with the library of an older release
-sub lineage { my ($peer) = @_; return ($peer->says('diagnosis') || {})->{lineage} // {} }
+# Empty if the peer has not answered, or runs the library of an older release
+sub diagnosis_of
+{
+	my ($peer) = @_;
+	return $peer->says('diagnosis') || {};
+}
 
+# Returns the peer's lineage, which is an empty hash if it is not known.
+sub lineage
+{
+	my ($peer) = @_;
+	return diagnosis_of($peer)->{lineage} // {};
+}
+
+# Returns the finding with this id in the peer's diagnosis, or undef.
 sub finding
 {
 	my ($peer, $id) = @_;
-	return first { $_->{id} eq $id } @{ ($peer->says('diagnosis') || {})->{findings} // [] };
+	my $findings = diagnosis_of($peer)->{findings} // [];
+	return first { $_->{id} eq $id } @$findings;
 }
 
-sub ancestors { my ($peer) = @_; return @{ lineage($peer)->{ancestors} // [] } }
-
-sub past
+sub ancestors
 {
 	my ($peer) = @_;
-	return map { $_->{uid} // () } lineage($peer), ancestors($peer);
+	return @{ lineage($peer)->{ancestors} // [] };
 }
 
-# A new cluster may have kept the id, but never the uid.
+# The uids of the peer's cluster and of its ancestors, as far as they are known
+sub known_uids
+{
+	my ($peer) = @_;
+	my @uids = map { $_->{uid} } lineage($peer), ancestors($peer);
+	return grep { defined } @uids;
+}
+
+# Are two peers in the same cluster?  If one does not tell its uid, the cluster id decides alone.
 sub are_together
 {
 	my ($one, $other) = @_;
-	my @uids = map { lineage($_)->{uid} // () } $one, $other;
-	return $one->says('cluster_id') eq $other->says('cluster_id')
-	  && (@uids < 2 || $uids[0] eq $uids[1]);
+	return 0 if $one->says('cluster_id') ne $other->says('cluster_id');
+	my $one_uid = lineage($one)->{uid};
+	my $other_uid = lineage($other)->{uid};
+	return !defined $one_uid || !defined $other_uid || $one_uid eq $other_uid;
 }
 
+# Do the clusters of two peers go back to the same one, which may be one of the two?
 sub are_related
 {
 	my ($one, $other) = @_;
-	my %is_known = map { ($_ => 1) } past($one);
-	return any { $is_known{$_} } past($other);
+	my %is_of_one = map { ($_ => 1) } known_uids($one);
+	return any { $is_of_one{$_} } known_uids($other);
 }
 
+# The ancestor of the cluster of $later that is the cluster of $earlier, or undef
+sub as_ancestor
+{
+	my ($later, $earlier) = @_;
+	my $uid = lineage($earlier)->{uid} // '';
+	return first { $_->{uid} eq $uid } ancestors($later);
+}
+
+# Was the cluster of $later recovered from that of $earlier, directly or in several steps?
 sub descends
 {
 	my ($later, $earlier) = @_;
-	return any { $_->{uid} eq (lineage($earlier)->{uid} // '') } ancestors($later);
+	return defined as_ancestor($later, $earlier);
 }
 
-# A sentence if the peer has gone beyond the data from which a cluster was recovered.  The founder
-# may have had more in its log.
+# Returns a sentence of warning if a cluster was recovered from the peer's, and the peer has later
+# revisions than it was recovered from.  Otherwise returns nothing.
 sub lacking_writes
 {
 	my ($peer, $cluster) = @_;
-	my $old = first { $_->{uid} eq (lineage($peer)->{uid} // '') } ancestors($cluster) or return;
-	my $lead = ($peer->says('revision') || 0) - $old->{revision};
-	return if $lead <= 0;
-	return
-	  "That cluster was recovered from revision $old->{revision}, so it lacks up to $lead of this member's revisions, even if its own number is higher.";
+	my $ancestor = as_ancestor($cluster, $peer);
+	return if !$ancestor;
+	my $later_revisions = ($peer->says('revision') || 0) - $ancestor->{revision};
+	return if $later_revisions <= 0;
+
+	# The number is an upper limit: the founder may have had some of them in its log.
+	return "That cluster was recovered from revision $ancestor->{revision}, so it lacks up to "
+	  . "$later_revisions of this member's revisions, even if its own number is higher.";
 }
 
-sub as_records
+# A record for a member as a lineage names it
+sub as_record
 {
-	my (@found) = @_;
-	return map { +{ name => $_->{member} // '', conninfo => $_->{address} } } @found;
+	my ($entry) = @_;
+	return { name => $entry->{member} // '', conninfo => $entry->{address} };
 }
 
+# Returns records for the members that the ancestors of the peer's cluster had.
 sub members_of_ancestors
 {
 	my ($peer) = @_;
-	return as_records(map { @{ $_->{members} } } ancestors($peer));
+	my @entries = map { @{ $_->{members} } } ancestors($peer);
+	return map { as_record($_) } @entries;
 }
 
-# Records for the addresses at which a related cluster may be
+# Returns records for all addresses at which a related cluster may be.
 sub former_members
 {
 	my ($peer) = @_;
-	return (as_records(lineage($peer)->{relative} // ()), members_of_ancestors($peer));
+	my @records = members_of_ancestors($peer);
+	my $relative = lineage($peer)->{relative};
+	unshift(@records, as_record($relative)) if defined $relative;
+	return @records;
 }
 
-# Does a server with another authority answer at the peer's address?
+# Has a server with another certificate authority answered at the peer's address?
 sub is_foreign
 {
 	my ($peer) = @_;
 	return ($peer->{reason} // '') eq 'other_authority';
 }
 
-# Do the authorities of the member and of a server go back to the same one?  That is no proof.
+# Do the authorities of the member of this machine and of a server go back to the same one?  False
+# if the server does not answer.  Only identifiers of keys are compared, so this is no proof.
 sub had_same_authority
 {
 	my ($member, $host, $port) = @_;
-	my %is_ours = map { (issuer_id($_) => 1) }
-	  certificates_of(read_file($member->file('tls/member.crt'), $member->{user}));
-	return $host
-	  && (PgQuorum::Remote->find($host, $port, sub { $is_ours{ issuer_id(encode_base64($_[0])) } }))
-	  [0];
+	my @own_chain = certificates_of(read_file($member->file('tls/member.crt'), $member->{user}));
+	return 0 if !$host;
+	my %is_own_issuer = map { (issuer_id($_) => 1) } @own_chain;
+	my $has_own_issuer = sub {
+		my ($certificate_bytes) = @_;
+		return $is_own_issuer{ issuer_id(encode_base64($certificate_bytes)) };
+	};
+	my ($server) = PgQuorum::Remote->find($host, $port, $has_own_issuer);
+	return defined $server;
 }
 
-# Let peers join the cluster of another.  Those with a "problem" are passed over, and "is_learner"
-# stays so.  The function makes one of them ask.  Returns a sentence for each that has not joined.
+# Move peers into a cluster.  Those that have a "problem" already are left out, and those with
+# "is_learner" stay learners.  $make_join gets a peer, has it join, and returns undef if that call
+# has failed.  Returns a sentence for each peer that has not joined.
 sub take_along
 {
-	my ($cluster, $send, @peers) = @_;
+	my ($cluster, $make_join, @peers) = @_;
 
-	# All are added first: only a cluster of one voter takes members without delay.
-	for my $peer (grep { !$_->{problem} } @peers)
+	# All are added before one joins: only a cluster of one voter takes members without delay.
+	my @added;
+	for my $peer (@peers)
 	{
-		$peer->{problem} = $cluster->{problem} if !$cluster->readmit($peer, $peer->{is_learner});
+		next if $peer->{problem};
+		my $is_added = $cluster->readmit($peer, $peer->{is_learner});
+		$peer->{problem} = $cluster->{problem} if !$is_added;
+		push(@added, $peer) if !$peer->{problem};
 	}
-	for my $peer (grep { !$_->{problem} } @peers)
+
+	for my $peer (@added)
 	{
 		progress("member $peer->{name} joins");
-		# a large store takes longer than the call waits
-		delete $peer->{problem}
-		  if defined $send->($peer) || $peer->ask && are_together($peer, $cluster);
+		my $has_joined = defined $make_join->($peer);
+
+		# With a large store, the peer joins although the call has given up waiting.
+		$has_joined ||= $peer->ask && are_together($peer, $cluster);
+		delete $peer->{problem} if $has_joined;
 	}
+
+	my @left_out = grep { $_->{problem} } @peers;
 	return map {
 		"Member \"$_->{name}\" has not joined ($_->{problem}). Run \"pg_quorum rejoin\" there."
-	} grep { $_->{problem} } @peers;
+	} @left_out;
 }
 
 1;
