@@ -1,7 +1,8 @@
 # PgQuorum::Commands - the table of the commands and their options.
 #
 # The help, the manual page, the shell's completion and the checks of a command line all
-# come from here.
+# come from here.  The script pg_quorum finds a command's row, chooses the member as that says, and
+# calls the row's function.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,10 +13,11 @@ package PgQuorum::Commands;
 
 use strict;
 use warnings;
+use List::Util 'first';
 
 use constant VERSION_OF_RELEASE => '1.3.0';    # written by scripts/version
 
-# An option means the same to every command that has it.
+# The options, by their names without "--".  One means the same to every command that has it.
 #
 #   value      what the help calls its value; without it, the option is a switch.
 #              The shell completes FILE, FOLDER and MEMBER.
@@ -29,8 +31,8 @@ our %OPTIONS = (
 	},
 	address => {
 		value => 'HOST',
-		help =>
-		  'host name or IP address for the other members and clients; with a port as HOST:PORT, or [HOST]:PORT for IPv6'
+		help => 'host name or IP address for the other members and clients; with a port as '
+		  . 'HOST:PORT, or [HOST]:PORT for IPv6'
 	},
 	port => { value => 'PORT', help => 'port of PostgreSQL (5440)' },
 	'client-url' =>
@@ -79,30 +81,58 @@ our %OPTIONS = (
 
 	json => { help => 'print JSON' },);
 
-my %for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
-my $as_etcd = 'Start and stop that process as you would etcd.';
+# Texts that several commands share
+my %help_for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
+my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
 
-my $without_arguments = sub { @_ == 1 };
+# The next functions are values for the field "looks" below.
+
+sub has_no_arguments
+{
+	my (undef, @arguments) = @_;
+	return !@arguments;
+}
+
+sub only_shows_console
+{
+	my ($option) = @_;
+	return !$option->{mode};
+}
+
+sub only_checks_backup
+{
+	my ($option) = @_;
+	return $option->{check};
+}
+
+sub only_lists_revocations
+{
+	my ($option, @arguments) = @_;
+	return !@arguments && !$option->{member};
+}
 
 # The commands, in the order of the help
 #
 #   name       the word after "pg_quorum"
-#   heading    it begins a group of commands in the help
-#   summary    one line
+#   heading    the title of a group of commands in the help, which begins with this one
+#   summary    what it does, in one line
 #   about      more, for "pg_quorum help COMMAND" and the manual page
 #   arguments  their names; an optional one is in brackets, and "..." allows any number
-#   options    those besides --name and --data, which every command has
+#   options    the names of those besides --name and --data; see options_of()
 #   help       texts for options, in place of the general ones
 #   statuses   what exit statuses mean, if not only 0 for success and 1 for failure
-#   member     "new" if the command makes one, "none" if it needs none or chooses it itself,
-#              "to change" if it needs none to look
-#   looks      it changes nothing, and so does not wait for the member's lock; or a function of
-#              the options and arguments that tells
-#   not_etcd   if it is not for a member of "pg_quorum etcd": what to do in its place.  Such a
-#              command changes the machine, so only root can run it for a member of root.
+#   looks      true if it only looks and changes nothing, and so does not wait for the member's
+#              lock.  Or a function that tells that from the hash of options and the arguments.
+#   member     without this field, the command needs a member that exists.  Otherwise:
+#                "new"         it makes the member
+#                "none"        it needs none, or chooses it itself
+#                "to change"   it needs none if it only looks
+#   not_etcd   the command refuses a member of "pg_quorum etcd", with this hint.  Such a command
+#              changes the machine, so only root can run it for a member of root.
 #   raw        the command line after --name and --data is another program's
 #   run        the function, below PgQuorum::.  It gets the member (or undef), a hash of the
-#              options, and the arguments.  Its module is loaded when it is needed.
+#              options, and the arguments, and ends the process if it fails.  Its module is loaded
+#              when it is needed.
 our @COMMANDS = (
 	{
 		name => 'create',
@@ -110,18 +140,18 @@ our @COMMANDS = (
 		summary => 'make the first member of a cluster',
 		about => 'Prints what the other machines have to run.',
 		options => [qw(address port client-url anonymous bin restore bump revision)],
-		help => \%for_new_member,
+		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::create',
 	},
 	{
 		name => 'join',
 		summary => 'make a member that joins the cluster of the one at ADDRESS',
-		about =>
-		  'Asks for the token that "create" or "token" has printed, or takes it from PG_QUORUM_TOKEN.',
+		about => 'Asks for the token that "create" or "token" has printed, or takes it from '
+		  . 'PG_QUORUM_TOKEN.',
 		arguments => ['[ADDRESS]'],
 		options => [qw(address port client-url anonymous bin learner)],
-		help => \%for_new_member,
+		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::join_cluster',
 	},
@@ -161,10 +191,10 @@ our @COMMANDS = (
 	{
 		name => 'console',
 		summary => "print the address of the member's web page",
-		about =>
-		  'The console shows the cluster, keys, events, locks and users. It is off until --mode switches it on, for this member.',
+		about => 'The console shows the cluster, keys, events, locks and users. It is off '
+		  . 'until --mode switches it on, for this member.',
 		options => ['mode'],
-		looks => sub { !$_[0]{mode} },
+		looks => \&only_shows_console,
 		run => 'Console::show',
 	},
 	{
@@ -180,14 +210,14 @@ our @COMMANDS = (
 		name => 'start',
 		heading => 'Run the member',
 		summary => 'start the member',
-		not_etcd => $as_etcd,
+		not_etcd => $hint_to_run_as_etcd,
 		run => 'Actions::start',
 	},
 	{
 		name => 'stop',
 		summary => 'stop the member',
 		options => ['yes'],
-		not_etcd => $as_etcd,
+		not_etcd => $hint_to_run_as_etcd,
 		run => 'Actions::stop',
 	},
 	{
@@ -195,7 +225,7 @@ our @COMMANDS = (
 		summary => 'restart the member, for example after an upgrade',
 		about => 'Members take turns, and a leader hands over first.',
 		options => ['force'],
-		not_etcd => $as_etcd,
+		not_etcd => $hint_to_run_as_etcd,
 		run => 'Actions::restart',
 	},
 	{
@@ -203,8 +233,8 @@ our @COMMANDS = (
 		heading => 'Its data',
 		summary => 'save the store as a snapshot file of etcd',
 		arguments => ['FILE'],
-		about =>
-		  'FILE can be "-" for the standard output. A member that reaches no majority saves its own state, with a warning.',
+		about => 'FILE can be "-" for the standard output. A member that reaches no majority '
+		  . 'saves its own state, with a warning.',
 		looks => 1,
 		run => 'Backup::backup',
 	},
@@ -212,56 +242,56 @@ our @COMMANDS = (
 		name => 'restore',
 		summary => 'load a backup into a running cluster',
 		arguments => ['FILE'],
-		about =>
-		  'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, also compressed or in an archive of tar; '
+		about => 'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, '
+		  . 'also compressed or in an archive of tar; '
 		  . '"-" is the standard input.',
 		options => [qw(replace bump revision check yes)],
 		member => 'to change',
-		looks => sub { $_[0]{check} },
+		looks => \&only_checks_backup,
 		run => 'Restore::restore',
 	},
 	{
 		name => 'history',
 		summary => 'show or choose how much history the cluster keeps',
-		about =>
-		  'AMOUNT is a time such as 30min, 12h, 7d or 1month, a number such as "10000 revisions", or "all".',
+		about => 'AMOUNT is a time such as 30min, 12h, 7d or 1month, a number such as "10000 '
+		  . 'revisions", or "all".',
 		arguments => ['[AMOUNT...]'],
 		options => ['yes'],
-		looks => $without_arguments,
+		looks => \&has_no_arguments,
 		run => 'History::command',
 	},
 	{
 		name => 'role',
 		heading => 'Its clients',
 		summary => 'make, change or drop a PostgreSQL role for applications, on all members',
-		about =>
-		  'Also on those that are down, or join later. A new role gets a random password, unless an option says otherwise. '
+		about => 'Also on those that are down, or join later. A new role gets a random '
+		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(privileges password new-password certificate drop yes)],
 		not_etcd =>
 		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
-		looks => $without_arguments,
+		looks => \&has_no_arguments,
 		run => 'Roles::command',
 	},
 	{
 		name => 'serve',
 		summary => "serve etcd's API on this member, with TLS and client certificates",
-		about =>
-		  'URL is such as https://10.0.1.10:2379, several with commas between them, or "off". The member restarts in its turn. '
+		about => 'URL is such as https://10.0.1.10:2379, several with commas between them, or '
+		  . '"off". The member restarts in its turn. '
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
 		options => [qw(anonymous force)],
 		not_etcd =>
 		  'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
-		looks => $without_arguments,
+		looks => \&has_no_arguments,
 		run => 'Serve::serve',
 	},
 	{
 		name => 'client-certificate',
 		summary => 'make a certificate and a key for a client',
-		about =>
-		  "All members accept it: for etcd's API as the user NAME, and for the role NAME if that has --certificate.",
+		about => "All members accept it: for etcd's API as the user NAME, and for the role "
+		  . "NAME if that has --certificate.",
 		arguments => ['NAME'],
 		options => [qw(out days)],
 		not_etcd => 'Ask the authority of its --trusted-ca-file.',
@@ -270,8 +300,8 @@ our @COMMANDS = (
 	{
 		name => 'revoke',
 		summary => "withdraw a client's certificates, or a lost machine, on all members",
-		about =>
-		  'All that were made for NAME so far are refused, and its connections end. Without NAME, the revocations are listed.',
+		about => 'All that were made for NAME so far are refused, and its connections end. '
+		  . 'Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(member force yes)],
 		help => {
@@ -279,7 +309,7 @@ our @COMMANDS = (
 			  'go on even if NAME is that of a member, if --member is alive, or if others are down'
 		},
 		not_etcd => 'Use its flag --client-crl-file.',
-		looks => sub { @_ == 1 && !$_[0]{member} },
+		looks => \&only_lists_revocations,
 		run => 'Revoke::command',
 	},
 	{
@@ -323,7 +353,8 @@ our @COMMANDS = (
 		name => 'rejoin',
 		summary => 'get the member back into its cluster, with a fresh copy of the data',
 		about => 'For a member that is quarantined, removed, or left behind by a recovery. '
-		  . 'ADDRESS is that of a running member; it is needed if all that this one knows have gone. Of two clusters, all members of this one join that at ADDRESS.',
+		  . 'ADDRESS is that of a running member; it is needed if all that this one knows '
+		  . 'have gone. Of two clusters, all members of this one join that at ADDRESS.',
 		arguments => ['[ADDRESS]'],
 		options => [qw(yes force)],
 		not_etcd =>
@@ -333,8 +364,8 @@ our @COMMANDS = (
 	{
 		name => 'recover',
 		summary => 'make the cluster work again when most members are lost',
-		about =>
-		  'Run it on any survivor. It asks the others, says what may be lost, founds a new cluster on the one with the newest data, and lets the others join.',
+		about => 'Run it on any survivor. It asks the others, says what may be lost, founds a '
+		  . 'new cluster on the one with the newest data, and lets the others join.',
 		options => [qw(yes force)],
 		statuses => {
 			0 => 'the cluster works, with all survivors',
@@ -408,18 +439,20 @@ our @COMMANDS = (
 		run => 'Completion::show',
 	},);
 
+# Returns the row of the command with this name, or undef.
 sub named
 {
 	my ($name) = @_;
-	return (grep { $_->{name} eq $name } @COMMANDS)[0];
+	return first { $_->{name} eq $name } @COMMANDS;
 }
 
+# Returns the names of the options that a row's command takes, in the order of the help.  All have
+# --name and --data, except "etcd", which has etcd's flags, and those about the command itself.
 sub options_of
 {
 	my ($command) = @_;
-	return $command->{name} =~ /\A(?:etcd|help|version|completion)\z/
-	  ? ()
-	  : ('name', @{ $command->{options} // [] }, 'data');
+	return if $command->{name} =~ /\A(?:etcd|help|version|completion)\z/;
+	return ('name', @{ $command->{options} // [] }, 'data');
 }
 
 1;

@@ -1,4 +1,4 @@
-# PgQuorum::Completion - bash's completion, from the table of commands.
+# PgQuorum::Completion - the command "completion": a script for bash, from the table of commands.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,7 +12,9 @@ use warnings;
 use PgQuorum::Commands;
 use PgQuorum::Common;
 
-# It needs nothing of the package bash-completion, and starts no program.
+# A format for sprintf(), which gets the cases for the commands, the cases for the options, and the
+# names of all commands.  The script needs nothing of the package bash-completion, and starts no
+# program.
 my $SCRIPT = <<'BASH';
 # Completion of the command pg_quorum for bash; "pg_quorum completion" prints it.
 
@@ -44,38 +46,45 @@ _pg_quorum()
 complete -F _pg_quorum pg_quorum
 BASH
 
-# What the script can complete of a value with this name
-sub kind { my ($name) = @_; return ($name // '') =~ /\b(FILE|FOLDER|MEMBER|COMMAND)\b/ ? $1 : '' }
-
-sub of_command
+# What the script completes for a value that the help calls so: FILE, FOLDER, MEMBER, COMMAND, or
+# an empty text for nothing
+sub kind_of_value
 {
-	my ($command) = @_;
-	my $options = join(' ', map { "--$_" } PgQuorum::Commands::options_of($command), 'help');
-	return
-		"\t\t$command->{name}) options='$options' argument='"
-	  . kind(($command->{arguments} // [])->[0])
-	  . "' ;;\n";
+	my ($placeholder) = @_;
+	my ($kind) = ($placeholder // '') =~ /\b(FILE|FOLDER|MEMBER|COMMAND)\b/;
+	return $kind // '';
 }
 
-sub of_option
+# The line of the script that knows a command's options and its first argument
+sub case_of_command
+{
+	my ($command) = @_;
+	my @option_names = (PgQuorum::Commands::options_of($command), 'help');
+	my $options = join(' ', map { "--$_" } @option_names);
+	my ($first_argument) = @{ $command->{arguments} // [] };
+	my $kind = kind_of_value($first_argument);
+	return "\t\t$command->{name}) options='$options' argument='$kind' ;;\n";
+}
+
+# The line of the script that knows an option's value; empty for a switch
+sub case_of_option
 {
 	my ($name) = @_;
 	my $option = $PgQuorum::Commands::OPTIONS{$name};
-	return if !$option->{value} && !$option->{choices};
-	return
-		"\t\t--$name) value='"
-	  . ($option->{choices} ? "@{ $option->{choices} }" : kind($option->{value}))
-	  . "' ;;\n";
+	return '' if !$option->{value} && !$option->{choices};
+	my $value = $option->{choices} ? "@{ $option->{choices} }" : kind_of_value($option->{value});
+	return "\t\t--$name) value='$value' ;;\n";
 }
 
+# The command "completion": print the script.
 sub show
 {
 	my @commands = @PgQuorum::Commands::COMMANDS;
-	say_text(
-		sprintf($SCRIPT,
-			join('', map { of_command($_) } @commands),
-			join('', map { of_option($_) } sort keys %PgQuorum::Commands::OPTIONS),
-			join(' ', map { $_->{name} } @commands)));
+	my @option_names = sort keys %PgQuorum::Commands::OPTIONS;
+	my $command_cases = join('', map { case_of_command($_) } @commands);
+	my $option_cases = join('', map { case_of_option($_) } @option_names);
+	my $command_names = join(' ', map { $_->{name} } @commands);
+	say_text(sprintf($SCRIPT, $command_cases, $option_cases, $command_names));
 	return;
 }
 

@@ -1,4 +1,6 @@
-# PgQuorum::Console - the command "console": the address of the member's web page.
+# PgQuorum::Console - the command "console": the URL of the member's web page, and switching it on.
+#
+# The gateway, the worker that serves etcd's API, also serves that page.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,82 +15,115 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 
-sub setting
+# How long the server has to take a new setting
+use constant RELOAD_SECONDS => 60;
+
+# The hosts in a URL that stand for all addresses
+my %IS_WILDCARD = map { ($_ => 1) } '0.0.0.0', '[::]', '*', '';
+
+sub current_setting
 {
 	my ($member, $name) = @_;
 	return $member->sql("SELECT current_setting('pg_quorum.$name')");
 }
 
-# The URLs at which a browser reaches the gateway
-sub urls
+# The value of the setting that says best where the gateway serves HTTP
+sub http_url_list
 {
 	my ($member) = @_;
-	my $listen = setting($member, 'listen_client_urls');
-	my $list =
-		 setting($member, 'listen_client_http_urls')
-	  || ($listen && setting($member, 'advertise_client_urls'))
-	  || $listen;
+	my $listen_urls = current_setting($member, 'listen_client_urls');
+	my $http_urls = current_setting($member, 'listen_client_http_urls');
+	return $http_urls if $http_urls;
+	return '' if !$listen_urls;
+	return current_setting($member, 'advertise_client_urls') || $listen_urls;
+}
+
+# The host that a browser is to use if the gateway listens on all addresses
+sub host_for_wildcard
+{
+	my ($member, $scheme) = @_;
+	my $host = $member->{address} // 'localhost';
+
+	# Without TLS, the gateway does not trust a name that is in none of its settings.
+	return 'localhost' if lc($scheme) ne 'https' && !PgQuorum::Address::is_ip($host);
+	return PgQuorum::Address::in_url($host);
+}
+
+# The URLs at which a browser reaches the console
+sub console_urls
+{
+	my ($member) = @_;
 	my @urls;
-	for my $url (split(/[\s,;]+/, $list))
+	for my $url (split(/[\s,;]+/, http_url_list($member)))
 	{
-		my ($scheme, $host, $port) = $url =~ m{\A(https?)://(.*):(\d+)/?\z}i or next;
-		if ($host =~ /\A(?:0\.0\.0\.0|\[::\]|\*|)\z/)
-		{
-			# Without TLS, the gateway does not trust a name that is in none of its settings.
-			my $own = $member->{address} // 'localhost';
-			$host = lc $scheme eq 'https'
-			  || PgQuorum::Address::is_ip($own) ? PgQuorum::Address::in_url($own) : 'localhost';
-		}
-		push @urls, "$scheme://$host:$port/console/";
+		my ($scheme, $host, $port) = $url =~ m{\A(https?)://(.*):(\d+)/?\z}i;
+		next if !defined $scheme;
+		$host = host_for_wildcard($member, $scheme) if $IS_WILDCARD{$host};
+		push(@urls, "$scheme://$host:$port/console/");
 	}
 	return @urls;
 }
 
-# Some URLs may work all the same, and the gateway tries the others again.
+# Print a warning for each problem of the gateway.  These are no failures: some of its URLs may
+# work all the same, and it tries the others again.
 sub warn_of_gateway
 {
 	my ($member) = @_;
-	warning(lcfirst($_->{text}))
-	  for grep { $_->{id} eq 'gateway' } @{ PgQuorum::Diagnosis::ask($member)->{findings} };
+	my $diagnosis = PgQuorum::Diagnosis::ask($member);
+	for my $finding (@{ $diagnosis->{findings} })
+	{
+		warning(lcfirst($finding->{text})) if $finding->{id} eq 'gateway';
+	}
 	return;
 }
 
-sub switch_to
+sub set_mode
 {
 	my ($member, $mode) = @_;
 	$member->sql("ALTER SYSTEM SET pg_quorum.console = '$mode'; SELECT pg_reload_conf()");
-	wait_for(60, sub { setting($member, 'console') eq $mode })
-	  or fail('the server has not taken the new setting',
-		'See its log for an error in its configuration files.');
+	my $has_mode = sub { return current_setting($member, 'console') eq $mode };
+	if (!wait_for(RELOAD_SECONDS, $has_mode))
+	{
+		fail('the server has not taken the new setting',
+			'See its log for an error in its configuration files.');
+	}
 	return;
 }
 
+# The command "console": apply --mode if it is given, and print the URLs.  Fails if there are none,
+# or the console is off, unless the command was to switch it off.
 sub show
 {
 	my ($member, $option) = @_;
 	my $mode = $option->{mode};
 	$member->must_run;
-	my @urls = urls($member);
+	my @urls = console_urls($member);
 	if (!@urls && ($mode // '') ne 'off')
 	{
-		fail(
-			"member \"$member->{name}\" does not serve HTTP, which the console needs",
-			$member->is_launched
-			? 'Add an http or https URL to --listen-client-urls.'
-			: 'Run "pg_quorum serve http://127.0.0.1:2379", and then "pg_quorum console --mode read".'
-		);
+		my $hint =
+		  $member->is_launched
+		  ? 'Add an http or https URL to --listen-client-urls.'
+		  : 'Run "pg_quorum serve http://127.0.0.1:2379", and then "pg_quorum console --mode read".';
+		fail("member \"$member->{name}\" does not serve HTTP, which the console needs", $hint);
 	}
-	switch_to($member, $mode) if defined $mode;
+	set_mode($member, $mode) if defined $mode;
 
-	if (setting($member, 'console') eq 'off')
+	if (current_setting($member, 'console') eq 'off')
 	{
-		return say_line("The console of member \"$member->{name}\" is off.") if defined $mode;
-		fail(
-			"the console of member \"$member->{name}\" is off",
-			'Switch it on with "pg_quorum console --mode read", or with "--mode edit" to change keys in it too.'
-		);
+		if (!defined $mode)
+		{
+			fail(
+				"the console of member \"$member->{name}\" is off",
+				'Switch it on with "pg_quorum console --mode read", '
+				  . 'or with "--mode edit" to change keys in it too.');
+		}
+		say_line("The console of member \"$member->{name}\" is off.");
+		return;
 	}
-	say_line($_) for @urls;
+	for my $url (@urls)
+	{
+		say_line($url);
+	}
 	warn_of_gateway($member);
 	return;
 }

@@ -1,7 +1,11 @@
 # PgQuorum::Create - the commands "create" and "join", which make the member of this machine.
 #
 # Both go on where an earlier attempt has ended.  That may have had other options, or been the
-# other command, so they check what they find.
+# other command, so they check what they find.  "join" may also be repeated after it has succeeded
+# (Repeat.pm).  Two methods of PgQuorum::Member tell how far an attempt has got:
+#
+#   is_made   the instance and its settings exist
+#   stage     not empty from the beginning of initdb until the command has finished
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,7 +17,8 @@ package PgQuorum::Create;
 use strict;
 use warnings;
 use IO::Select;
-use POSIX 'isatty';
+use List::Util qw(any first);
+use POSIX qw(isatty STDIN_FILENO);
 use PgQuorum::Actions;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -31,210 +36,155 @@ use PgQuorum::Restore;
 use PgQuorum::Serve;
 use PgQuorum::Trust;
 
-# The token in a text as people paste it: among other words, wrapped by a mailer, or in UTF-16
-sub token_in
-{
-	my ($text) = @_;
-	my $wrap = qr/(?:\n[> ]*)?/;
-	$text =~ s/\0|\e\[[\d;]*[m~]|\xE2\x80\x8B//g;
-	$text =~ s/[ \t]*[\r\n]+/\n/g;
-	my ($token) = $text =~ /(?<![\w-])((?:[\w-]$wrap){43}\.(?:$wrap[\w-]){24})(?![\w-])/a;
-	return $token && $token =~ tr/\n> //dr;
-}
+# How long a member that has joined has to find the leader
+use constant LEADER_WAIT_SECONDS => 60;
 
-# The token is no argument: every user of the machine can see those.
-sub ask_token
-{
-	my $text = $ENV{PG_QUORUM_TOKEN} // read_answer('Token: ') . "\n";
-	while (!defined $ENV{PG_QUORUM_TOKEN} && !token_in($text))
-	{
-		# a person who has pasted sentences has more to paste
-		last if isatty(0) && $text !~ /\S +\S.*\n\z/ && !IO::Select->new(\*STDIN)->can_read(0);
-		$text .= readline(STDIN) // last;
-	}
-	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $text !~ /\S/;
-	return token_in($text) // '';
-}
+# ---------------------------------------------------------------------------
+# For both commands
 
-sub anew
+sub hint_to_start_over
 {
 	my ($member) = @_;
 	return
-	  "To give up this member and its data, run \"pg_quorum destroy --name $member->{name}\", and repeat this command.";
+		"To give up this member and its data, run \"pg_quorum destroy --name $member->{name}\", "
+	  . 'and repeat this command.';
 }
 
-sub own_setting
+# The value of a setting in the file that this command has written; empty if it is not there
+sub written_setting
 {
 	my ($member, $name) = @_;
-	return (read_file($member->config_folder . '/pg_quorum.conf', $member->{user}) =~
-		  /^\Q$name\E *= *'(.*)'/mg)[-1] // '';
+	my $text = read_file($member->config_folder . '/pg_quorum.conf', $member->{user});
+	my @values = $text =~ /^\Q$name\E *= *'(.*)'/mg;
+	return $values[-1] // '';
 }
 
-sub has_joined
+sub was_made_by_join
 {
 	my ($member) = @_;
-	return own_setting($member, 'pg_quorum.initial_cluster_state') eq 'existing';
+	return written_setting($member, 'pg_quorum.initial_cluster_state') eq 'existing';
 }
 
-# The members that the cluster had when this one joined
-sub first_peers
-{
-	my ($member) = @_;
-	my %conninfo = own_setting($member, 'pg_quorum.initial_cluster') =~ /([\w.-]+)=([^;]+)/g;
-	return map { PgQuorum::Peers->at($member, { name => $_, conninfo => $conninfo{$_} }) }
-	  sort keys %conninfo;
-}
-
-# The member that the operator has named is asked first.  An attempt that has created the extension
-# has got further, and the first members may have gone since.
-sub take_prefixes
-{
-	my ($member, $host, $port) = @_;
-	return if $member->sql(q{SELECT true FROM pg_extension WHERE extname = 'pg_quorum'});
-	my @peers = first_peers($member);
-	if (defined $host)
-	{
-		my $conninfo = "host=$host port=$port";
-		my ($named) = grep { $_->is_at($conninfo) } @peers;
-		$named //= PgQuorum::Peers->at($member, { name => $host, conninfo => $conninfo });
-		@peers = ($named, grep { $_ != $named } @peers);
-	}
-	return PgQuorum::Prefixes::copy_from_any(@peers);
-}
-
-# A member that is made already must serve what the options say.
-sub check_served
+# The settings with which the member serves etcd's API as the options say
+sub wanted_gateway_settings
 {
 	my ($member, $option) = @_;
-	my %wanted = $member->gateway_settings(@$option{qw(client-url anonymous)});
+	return $member->gateway_settings($option->{'client-url'}, $option->{anonymous});
+}
+
+# Object if an earlier attempt has made the member with other options for etcd's API.
+sub check_gateway_settings
+{
+	my ($member, $option) = @_;
+	my %wanted = wanted_gateway_settings($member, $option);
+	my $differs = 0;
+	for my $name (keys %wanted)
+	{
+		my $written = written_setting($member, $name) =~ tr/ //dr;
+		my $wanted = $wanted{$name} =~ tr/ //dr;
+		$differs = 1 if $written ne $wanted;
+	}
+	return if !$differs;
 	PgQuorum::Repeat::report_difference(
 		$member,
 		$option,
 		[qw(client-url anonymous)],
-		"member \"$member->{name}\" exists already, and does not serve etcd's API as --client-url and --anonymous say",
-		'Repeat this command without them. "pg_quorum serve" changes what is served.'
-	) if grep { own_setting($member, $_) =~ tr/ //dr ne $wanted{$_} =~ tr/ //dr } keys %wanted;
+		"member \"$member->{name}\" exists already, "
+		  . "and does not serve etcd's API as --client-url and --anonymous say",
+		'Repeat this command without them. "pg_quorum serve" changes what is served.');
 	return;
 }
 
-# Take the member's place on the machine.  A second name there is more often a slip than a plan.
-sub reserve
+# A second member on a machine is more often a slip than a plan.  The warning ends with $what_it_is.
+sub warn_of_other_members
 {
-	my ($member, $option, $effect) = @_;
-	my @others = grep { $_ ne $member->{name} && -e $member->folder . "/$_/tls/member.crt" }
-	  PgQuorum::Member::names();
-	warning('this machine has the member'
-		  . (@others > 1 ? 's "' : ' "')
-		  . join('" and "', @others)
-		  . "\" already; \"$member->{name}\" will be $effect")
-	  if @others && !$member->stage;
-	for my $address (grep { $_->[1] } PgQuorum::Serve::addresses_of($option->{'client-url'} // ''))
+	my ($member, $what_it_is) = @_;
+	my $home = $member->folder;
+	my @others =
+	  grep { $_ ne $member->{name} && -e "$home/$_/tls/member.crt" } PgQuorum::Member::names();
+	return if !@others || $member->stage;
+	my $noun = @others > 1 ? 'members' : 'member';
+	my $names = join(' and ', map { "\"$_\"" } @others);
+	warning("this machine has the $noun $names already; \"$member->{name}\" will be $what_it_is");
+	return;
+}
+
+# End the command if a port of --client-url is taken.  An instance that exists may have it itself.
+sub require_free_client_ports
+{
+	my ($member, $option) = @_;
+	for my $address (PgQuorum::Serve::addresses_of($option->{'client-url'} // ''))
 	{
-		fail(
-			"the port $address->[1] of --client-url is in use",
-			'Choose another one, or stop the program that has it.')
-		  if !$member->exists
-		  && ($address->[1] == $member->{port}
-			|| !$member->can_listen(@$address) && $!{EADDRINUSE});
+		my ($host, $port) = @$address;
+		next if !$port || $member->exists;
+		my $is_taken =
+		  $port == $member->{port} || (!$member->can_listen($host, $port) && $!{EADDRINUSE});
+		if ($is_taken)
+		{
+			fail("the port $port of --client-url is in use",
+				'Choose another one, or stop the program that has it.');
+		}
 	}
+	return;
+}
+
+# Check that the member's ports and folders are free, and write its description.
+sub reserve_member
+{
+	my ($member, $option, $what_it_is) = @_;
+	warn_of_other_members($member, $what_it_is);
+	require_free_client_ports($member, $option);
 	$member->reserve;
 	PgQuorum::Repeat::begin($member);
 	return;
 }
 
-# A member that is made already has joined only if it is in the cluster of the one at this address.
-sub check_cluster
-{
-	my ($member, $option, $host, $port) = @_;
-	my $own = PgQuorum::Peers->own($member);
-	my @obstacle = $member->obstacle;
-	fail(@obstacle) if @obstacle;
-	my $apart = sub {
-		fail(
-			"member \"$member->{name}\" exists already, in cluster "
-			  . $own->says('cluster_id')
-			  . ", and has not joined: $_[0]",
-			$_[1] // anew($member));
-	};
-	return if defined $host && $own->is_at("host=$host port=$port");
-	$apart->('"pg_quorum create" has made it a cluster of its own')
-	  if !has_joined($member) && $own->members == 1;
-	return if !defined $host;
+# ---------------------------------------------------------------------------
+# "create"
 
-	my $where = PgQuorum::Address::with_port($host, $port);
-	my $other =
-	  PgQuorum::Peers->at($member, { name => $where, conninfo => "host=$host port=$port" });
-	my $its_cluster = $other->ask && $other->says('cluster_id');
-	return if $its_cluster && $its_cluster eq ($own->says('cluster_id') || $its_cluster);
-
-	# The member through which it has joined may be down, or may have left and still run.
-	my $is_member = grep { $other->is_at($_->{conninfo}) } $own->members;
-	my $was_member = grep { $other->is_at($_->{conninfo}) } first_peers($member);
-	my $has_left = $was_member && !$is_member && $own->members;
-	return warning("the server at $where is not in the cluster of this member any more")
-	  if $has_left && !$other->says('leader');
-	$apart->("the member at $where is in cluster $its_cluster", 'Run "pg_quorum doctor".')
-	  if $its_cluster;
-	my ($stranger) = $other->{server} ? () : PgQuorum::Remote->find($host, $port, sub { 1 });
-	$apart->("the server at $where has another authority") if $stranger;
-	$apart->("it knows no member at $where, and none answers there", 'Check the address.')
-	  if !$is_member
-	  && !$was_member
-	  && !PgQuorum::Repeat::was_fulfilled($member, $option, 'through');
-	return warning(
-		"the member at $where does not answer, so it is not known whether it is still in the cluster of this one"
-	);
-}
-
-# The first admission, or "promote", has decided whether the member is to vote.
-sub stays_learner
+# Make the authority, the certificate and the instance of a cluster's first member.
+sub make_first_member
 {
 	my ($member, $option) = @_;
-	my ($own) = grep { $_->{is_self} } @{ PgQuorum::Diagnosis::ask($member)->{members} }
-	  or return $option->{learner};
-	my $stays = $own->{stays_learner} // ($own->{role} eq 'learner' && $option->{learner});
-	my @difference =
-	  $stays
-	  ? (
-		"member \"$member->{name}\" is in the cluster as a learner",
-		"\"pg_quorum promote $member->{name}\" gives it a vote.")
-	  : (
-		"member \"$member->{name}\" is in the cluster, but not as a learner",
-		'Repeat this command without --learner. A voter must leave to become one.');
-	PgQuorum::Repeat::report_difference($member, $option, ['learner'], @difference)
-	  if $stays xor $option->{learner};
-	return $stays;
+
+	# A damaged backup is refused before anything is made.
+	PgQuorum::Restore::checked($option->{restore}) if defined $option->{restore};
+	reserve_member($member, $option, 'the first of another cluster');
+	PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
+
+	my %settings = wanted_gateway_settings($member, $option);
+	$settings{'pg_quorum.initial_cluster'} = "$member->{name}=" . $member->conninfo;
+	$settings{'pg_quorum.initial_cluster_state'} = 'restore' if defined $option->{restore};
+
+	# The ids are hashes of this setting and the name, and must differ from those of other clusters.
+	$settings{'pg_quorum.initial_cluster_token'} = PgQuorum::Trust::random_word();
+	$member->make(%settings);
+	return;
 }
 
+# The command "create"
 sub create
 {
 	my ($member, $option) = @_;
+	my $name = $member->{name};
 	PgQuorum::Restore::check_for_new($option);
-	if (!$member->is_made)
+	make_first_member($member, $option) if !$member->is_made;
+	fail("member \"$name\" exists already", 'See "pg_quorum status".') if !$member->stage;
+	if (was_made_by_join($member))
 	{
-		PgQuorum::Restore::checked($option->{restore}) if defined $option->{restore};
-		reserve($member, $option, 'the first of another cluster');
-		PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
-		# the ids are hashes of the token and the name
-		$member->make(
-			'pg_quorum.initial_cluster' => "$member->{name}=" . $member->conninfo,
-			$member->gateway_settings(@$option{qw(client-url anonymous)}),
-			'pg_quorum.initial_cluster_token' => PgQuorum::Trust::random_word(),
-			defined $option->{restore} ? ('pg_quorum.initial_cluster_state' => 'restore') : ());
+		fail(
+			"member \"$name\" was begun by \"pg_quorum join\"",
+			'Repeat that. ' . hint_to_start_over($member));
 	}
-	fail("member \"$member->{name}\" exists already", 'See "pg_quorum status".')
-	  unless $member->stage;
-	fail("member \"$member->{name}\" was begun by \"pg_quorum join\"",
-		'Repeat that. ' . anew($member))
-	  if has_joined($member);
-	check_served($member, $option);
+	check_gateway_settings($member, $option);
+
 	$member->start;
 	$member->settle;
 	PgQuorum::Restore::fill_new($member, $option);
 	PgQuorum::Peers::serve($member);
-	say_line("Member \"$member->{name}\" runs at "
-		  . PgQuorum::Address::with_port(@$member{qw(address port)})
-		  . '.');
+
+	my $address = PgQuorum::Address::with_port($member->{address}, $member->{port});
+	say_line("Member \"$name\" runs at $address.");
 	PgQuorum::Serve::describe($member);
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::History::begin($member);
@@ -244,46 +194,279 @@ sub create
 	return;
 }
 
+# ---------------------------------------------------------------------------
+# The token for "join"
+
+# Returns the token in a text as people paste it, or undef.  It may stand among other words, be
+# wrapped and quoted by a mailer, or be in UTF-16.
+sub token_in
+{
+	my ($text) = @_;
+
+	# Drop the zero bytes of UTF-16, a terminal's escape sequences, and zero-width spaces.
+	$text =~ s/\0|\e\[[\d;]*[m~]|\xE2\x80\x8B//g;
+	$text =~ s/[ \t]*[\r\n]+/\n/g;
+
+	# A token is 43 characters, a dot, and 24 more.  A line may end between any two of them.
+	my $line_break = qr/(?:\n[> ]*)?/;
+	my ($token) =
+	  $text =~ /(?<![\w-])((?:[\w-]$line_break){43}\.(?:$line_break[\w-]){24})(?![\w-])/a;
+	$token =~ tr/\n> //d if defined $token;
+	return $token;
+}
+
+# Is it right to wait for another line of input, after this text without a token?  At a terminal,
+# a last line with several words shows that the person is pasting sentences, and has more.
+sub expects_more_input
+{
+	my ($text) = @_;
+	return 1 if !isatty(STDIN_FILENO);
+	return 1 if $text =~ /\S +\S.*\n\z/;
+	my @ready = IO::Select->new(\*STDIN)->can_read(0);
+	return @ready > 0;
+}
+
+sub read_text_with_token
+{
+	my $text = read_answer('Token: ') . "\n";
+	while (!token_in($text) && expects_more_input($text))
+	{
+		my $line = readline(STDIN);
+		last if !defined $line;
+		$text .= $line;
+	}
+	return $text;
+}
+
+# The token from the environment or the standard input; empty if the text there has none.  It is
+# no argument of the command, since every user of the machine can see those.
+sub ask_token
+{
+	my $text = $ENV{PG_QUORUM_TOKEN} // read_text_with_token();
+	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $text !~ /\S/;
+	return token_in($text) // '';
+}
+
+# ---------------------------------------------------------------------------
+# "join".  $host and $port are those of the command's argument, the address of a running member.
+# A repeated command needs no argument, and then $host is undef.
+
+# The members that the cluster had when this one joined, as PgQuorum::Peers
+sub initial_peers
+{
+	my ($member) = @_;
+	my %conninfo_of = written_setting($member, 'pg_quorum.initial_cluster') =~ /([\w.-]+)=([^;]+)/g;
+	my @records = map { +{ name => $_, conninfo => $conninfo_of{$_} } } sort keys %conninfo_of;
+	return map { PgQuorum::Peers->at($member, $_) } @records;
+}
+
+# Have the cluster add the member, and make its certificate and its instance.
+sub make_joining_member
+{
+	my ($member, $option, $host, $port) = @_;
+	fail('the address of a running member is missing') if !defined $host;
+	my $token = ask_token();
+	reserve_member($member, $option, 'a further one');
+	my $request = { token => $token, learner => $option->{learner} };
+	my $initial_cluster = PgQuorum::Trust::ask_admission($member, $host, $port, $request);
+	PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
+	$member->make(
+		'pg_quorum.initial_cluster' => $initial_cluster,
+		'pg_quorum.initial_cluster_state' => 'existing',
+		wanted_gateway_settings($member, $option));
+	return;
+}
+
+# Copy the settings of quorum.prefix from another member, before the extension lets clients in.
+sub copy_prefixes
+{
+	my ($member, $host, $port) = @_;
+
+	# An attempt that has created the extension has done this, and the peers may have gone since.
+	return if $member->sql(q{SELECT true FROM pg_extension WHERE extname = 'pg_quorum'});
+
+	# The member that the operator has named is asked first.
+	my @peers = initial_peers($member);
+	if (defined $host)
+	{
+		my $conninfo = "host=$host port=$port";
+		my $named = first { $_->is_at($conninfo) } @peers;
+		$named //= PgQuorum::Peers->at($member, { name => $host, conninfo => $conninfo });
+		@peers = ($named, grep { $_ != $named } @peers);
+	}
+	PgQuorum::Prefixes::copy_from_any(@peers);
+	return;
+}
+
+# $own is the member of this machine, as a PgQuorum::Peers.
+sub fail_not_joined
+{
+	my ($own, $cause, $hint) = @_;
+	my $member = $own->{member};
+	my $cluster_id = $own->says('cluster_id');
+	return fail(
+		"member \"$member->{name}\" exists already, in cluster $cluster_id, "
+		  . "and has not joined: $cause",
+		$hint // hint_to_start_over($member));
+}
+
+# End the command if the server at this address shows that the member is in another cluster.  Only
+# warn if it may be the one through which the member has joined, and is down or has left.
+sub compare_with_server
+{
+	my ($own, $option, $host, $port) = @_;
+	my $member = $own->{member};
+	my $address = PgQuorum::Address::with_port($host, $port);
+	my $other =
+	  PgQuorum::Peers->at($member, { name => $address, conninfo => "host=$host port=$port" });
+	my $other_cluster = $other->ask ? $other->says('cluster_id') : '';
+	my $own_cluster = $own->says('cluster_id');
+
+	# A member that does not know its cluster's id has nothing to compare.
+	return if $other_cluster && (!$own_cluster || $own_cluster eq $other_cluster);
+
+	my @records = $own->members;
+	my $is_member = any { $other->is_at($_->{conninfo}) } @records;
+	my $was_member = any { $other->is_at($_->{conninfo}) } initial_peers($member);
+	my $has_left = $was_member && !$is_member && @records > 0;
+	if ($has_left && !$other->says('leader'))
+	{
+		warning("the server at $address is not in the cluster of this member any more");
+		return;
+	}
+	if ($other_cluster)
+	{
+		fail_not_joined(
+			$own,
+			"the member at $address is in cluster $other_cluster",
+			'Run "pg_quorum doctor".');
+	}
+
+	# No server with the cluster's authority was found there, so look for one with any.
+	if (!$other->{server})
+	{
+		my ($stranger) = PgQuorum::Remote->find($host, $port, sub { return 1 });
+		fail_not_joined($own, "the server at $address has another authority") if $stranger;
+	}
+	my $is_known =
+	  $is_member || $was_member || PgQuorum::Repeat::was_fulfilled($member, $option, 'through');
+	if (!$is_known)
+	{
+		fail_not_joined(
+			$own,
+			"it knows no member at $address, and none answers there",
+			'Check the address.');
+	}
+	warning("the member at $address does not answer, "
+		  . 'so it is not known whether it is still in the cluster of this one');
+	return;
+}
+
+# For a member that was made before this command: end the command unless it takes part in the
+# cluster that the command names.
+sub require_named_cluster
+{
+	my ($member, $option, $host, $port) = @_;
+	my $own = PgQuorum::Peers->own($member);
+	my @obstacle = $member->obstacle;
+	fail(@obstacle) if @obstacle;
+
+	# The address may be that of this very member.
+	return if defined $host && $own->is_at("host=$host port=$port");
+
+	my @records = $own->members;
+	if (!was_made_by_join($member) && @records == 1)
+	{
+		fail_not_joined($own, '"pg_quorum create" has made it a cluster of its own');
+	}
+	compare_with_server($own, $option, $host, $port) if defined $host;
+	return;
+}
+
+# For a repeated command: returns whether the member is a learner that gets no vote by itself, and
+# objects if --learner says otherwise.  Its first admission, or "promote", has decided that.
+sub check_learner_option
+{
+	my ($member, $option) = @_;
+	my $diagnosis = PgQuorum::Diagnosis::ask($member);
+	my $record = first { $_->{is_self} } @{ $diagnosis->{members} };
+	return $option->{learner} if !$record;
+
+	# The library of an older release does not tell.
+	my $stays_learner = $record->{stays_learner};
+	$stays_learner //= $record->{role} eq 'learner' && $option->{learner};
+
+	my $name = $member->{name};
+	if ($stays_learner && !$option->{learner})
+	{
+		PgQuorum::Repeat::report_difference(
+			$member, $option, ['learner'],
+			"member \"$name\" is in the cluster as a learner",
+			"\"pg_quorum promote $name\" gives it a vote.");
+	}
+	elsif (!$stays_learner && $option->{learner})
+	{
+		PgQuorum::Repeat::report_difference(
+			$member, $option, ['learner'],
+			"member \"$name\" is in the cluster, but not as a learner",
+			'Repeat this command without --learner. A voter must leave to become one.');
+	}
+	return $stays_learner;
+}
+
+sub report_joined
+{
+	my ($member, $stays_learner) = @_;
+	my $joined = "Member \"$member->{name}\" has joined the cluster";
+	if ($stays_learner)
+	{
+		say_line("$joined as a learner. \"pg_quorum promote $member->{name}\" gives it a vote.");
+	}
+	elsif ($member->has_vote)
+	{
+		say_line("$joined.");
+	}
+	else
+	{
+		say_line("$joined, and receives its data. It gets a vote by itself when it has all.");
+	}
+	return;
+}
+
+# The command "join"
 sub join_cluster
 {
-	my ($member, $option, $other) = @_;
-	my ($host, $port) = defined $other ? PgQuorum::Address::parse_argument($other) : ();
+	my ($member, $option, $address) = @_;
+	my ($host, $port) = defined $address ? PgQuorum::Address::parse_argument($address) : ();
 	$port //= PgQuorum::Member::DEFAULT_PORT;
-	$option->{through} = $other;
-	my ($was_begun, $was_made) = (-e $member->file('member'), $member->is_made);
-	if (!$was_made)
+
+	# Repeat.pm remembers the argument like an option.
+	$option->{through} = $address;
+
+	my $was_begun = -e $member->file('member');
+	my $was_made = $member->is_made;
+	make_joining_member($member, $option, $host, $port) if !$was_made;
+	if ($member->stage && !was_made_by_join($member))
 	{
-		fail('the address of a running member is missing') if !defined $host;
-		my $token = ask_token();
-		reserve($member, $option, 'a further one');
-		my $others = PgQuorum::Trust::ask_admission($member, $host, $port,
-			{ token => $token, learner => $option->{learner} });
-		PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
-		$member->make(
-			'pg_quorum.initial_cluster' => $others,
-			'pg_quorum.initial_cluster_state' => 'existing',
-			$member->gateway_settings(@$option{qw(client-url anonymous)}));
+		fail(
+			"member \"$member->{name}\" was begun by \"pg_quorum create\", as a cluster of its own",
+			hint_to_start_over($member));
 	}
-	fail("member \"$member->{name}\" was begun by \"pg_quorum create\", as a cluster of its own",
-		anew($member))
-	  if $member->stage && !has_joined($member);
-	check_served($member, $option);
-	delete $ENV{PG_QUORUM_TOKEN};    # the server must not inherit it
+	check_gateway_settings($member, $option);
+
+	# The server must not inherit the token.
+	delete $ENV{PG_QUORUM_TOKEN};
 	$member->start;
-	take_prefixes($member, $host, $port) if $member->stage;
+	copy_prefixes($member, $host, $port) if $member->stage;
 	$member->set_up;
 	$member->set_stage('');
-	check_cluster($member, $option, $host, $port) if $was_made;
-	$member->await_leader(60);
+
+	require_named_cluster($member, $option, $host, $port) if $was_made;
+	$member->await_leader(LEADER_WAIT_SECONDS);
 	PgQuorum::Peers::serve($member);
-	my $is_learner = $was_begun ? stays_learner($member, $option) : $option->{learner};
+	my $stays_learner = $was_begun ? check_learner_option($member, $option) : $option->{learner};
 	PgQuorum::Repeat::note_success($member, $option);
-	say_line(
-		"Member \"$member->{name}\" has joined the cluster"
-		  . (
-			  $is_learner ? " as a learner. \"pg_quorum promote $member->{name}\" gives it a vote."
-			: $member->has_vote ? '.'
-			: ', and receives its data. It gets a vote by itself when it has all.'));
+	report_joined($member, $stays_learner);
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::Doctor::show_members($member);
 	return;

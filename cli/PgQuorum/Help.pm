@@ -1,4 +1,6 @@
-# PgQuorum::Help - the help, from the table of commands.
+# PgQuorum::Help - the commands "help" and "version", and the texts of the help.
+#
+# A $command here is a row of the table in Commands.pm.  scripts/manual-page uses the same texts.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,99 +11,133 @@ package PgQuorum::Help;
 
 use strict;
 use warnings;
+use List::Util 'max';
 use PgQuorum::Commands;
 use PgQuorum::Common;
 
+use constant COLUMNS => 80;
+
+# Returns the command with this name.  Ends the process if there is none.
 sub command_named
 {
 	my ($name) = @_;
-	return PgQuorum::Commands::named($name)
-	  // fail("unknown command \"$name\"", 'See "pg_quorum --help".');
+	my $command = PgQuorum::Commands::named($name);
+	fail("unknown command \"$name\"", 'See "pg_quorum --help".') if !$command;
+	return $command;
 }
 
+# Returns the name of a command with those of its arguments, such as "backup FILE".
 sub synopsis
 {
 	my ($command) = @_;
 	return join(' ', $command->{name}, @{ $command->{arguments} // [] });
 }
 
+# Returns what a command does, as one paragraph.
 sub description
 {
 	my ($command) = @_;
-	return join(' ', ucfirst($command->{summary}) . '.', $command->{about} // ());
+	my $text = ucfirst($command->{summary}) . '.';
+	$text .= " $command->{about}" if defined $command->{about};
+	return $text;
 }
 
-# For each option of a command, how it is written and what it does
+# Returns a pair for each option of a command: how it is written, and what it does.
 sub option_rows
 {
 	my ($command) = @_;
+	my $own_help = $command->{help} // {};
 	my @rows;
 	for my $name (PgQuorum::Commands::options_of($command))
 	{
 		my $option = $PgQuorum::Commands::OPTIONS{$name};
 		my $value = $option->{choices} ? join('|', @{ $option->{choices} }) : $option->{value};
-		push @rows,
-		  [
-			join(' ', "--$name", $value // ()),
-			($command->{help} // {})->{$name} // $option->{help}
-		  ];
+		my $spelling = defined $value ? "--$name $value" : "--$name";
+		push(@rows, [ $spelling, $own_help->{$name} // $option->{help} ]);
 	}
 	return @rows;
 }
 
+# Returns a pair for each exit status that the table explains: the number, and its meaning.
 sub status_rows
 {
 	my ($command) = @_;
-	return map { [ $_, $command->{statuses}{$_} ] }
-	  sort { $a <=> $b } keys %{ $command->{statuses} // {} };
+	my $meaning_of = $command->{statuses} // {};
+	my @statuses = sort { $a <=> $b } keys %$meaning_of;
+	return map { [ $_, $meaning_of->{$_} ] } @statuses;
 }
 
-sub wrap
+# A paragraph that begins with a label, and whose further lines are indented as far
+sub wrap_paragraph
 {
-	my ($first, $text) = @_;
+	my ($label, $text) = @_;
 	require Text::Wrap;
 	no warnings 'once';    ## no critic (ProhibitNoWarnings)
-	local ($Text::Wrap::columns, $Text::Wrap::unexpand, $Text::Wrap::huge) = (80, 0, 'overflow');
-	return Text::Wrap::wrap($first, ' ' x length($first), $text) . "\n";
+	local $Text::Wrap::columns = COLUMNS;
+
+	# Make no tabs, and break no long word.
+	local $Text::Wrap::unexpand = 0;
+	local $Text::Wrap::huge = 'overflow';
+	return Text::Wrap::wrap($label, ' ' x length($label), $text) . "\n";
 }
 
+# A title and a table of pairs, as a list of texts; empty if there are no pairs
 sub section
 {
 	my ($title, @rows) = @_;
-	my ($width) = sort { $b <=> $a } map { length($_->[0]) } @rows;
-	return @rows
-	  ? ("\n$title:\n", map { wrap(sprintf('  %-*s  ', $width, $_->[0]), $_->[1]) } @rows)
-	  : ();
+	return if !@rows;
+	my $width = max(map { length($_->[0]) } @rows);
+	my @texts = ("\n$title:\n");
+	for my $row (@rows)
+	{
+		my ($term, $explanation) = @$row;
+		push(@texts, wrap_paragraph(sprintf('  %-*s  ', $width, $term), $explanation));
+	}
+	return @texts;
 }
 
+# Returns the help that lists all commands, as a list of texts to print.
 sub overview
 {
 	my @groups;
 	for my $command (@PgQuorum::Commands::COMMANDS)
 	{
-		push @groups, [ $command->{heading} ] if $command->{heading};
-		push @{ $groups[-1] }, [ synopsis($command), $command->{summary} ];
+		push(@groups, { title => $command->{heading}, rows => [] }) if $command->{heading};
+		push(@{ $groups[-1]{rows} }, [ synopsis($command), $command->{summary} ]);
 	}
-	return
-	  "pg_quorum creates the members of a cluster, and looks after them.\n\nUsage: pg_quorum COMMAND [OPTION...] [ARGUMENT...]\n",
-	  (map { section(@$_) } @groups),
-	  "\n\"pg_quorum help COMMAND\" lists the options of a command.\n";
+	my @sections = map { section($_->{title}, @{ $_->{rows} }) } @groups;
+	return (
+		"pg_quorum creates the members of a cluster, and looks after them.\n\n",
+		"Usage: pg_quorum COMMAND [OPTION...] [ARGUMENT...]\n",
+		@sections,
+		"\n\"pg_quorum help COMMAND\" lists the options of a command.\n");
 }
 
+# Returns the help of one command, as a list of texts to print.
 sub of_command
 {
 	my ($command) = @_;
-	return 'Usage: pg_quorum ', synopsis($command), "\n\n", wrap('', description($command)),
-	  section('Options', option_rows($command)), section('Exit status', status_rows($command));
+	return (
+		'Usage: pg_quorum ' . synopsis($command) . "\n\n",
+		wrap_paragraph('', description($command)),
+		section('Options', option_rows($command)),
+		section('Exit status', status_rows($command)));
 }
 
+# The command "help".  It has no use for a member or options.
 sub show
 {
 	my (undef, undef, $name) = @_;
-	say_text(defined $name ? of_command(command_named($name)) : overview());
+	my @texts = defined $name ? of_command(command_named($name)) : overview();
+	say_text(@texts);
 	return;
 }
 
-sub show_version { say_line('pg_quorum ' . PgQuorum::Commands::VERSION_OF_RELEASE); return }
+# The command "version"
+sub show_version
+{
+	say_line('pg_quorum ' . PgQuorum::Commands::VERSION_OF_RELEASE);
+	return;
+}
 
 1;
