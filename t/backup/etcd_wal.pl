@@ -14,6 +14,7 @@ use Etcd;
 use EtcdFiles qw(output_of);
 use EtcdWal qw(all_of copy_folder etcd_ahead);
 use PostgreSQL::Test::Utils;
+use Protobuf qw(field varint_field);
 use Psql;
 use QuorumCluster;
 use Test::More;
@@ -94,13 +95,10 @@ is( with_wal(
 		sub {
 			my ($wal, $index, $term) = @_;
 			my $permission =
-			  EtcdWal::number(1, 2) . EtcdWal::string(2, 'own/') . EtcdWal::string(3, 'own0');
+			  varint_field(1, 2) . field(2, 'own/') . field(3, 'own0');
 			$wal->put($index + 1, $term, 'x-before', 1, 9);
-			$wal->request(
-				$index + 2,
-				$term,
-				EtcdWal::string(
-					1203, EtcdWal::string(1, 'writer') . EtcdWal::string(2, $permission)));
+			$wal->request($index + 2, $term,
+				field(1203, field(1, 'writer') . field(2, $permission)));
 			$wal->put($index + 3, $term, 'x-old-token', 1, 9);
 			$wal->put($index + 4, $term, 'x-after', 1, 10);
 		}),
@@ -112,10 +110,7 @@ with_wal(
 	sub {
 		my ($wal, $index, $term) = @_;
 		my $txn = sub {
-			EtcdWal::string(
-				6,
-				EtcdWal::string(
-					2, EtcdWal::string(2, EtcdWal::string(1, $_[0]) . EtcdWal::number(3, 2))));
+			field(6, field(2, field(2, field(1, $_[0]) . varint_field(3, 2))));
 		};
 		$wal->request(++$index, $term, $txn->($_), undef, 'alice')
 		  for 'own/leased', 'foreign/leased';
@@ -136,10 +131,8 @@ SKIP:
 	with_wal(
 		sub {
 			my ($wal, $index, $term) = @_;
-			my $puts = join('',
-				map { EtcdWal::string(2, EtcdWal::string(2, EtcdWal::string(1, "y$_"))) }
-				  1 .. 9000);
-			$wal->request($index + $_, $term, EtcdWal::string(6, $puts)) for 1, 2;
+			my $puts = join('', map { field(2, field(2, field(1, "y$_"))) } 1 .. 9000);
+			$wal->request($index + $_, $term, field(6, $puts)) for 1, 2;
 			$wal->put($index + 3, $term, 'y1', 1);
 		});
 	ok(!-e $fault, 'the worker fails in the last command');
@@ -184,7 +177,7 @@ my @refused = (
 	[
 		'a commit index beyond the log',
 		qr/WAL lacks some/,
-		sub { $_[0]->append(3, EtcdWal::number(3, $_[1] + 1)) }
+		sub { $_[0]->append(3, varint_field(3, $_[1] + 1)) }
 	],
 	[
 		'a key that is too long',
@@ -194,14 +187,13 @@ my @refused = (
 	[
 		'a request of a later etcd',
 		qr/does not know.*etcdctl snapshot save/,
-		sub { $_[0]->request($_[1] + 1, $_[2], EtcdWal::string(77, '')) }
+		sub { $_[0]->request($_[1] + 1, $_[2], field(77, '')) }
 	],
 	[
 		'the alarm CORRUPT',
 		qr/alarm CORRUPT/,
 		sub {
-			$_[0]->request($_[1] + 1,
-				$_[2], EtcdWal::string(10, EtcdWal::number(1, 1) . EtcdWal::number(3, 2)));
+			$_[0]->request($_[1] + 1, $_[2], field(10, varint_field(1, 1) . varint_field(3, 2)));
 		}
 	]);
 like(with_wal($_->[2]), $_->[1], "refused: $_->[0]") for @refused;

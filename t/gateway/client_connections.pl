@@ -13,6 +13,7 @@ use lib "$FindBin::RealBin/../lib";
 use Gateway 'reload_gateway';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'field';
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -25,8 +26,6 @@ my ($health, $watch) = ('/grpc.health.v1.Health/Check', '/etcdserverpb.Watch/Wat
 
 # Addresses of the loopback interface
 my ($here, $there) = ('127.0.0.1', '127.0.0.2');
-
-sub field { my ($number, $bytes) = @_; return chr($number << 3 | 2) . chr(length $bytes) . $bytes }
 
 # The status of a call on a connection; undef if the connection is closed.
 my %calls;

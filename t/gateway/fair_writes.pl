@@ -11,6 +11,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'field';
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -25,7 +26,6 @@ my $cluster = QuorumCluster->new('fair', members => 1, gateway => 1,
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
 
 sub sql     { return $cluster->sql(1, $_[0]) }
-sub field   { my ($number, $bytes) = @_; return pack('CC/a', $number << 3 | 2, $bytes) }
 sub created { return sql("SELECT create_revision FROM quorum.range('$_[0]', prefix => true)") }
 
 sub client

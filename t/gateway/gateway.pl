@@ -15,6 +15,7 @@ use IO::Select;
 use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'field';
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -25,9 +26,6 @@ my $node = $cluster->node(1);
 my $endpoint = $cluster->endpoint(1);
 my ($put, $range, $health, $watch) =
   map { "/$_" } qw(etcdserverpb.KV/Put etcdserverpb.KV/Range grpc.health.v1.Health/Check etcdserverpb.Watch/Watch);
-
-sub field  { my ($number, $bytes) = @_; return chr($number << 3 | 2) . varint(length $bytes) . $bytes }
-sub varint { my ($n) = @_; my $v = ''; for (; $n >= 128; $n >>= 7) { $v .= chr(128 | $n & 127) } return $v . chr($n) }
 
 sub gateway_pid { return $node->safe_psql('postgres', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum gateway'") }
 

@@ -12,14 +12,13 @@ use lib "$FindBin::RealBin/../lib";
 use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'field';
 use QuorumCluster;
 use RawClient;
 use Test::More;
 
 my $cluster  = QuorumCluster->new('corners', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $endpoint = $cluster->endpoint(1);
-
-sub field { my ($number, $bytes) = @_; return pack('CC/a', $number << 3 | 2, $bytes) }
 
 # The status of a call, and its answer
 sub call

@@ -14,6 +14,7 @@ use IO::Compress::Gzip ();
 use IO::Uncompress::Gunzip ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'field';
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -39,14 +40,6 @@ sub gunzip
 	IO::Uncompress::Gunzip::gunzip(\$in, \my $out, Transparent => 0, Strict => 1)
 	  or return 'invalid';
 	return $out;
-}
-
-sub field
-{
-	my ($number, $bytes) = @_;
-	my ($n, $length) = (length $bytes, '');
-	for (; $n >= 128; $n >>= 7) { $length .= chr(128 | $n & 127) }
-	return chr($number << 3 | 2) . $length . chr($n) . $bytes;
 }
 
 # Begin a call with one message, of at most 16 kB.

@@ -23,6 +23,7 @@ use IPC::Run;
 use MIME::Base64;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf qw(field varint_field);
 use QuorumCluster;
 use RawClient;
 use Socket qw(SOL_SOCKET SO_LINGER SO_RCVBUF);
@@ -47,8 +48,6 @@ $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root')");
 $cluster->sql(1, "SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 50) i");
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 
-sub varint { my ($n) = @_; my $v = ''; for (; $n >= 128; $n >>= 7) { $v .= chr(128 | $n & 127) } return $v . chr($n) }
-sub field  { my ($number, $bytes) = @_; return varint($number << 3 | 2) . varint(length $bytes) . $bytes }
 sub post
 {
 	my ($path, $body, @headers) = @_;
@@ -121,7 +120,7 @@ my $big   = field(1, 'big/') . field(2, 'big0');
 		# a watch of what is written now, large
 		$client = RawClient->http2($endpoint);
 		$client->open_stream(1, $watch, token => $token);
-		$client->frame(DATA, 0, 1, message(field(1, $big . varint(3 << 3) . varint(2))));
+		$client->frame(DATA, 0, 1, message(field(1, $big . varint_field(3, 2))));
 		push @clients, $client;
 	}
 	$cluster->sql(1, "SELECT quorum.put('big/' || (i % 50 + 1), repeat('y', 100000)) FROM generate_series(1, 5) i") for 1 .. 6;
@@ -197,10 +196,10 @@ sub grpc
 my $auth = "Authorization: $token";
 my @conversations = (
 	grpc('/etcdserverpb.KV/Put', field(1, 'a') . field(2, 'b')),
-	grpc($range, field(1, 'a') . field(2, 'b') . varint(3 << 3) . varint(10)),
+	grpc($range, field(1, 'a') . field(2, 'b') . varint_field(3, 10)),
 	grpc('/etcdserverpb.KV/Txn', field(1, field(3, 'a')) . field(2, field(2, field(1, 'a'))) . field(3, field(4, field(2, field(3, field(1, 'b')))))),
 	grpc($watch, field(1, field(1, 'a') . field(2, "\0")), 0),
-	grpc('/etcdserverpb.Lease/LeaseKeepAlive', varint(1 << 3) . varint(77), 0),
+	grpc('/etcdserverpb.Lease/LeaseKeepAlive', varint_field(1, 77), 0),
 	grpc('/etcdserverpb.Auth/RoleGrantPermission', field(1, 'r') . field(2, field(2, 'a'))),
 	grpc('/v3electionpb.Election/Campaign', field(1, 'e') . field(3, 'v')),
 	grpc('/etcdserverpb.Maintenance/Snapshot', ''),
@@ -323,9 +322,9 @@ sub spoilt
 	$cluster->sql(1, "SELECT count(quorum.txn('{}'::quorum.compare[], ops, '{}'::quorum.op[]))
 		FROM (SELECT array_agg(quorum.op_put('many/' || i, 'x')) AS ops FROM generate_series(1, 10000) i GROUP BY i / 100) t");
 	my $many = field(1, 'many/') . field(2, 'many0');
-	my $local = varint(7 << 3) . varint(1);    # serializable, so that the raft worker has no part in the order
-	my $scan = field(2, field(1, $many . $local . varint(11 << 3) . varint(1)));    # max_mod_revision, which no key passes
-	my $larger = varint(1 << 3) . varint(1) . field(3, 'many/') . field(64, 'many0');    # VERSION > 0
+	my $local = varint_field(7, 1);    # serializable, so that the raft worker has no part in the order
+	my $scan = field(2, field(1, $many . $local . varint_field(11, 1)));    # max_mod_revision, which no key passes
+	my $larger = varint_field(1, 1) . field(3, 'many/') . field(64, 'many0');    # VERSION > 0
 	my $json = '{"key":"' . encode_base64('many/', '') . '","range_end":"' . encode_base64('many0', '') . '"';
 	my %worst = (
 		'a transaction of reads' => [ '/etcdserverpb.KV/Txn', $scan x 128 ],

@@ -11,6 +11,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'field';
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -21,8 +22,6 @@ $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('roo
 $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root')");
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 my $pid = $cluster->worker_pid(1, 'pg_quorum gateway');
-
-sub field { my ($number, $bytes) = @_; return pack('CC/a', $number << 3 | 2, $bytes) }
 
 sub post
 {

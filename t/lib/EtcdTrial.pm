@@ -23,6 +23,7 @@ use IO::Select;
 use IO::Socket::UNIX;
 use List::Util 'uniq';
 use POSIX 'WNOHANG';
+use Protobuf qw(field fields_of varint_field);
 use Socket qw(AF_INET AF_INET6 inet_ntop);
 
 use constant { PATIENCE => 120, PEER_PORT => 2380, FIRST_FREE_PORT => 32_768, MNT_DETACH => 2 };
@@ -77,7 +78,7 @@ sub prepare
 	Hosts::System::leave_machine();
 	must('sh', '-ec', $FILES, $uid);
 	write_file('/run/members', pack('x N/a', ''));
-	write_file('/run/put', pack('x N/a', "\x0a\x01k\x12\x04kept\x20\x01"));
+	write_file('/run/put', pack('x N/a', field(1, 'k') . field(2, 'kept') . varint_field(4, 1)));
 	isolate();
 
 	my $make =
@@ -252,7 +253,7 @@ sub look
 		  if $body eq ''
 		  || $codes[$i] !~ ($who eq 'etcd' && $names[$i] =~ /JSON/ ? qr/200|503/ : qr/200/);
 		push @seen, $names[$i],
-		  $names[$i] =~ /MemberList/ ? map { member($_) } fields(substr($body, 5), 2) : ();
+		  $names[$i] =~ /MemberList/ ? map { member($_) } values_of(substr($body, 5), 2) : ();
 		$has_key //= $body =~ /kept/ if $names[$i] =~ /Put/;
 	}
 	return [ sort { $a cmp $b } uniq @seen, $has_key ? 'the old key' : () ];
@@ -262,24 +263,16 @@ sub member
 {
 	my ($bytes) = @_;
 	return (
-		'member ' . join('', fields($bytes, 2)),
-		(map { "peer URL $_" } fields($bytes, 3)),
-		map { "client URL $_" } fields($bytes, 4));
+		'member ' . join('', values_of($bytes, 2)),
+		(map { "peer URL $_" } values_of($bytes, 3)),
+		map { "client URL $_" } values_of($bytes, 4));
 }
 
-# The strings with this number in a message of protobuf
-sub fields
+# The values of the field with this number in a message of protobuf
+sub values_of
 {
-	my ($bytes, $wanted) = @_;
-	my @found;
-	while ($bytes =~ s/\A(.)([\x80-\xff]*.)//s)
-	{
-		my ($tag, @digits) = unpack('C*', "$1$2");
-		next if $tag % 8 != 2;
-		my $field = substr($bytes, 0, $digits[0] % 128 + 128 * ($digits[1] // 0), '');
-		push @found, $field if $tag >> 3 == $wanted;
-	}
-	return @found;
+	my ($message, $number) = @_;
+	return @{ fields_of($message)->{$number} // [] };
 }
 
 1;

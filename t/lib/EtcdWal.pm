@@ -19,6 +19,7 @@ use HTTP::Tiny;
 use JSON::XS;
 use MIME::Base64;
 use PostgreSQL::Test::Utils;
+use Protobuf qw(field fields_of varint_field);
 
 our @EXPORT_OK = qw(copy_folder etcd_ahead etcd_call all_of);
 
@@ -193,34 +194,6 @@ sub all_of
 
 my @CRC = map { my $c = $_; $c = $c & 1 ? 0x82F63B78 ^ $c >> 1 : $c >> 1 for 1 .. 8; $c } 0 .. 255;
 
-sub varint { my ($n) = @_; return $n < 128 ? chr($n) : chr($n & 127 | 128) . varint($n >> 7) }
-sub number { my ($field, $n) = @_; return varint($field << 3) . varint($n) }
-
-sub string
-{
-	my ($field, $bytes) = @_;
-	return varint($field << 3 | 2) . varint(length $bytes) . $bytes;
-}
-
-# The fields of a message that has only numbers and strings
-sub fields
-{
-	my ($bytes) = @_;
-	my %field;
-	my $next = sub {
-		$bytes =~ s/^([\x80-\xff]*.)//s;
-		my $n = 0;
-		$n = $n << 7 | $_ & 127 for reverse unpack('C*', $1);
-		$n;
-	};
-	while (length $bytes)
-	{
-		my $tag = $next->();
-		$field{ $tag >> 3 } = $tag & 7 ? substr($bytes, 0, $next->(), '') : $next->();
-	}
-	return \%field;
-}
-
 # Find the end of the only segment: {offset}, and {index} and {term} of the last entry
 sub new
 {
@@ -231,11 +204,17 @@ sub new
 	while (my ($length, $padding) = unpack("x$self->{offset} V x3 C", $bytes))
 	{
 		last unless $length;
-		my $record = fields(substr($bytes, $self->{offset} + 8, $length));
+		my $record = fields_of(substr($bytes, $self->{offset} + 8, $length));
+		my ($type, $crc, $data) = map { $record->{$_}[0] } 1 .. 3;
 		$self->{offset} += 8 + $length + ($padding & 7);
-		$self->{crc} = $record->{2};
-		$self->{metadata} = $record->{3} if $record->{1} == 1;
-		@$self{qw(term index)} = @{ fields($record->{3}) }{ 2, 3 } if $record->{1} == 2;
+		$self->{crc} = $crc;
+		$self->{metadata} = $data if $type == 1;
+		if ($type == 2)
+		{
+			my $entry = fields_of($data);
+			$self->{term} = $entry->{2}[0];
+			$self->{index} = $entry->{3}[0];
+		}
 	}
 	truncate($self->{file}, $self->{offset} + 65536) or croak "could not shorten the WAL: $!";
 	return $self;
@@ -256,7 +235,8 @@ sub append
 	my ($self, $type, $data) = @_;
 	my $crc = $self->{crc} ^ 0xFFFFFFFF;
 	$crc = $CRC[ ($crc ^ $_) & 255 ] ^ $crc >> 8 for unpack('C*', $data);
-	my $packed = number(1, $type) . number(2, $self->{crc} = $crc ^ 0xFFFFFFFF) . string(3, $data);
+	my $packed =
+	  varint_field(1, $type) . varint_field(2, $self->{crc} = $crc ^ 0xFFFFFFFF) . field(3, $data);
 	my $padding = -length($packed) % 8;
 	$self->write_at($self->{offset},
 		pack('V x3 C', length $packed, $padding && 128 | $padding) . $packed . "\0" x $padding);
@@ -270,19 +250,19 @@ sub request
 	my ($self, $index, $term, $request, $auth_revision, $user) = @_;
 	$self->append(
 		2,
-		number(2, $term)
-		  . number(3, $index)
-		  . string(
+		varint_field(2, $term)
+		  . varint_field(3, $index)
+		  . field(
 			4,
-			$request . string(100, string(2, $user // 'root') . number(3, $auth_revision // 1000)))
-	);
+			$request
+			  . field(100, field(2, $user // 'root') . varint_field(3, $auth_revision // 1000))));
 	return;
 }
 
 sub put
 {
 	my ($self, $index, $term, $key, $value, $auth_revision) = @_;
-	return $self->request($index, $term, string(4, string(1, $key) . string(2, $value)),
+	return $self->request($index, $term, field(4, field(1, $key) . field(2, $value)),
 		$auth_revision);
 }
 

@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/../lib";
 use IO::Socket;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf qw(field varint_field);
 use Psql;
 use SteadyCluster;
 use Test::More;
@@ -27,25 +28,6 @@ $cluster->sql(1, "SELECT quorum.put('a', '1')");
 my $leader = $cluster->leader;
 my ($follower, $third) = $cluster->followers;
 $cluster->agreed;
-
-# ---- protocol buffers
-
-sub varint
-{
-	my ($n) = @_;
-	my $bytes = '';
-	for (; $n >= 128; $n >>= 7) { $bytes .= chr($n & 127 | 128) }
-	return $bytes . chr($n);
-}
-
-sub number { my ($field, $n) = @_; return varint($field << 3) . varint($n) }
-
-sub bytes
-{
-	my ($field, @parts) = @_;
-	my $body = join('', @parts);
-	return varint($field << 3 | 2) . varint(length($body)) . $body;
-}
 
 # ---- the identities of the members
 
@@ -133,13 +115,18 @@ my $term = $cluster->sql($leader, 'SELECT term FROM quorum.status');
 
 # ---- snapshots
 
-sub chunk { my (@fields) = @_; return bytes(4, number(1, 7), @fields, number(7, $term)) }
+sub chunk
+{
+	my (@fields) = @_;
+	return field(4, varint_field(1, 7), @fields, varint_field(7, $term));
+}
 
 my $configuration =
-  join('', map { number(1, $_) } sort { $a <=> $b } map { (ids_of($_))[1] } $cluster->members);
-my $meta = number(2, 100_000) . number(3, $term) . bytes(8, $configuration);
-survives('a state of an unknown version', $leader, $follower,
-	chunk(bytes(3, number(1, 99), $meta)));
+  join('',
+	map { varint_field(1, $_) } sort { $a <=> $b } map { (ids_of($_))[1] } $cluster->members);
+my $meta = varint_field(2, 100_000) . varint_field(3, $term) . field(8, $configuration);
+survives('a state of an unknown version',
+	$leader, $follower, chunk(field(3, varint_field(1, 99), $meta)));
 ok($cluster->node($follower)->log_contains(qr/the cluster version is 99/),
 	'the log says why it was refused');
 survives(
@@ -147,18 +134,27 @@ survives(
 	$leader,
 	$follower,
 	chunk(
-		bytes(3, number(1, 1), $meta),
-		number(5, 1),
-		bytes(6, number(1, 100_000), number(2, $term), bytes(3, $configuration))));
+		field(3, varint_field(1, 1), $meta),
+		varint_field(5, 1),
+		field(6, varint_field(1, 100_000), varint_field(2, $term), field(3, $configuration))));
 
 # ---- questions and answers
 
-survives('questions with a wrong content',
-	$follower, $leader,
-	map { bytes(8, number(1, $term), number(2, 1), number(3, $_), bytes(4, "\xff" x 13)) } 0 .. 7);
+survives(
+	'questions with a wrong content',
+	$follower,
+	$leader,
+	map {
+		field(
+			8,
+			varint_field(1, $term),
+			varint_field(2, 1),
+			varint_field(3, $_),
+			field(4, "\xff" x 13))
+	} 0 .. 7);
 survives(
 	'answers without a question',
-	$leader, $follower, map { bytes(9, number(1, $_), bytes(3, 'x' x 1000)) } 0,
+	$leader, $follower, map { field(9, varint_field(1, $_), field(3, 'x' x 1000)) } 0,
 	1, 65_535, ~0);
 
 # ---- lists of members
@@ -166,26 +162,33 @@ survives(
 sub member
 {
 	my ($id) = @_;
-	return bytes(
+	return field(
 		7,
-		number(1, $id),
-		bytes(2, "m$id"),
-		bytes(3, 'host=127.0.0.1 port=' . $cluster->port($third)));
+		varint_field(1, $id),
+		field(2, "m$id"),
+		field(3, 'host=127.0.0.1 port=' . $cluster->port($third)));
 }
 
 survives('a list of members that is too long',
-	$leader, $follower, join('', map { member($_) } 1 .. 200) . number(10, 1000));
-survives('a list of members without ids', $leader, $follower, member(0) x 3 . number(10, 1001));
+	$leader, $follower, join('', map { member($_) } 1 .. 200) . varint_field(10, 1000));
+survives('a list of members without ids',
+	$leader, $follower, member(0) x 3 . varint_field(10, 1001));
 
 # ---- what would stay in the log
 
-survives('a forwarded transaction with an unknown operation',
-	$follower, $leader,
-	bytes(2, number(1, $term), bytes(2, bytes(12, bytes(2, bytes(99, 'x')))), number(3, 0)));
+survives(
+	'a forwarded transaction with an unknown operation',
+	$follower,
+	$leader,
+	field(
+		2,
+		varint_field(1, $term),
+		field(2, field(12, field(2, field(99, 'x')))),
+		varint_field(3, 0)));
 
 for my $case (
 	[ 'an entry that cannot be decoded', 0, "\xff\xff\xff" ],
-	[ 'a configuration entry without a change', 1, number(1, 1) ])
+	[ 'a configuration entry without a change', 1, varint_field(1, 1) ])
 {
 	my ($what, $type, $entry) = @$case;
 	$cluster->agreed;
@@ -193,14 +196,14 @@ for my $case (
 	survives(
 		$what, $leader,
 		$follower,
-		bytes(
+		field(
 			1,
-			number(1, 1),
-			number(5, $term),
-			number(6, $term),
-			number(7, $last),
-			number(8, $last + 1),
-			bytes(14, number(1, $term), number(2, $type), bytes(3, $entry))));
+			varint_field(1, 1),
+			varint_field(5, $term),
+			varint_field(6, $term),
+			varint_field(7, $last),
+			varint_field(8, $last + 1),
+			field(14, varint_field(1, $term), varint_field(2, $type), field(3, $entry))));
 }
 ok($cluster->node($follower)->log_contains(qr/could not decode a message from member/),
 	'the log names the sender');

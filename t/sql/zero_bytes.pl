@@ -13,6 +13,7 @@ use lib "$FindBin::RealBin/../lib";
 use Digest::SHA 'sha256';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf qw(field varint_field);
 use QuorumCluster;
 use Test::More;
 
@@ -32,22 +33,18 @@ my $shown = pack('H*', $cluster->sql(1, "SET ROLE app; SELECT quorum.session_lea
 ok($shown eq $name, 'the name of a lock is shown as it is');
 is(index($shown, 'a secret'), -1, 'without values that the user may not read');
 
-# Fields of protocol buffers, shorter than 128 bytes
-sub number { my ($field, $value) = @_; return pack('CC', $field << 3, $value) }
-sub bytes { my ($field, $value) = @_; return pack('C C/a', $field << 3 | 2, $value) }
-
 # A copy with one role
 my ($digest, @chunks) = ("\0" x 32);
 sub add_chunk
 {
-	push @chunks, "PGQC\001" . number(1, 1) . number(2, scalar @chunks) . $_[0];
+	push @chunks, "PGQC\001" . varint_field(1, 1) . varint_field(2, scalar @chunks) . $_[0];
 	$digest = sha256($digest . $chunks[-1]);
 	return;
 }
 $name = "r\0" . 'x' x 100;
-add_chunk(bytes(3, number(2, 1)));
-add_chunk(bytes(4, bytes(2, 'r') . bytes(3, bytes(1, $name))));
-add_chunk(bytes(7, bytes(3, $digest)));
+add_chunk(field(3, varint_field(2, 1)));
+add_chunk(field(4, field(2, 'r') . field(3, field(1, $name))));
+add_chunk(field(7, field(3, $digest)));
 $cluster->sql(1, 'SELECT quorum.import($$VALUES ' . join(', ', map { "(decode('${\hex_of($_)}', 'hex'))" } @chunks) . q{$$, 'bump', true)});
 is($cluster->sql(1, 'SELECT name FROM quorum.roles AS r(name)'), '\x' . hex_of($name), 'so is the name of an imported role');
 

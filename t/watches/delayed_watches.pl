@@ -11,6 +11,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf qw(field fields_of varint_field);
 use QuorumCluster;
 use RawClient;
 use Test::More;
@@ -23,7 +24,6 @@ $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('delayed', members => 1, gateway => 1)->start;
 
 sub sql   { return $cluster->sql(1, "SET pg_quorum.request_timeout = '2min'; $_[0]") }
-sub field { my ($number, $bytes) = @_; return pack('CC/a', $number << 3 | 2, $bytes) }
 
 # A client that watches a key on its stream 1, from a revision below 128
 sub watch
@@ -31,7 +31,7 @@ sub watch
 	my ($key, $revision, $fields) = @_;
 	my $client = RawClient->http2($cluster->endpoint(1));
 	$client->open_stream(1, '/etcdserverpb.Watch/Watch');
-	$client->frame(DATA, 0, 1, message(field(1, field(1, $key) . pack('CC', 3 << 3, $revision) . ($fields // ''))));
+	$client->frame(DATA, 0, 1, message(field(1, field(1, $key) . varint_field(3, $revision) . ($fields // ''))));
 	$client->await(DATA, 1) // die 'no watch';
 	return $client;
 }
@@ -77,28 +77,14 @@ sub response
 	$await->($at + 5);
 	my $end = $at + 5 + unpack('N', substr($client->{data}{1}, $at + 1, 4));
 	$await->($client->{taken} = $end);
-	my $bytes = substr($client->{data}{1}, $at + 5, $end - $at - 5);
-	my %fields;
-	$at = 0;
-	my $varint = sub {
-		my ($value, $shift, $byte) = (0, 0);
-		do { $byte = ord(substr($bytes, $at++, 1)); $value |= ($byte & 127) << $shift; $shift += 7 } while $byte & 128;
-		return $value;
-	};
-	while ($at < length($bytes))
-	{
-		my ($tag, $value) = ($varint->(), $varint->());
-		($value, $at) = (substr($bytes, $at, $value), $at + $value) if ($tag & 7) == 2;
-		push @{ $fields{ $tag >> 3 } }, $value;
-	}
-	return \%fields;
+	return fields_of(substr($client->{data}{1}, $at + 5, $end - $at - 5));
 }
 
 # A revision of 70 MB, with the previous values
 {
 	sql("SELECT quorum.put('large/', '<<old>>'), quorum.put('large/z', '<<old>>')");
 	sql("SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 50) i");
-	my $prev_kv = pack('CC', 6 << 3, 1);
+	my $prev_kv = varint_field(6, 1);
 	my $all = watch('large/', 0, field(2, 'large0') . $prev_kv);
 	my $exact = watch('large/1', 0, field(2, 'large/8') . $prev_kv);
 	my $one = watch('large/', 0, $prev_kv);
@@ -139,7 +125,7 @@ sub response
 	$stopped->await(DATA, 1);
 
 	# 15 MB for each of several groups
-	my @late = map { watch('large/1', $large - $_, field(2, 'large/2') . $prev_kv . pack('CC', 5 << 3, 0)) } 0 .. 2;
+	my @late = map { watch('large/1', $large - $_, field(2, 'large/2') . $prev_kv . varint_field(5, 0)) } 0 .. 2;
 	is(scalar(grep { defined $_->await(DATA, 1) } @late), 3, 'groups that catch up all get through a large revision');
 
 	sql('SELECT quorum.compact(quorum.revision())');

@@ -17,6 +17,7 @@ use EtcdConsole;
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'varint_field';
 use Psql;
 use QuorumCluster;
 use RawClient;
@@ -274,7 +275,7 @@ sql("SELECT quorum.delete('slow/', prefix => true); SELECT quorum.put('o', repea
 $compacted = revision();
 sql("SELECT quorum.compact($compacted)");
 $overtaken->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
-my $canceled = pack('C*', 4 << 3, 1, 5 << 3, 128 | $compacted & 127, $compacted >> 7);
+my $canceled = varint_field(4, 1) . varint_field(5, $compacted);
 1 while substr($overtaken->data(1), -5) ne $canceled && defined $overtaken->await(DATA, 1);
 is(substr($overtaken->data(1), -5), $canceled, 'who is overtaken by a compaction is told so');
 
