@@ -12,6 +12,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Carp 'croak';
+use Dice;
 use FaultSeed 'fault_seed';
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
@@ -36,16 +37,9 @@ Psql::keep_all_sessions();
 # or a certificate that was ever given out.  A backup has roles and has_authentication.
 my (%roles, %is_dropped, @keys, @backups, @connections, %is_down, $has_authentication);
 my %RANK = (reader => 1, writer => 2, admin => 3);
-my ($dice, $count) = (fault_seed(), 0);
-note("seed $dice");
-
-# Not rand(), from which the libraries draw too
-sub pick
-{
-	my (@things) = @_;
-	$dice = ($dice * 48_271 + 1) % 2_147_483_647;
-	return $things[ ($dice >> 8) % @things ];
-}
+my $count = 0;
+my $dice = Dice->with_generator(minstd => fault_seed());
+note('seed ' . fault_seed());
 
 sub running
 {
@@ -102,7 +96,7 @@ sub await_followers
 sub change
 {
 	my (@words) = @_;
-	my $output = on(pick(running()), @words);
+	my $output = on($dice->one_of(running()), @words);
 	like($output, qr/"$_" has not confirmed/, "$words[0] names $_") for keys %is_down;
 	await_followers() if grep { $output =~ /"$_" has not confirmed/ } running();
 	return $output;
@@ -143,7 +137,7 @@ sub level_in_sql
 	my $levels =
 	  q{SELECT 'as ' || roleid::regrole FROM pg_auth_members WHERE member = current_user::regrole};
 	return join(',',
-		output_of($levels, psql_with($key, $member, pick(qw(postgres template1)))) =~
+		output_of($levels, psql_with($key, $member, $dice->one_of(qw(postgres template1)))) =~
 		  /^as quorum_(reader|writer|admin)$/mg);
 }
 
@@ -234,7 +228,7 @@ sub check
 	is(sql($_, $managed), join(' ', sort keys %roles), "the roles of $_") for running();
 	for my $key (grep { $_->{name} eq ($name // $_->{name}) } @keys)
 	{
-		my $member = pick(@where ? @where : running());
+		my $member = $dice->one_of(@where ? @where : running());
 		is(level_in_sql($key, $member),
 			level_in_model($key), "key $key->{number} of $key->{name} in SQL on $member");
 		is(answers_of_gateway($key, $member), $key->{is_revoked} ? 0 : 3, 'and in the gateway')
@@ -296,7 +290,7 @@ sub role
 sub certificate
 {
 	my ($name) = @_;
-	on(pick(running()), 'client-certificate', $name, '--out', "$folder/$count");
+	on($dice->one_of(running()), 'client-certificate', $name, '--out', "$folder/$count");
 	give_out(name => $name, path => "$folder/$count/$name");
 	return check($name);
 }
@@ -355,7 +349,7 @@ sub enable_authentication
 {
 	return if $has_authentication++;
 	return is(
-		sql(pick(running()),
+		sql($dice->one_of(running()),
 			q{SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()}
 		),
 		't|t|t',
@@ -391,7 +385,7 @@ sub stop_or_start
 {
 	return %is_down
 	  ? bring_back(keys %is_down, 'start')
-	  : (stop(pick(@members)), await_followers());
+	  : (stop($dice->one_of(@members)), await_followers());
 }
 
 sub place
@@ -450,12 +444,22 @@ enable_authentication();
 revoke('bob');
 
 my @steps = (
-	(sub { role($_[0], pick(sort keys %RANK), pick(qw(--certificate --new-password))) }) x 3,
-	\&certificate, \&certificate, \&revoke, \&drop, \&drop, \&stop_or_start,
+	(   sub {
+			role(
+				$_[0],
+				$dice->one_of(sort keys %RANK),
+				$dice->one_of(qw(--certificate --new-password)));
+		}) x 3,
+	\&certificate,
+	\&certificate,
+	\&revoke,
+	\&drop,
+	\&drop,
+	\&stop_or_start,
 	\&enable_authentication,
-	sub { backup(pick(running()), %roles) },
-	(sub { restore(pick(@backups)) }) x 2);
-pick(@steps)->(pick(qw(ann bob cy))) for 1 .. ($ENV{PGQ_SOAK} ? 50 : 1);
+	sub { backup($dice->one_of(running()), %roles) },
+	(sub { restore($dice->one_of(@backups)) }) x 2);
+$dice->one_of(@steps)->($dice->one_of(qw(ann bob cy))) for 1 .. ($ENV{PGQ_SOAK} ? 50 : 1);
 
 if ($ENV{PGQ_SOAK})
 {

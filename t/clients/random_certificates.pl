@@ -12,12 +12,12 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice;
 use Etcd 'etcd_tool';
 use EtcdCheck 'start_check';
 use EtcdMembers;
 use FaultSeed 'fault_seed';
 use IPC::Run;
-use Operator::Dice;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use TlsDraw;
@@ -129,7 +129,7 @@ sub works_with_tls12
 sub compare
 {
 	my ($name, $peer_traits, @visitor_traits) = @_;
-	my $dice = Operator::Dice->new($name);
+	my $dice = Dice->new($name);
 	my $server = TlsDraw->new("$name, server");
 	my $peer = TlsDraw->new("$name, peer", @$peer_traits);
 	my @visitors =
@@ -183,7 +183,7 @@ compare(
 	(map { [ flaw => $_ ] } @flaws));
 for my $round (1 .. $ENV{PGQ_CERTIFICATE_ROUNDS} // ($ENV{PGQ_SOAK} ? 20 : 1))
 {
-	my $dice = Operator::Dice->new($seed, $round);
+	my $dice = Dice->new($seed, $round);
 	compare(
 		"seed $seed, round $round",
 		[],

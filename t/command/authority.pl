@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use Findings 'causes';
 use Hosts;
@@ -329,7 +330,7 @@ have_new_authority('expired', $n1, $n2);
 my @obstacles = (
 	[ 'older pg_quorum', sub { $n2->sql('DROP SCHEMA quorum_move CASCADE') } ],
 	[ 'no leader', sub { $n2->pg_quorum('stop'); $n1->pg_quorum($_) for qw(stop start) } ]);
-for my $case ($ENV{PGQ_SOAK} ? @obstacles : $obstacles[ rand(@obstacles) ])
+for my $case ($ENV{PGQ_SOAK} ? @obstacles : pick(@obstacles))
 {
 	my ($cause, $prepare) = @$case;
 	$prepare->();

@@ -18,6 +18,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'fraction_of';
 use Digest::SHA 'sha256';
 use FaultSeed 'fault_seed';
 use File::Path 'remove_tree';
@@ -99,11 +100,7 @@ sub attempt
 }
 
 # Each draw is independent of the others, since the number of steps varies with the timing.
-sub draw
-{
-	my (@purpose) = @_;
-	return unpack('N', sha256(join(' ', fault_seed(), @purpose))) / 2**32;
-}
+sub draw { my (@purpose) = @_; return fraction_of(fault_seed(), @purpose) }
 
 #   before   makes the state in which the command begins
 #   done     gets the output and the errors, and tells whether all work is done

@@ -16,6 +16,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use Hosts;
 use List::Util 'shuffle';
@@ -29,8 +30,8 @@ my $seed = fault_seed();
 my $all = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
-my @layouts = $all ? qw(debian plain) : (qw(debian plain))[ rand(2) ];
-my %sample = map { ($_ => rand()) } (qw(create join))[ rand(2) ],
+my @layouts = $all ? qw(debian plain) : pick(qw(debian plain));
+my %sample = map { ($_ => rand()) } pick(qw(create join)),
   (shuffle(qw(token backup restore authority move leave destroy)))[0];
 
 my ($first, $host) = map { $bed->add($_) } qw(n1 n2);

@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../cli";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use IPC::Run;
 use PgQuorum::Contents;
@@ -100,7 +101,7 @@ sub in_state
 	{
 		my ($commands, $status, $words, $typed) = split(/ +! */, $row, -1);
 		my @commands = split(/, /, $commands);
-		for my $command ($ENV{PGQ_SOAK} ? @commands : $commands[ rand(@commands) ])
+		for my $command ($ENV{PGQ_SOAK} ? @commands : pick(@commands))
 		{
 			$said = shell($name, "pg_quorum $command; exit", $typed && "$typed\n");
 			like($said, qr/\A$status: (?!.*\.pm line \d).*$words/s, "$state: $command");

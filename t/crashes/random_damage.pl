@@ -17,6 +17,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
@@ -47,7 +48,6 @@ CONF
 my $damage = Damage->new($cluster);
 
 sub say_what { note(strftime('%H:%M:%S ', localtime), @_); return }
-sub some { return $_[ int(rand(@_)) ] }
 sub others { my ($i) = @_; return grep { $_ != $i } $cluster->members }
 
 # ---------------------------------------------------------------------------
@@ -118,7 +118,7 @@ my %relief = (
 			thaw($i);    # a frozen server does not answer
 			set_on($i, "RESET $_") for 'pg_quorum.disk_reserve', 'pg_quorum.quota_bytes';
 		}
-		$cluster->try_sql(some($cluster->running), 'SELECT quorum.alarm_disarm()') if $cluster->running;
+		$cluster->try_sql(pick($cluster->running), 'SELECT quorum.alarm_disarm()') if $cluster->running;
 	});
 
 # ---------------------------------------------------------------------------
@@ -139,8 +139,8 @@ sub choose
 		for (1 .. int(rand($most + 1)))
 		{
 			my @whole = grep { my $i = $_; !grep { $_ == $i } @lost } $cluster->members;
-			my $name = rand() < 0.3 ? some(sort keys %relief) : some(sort keys %fault);
-			$step->($name, $relief{$name} ? 0 : some(@whole), '');
+			my $name = rand() < 0.3 ? pick(sort keys %relief) : pick(sort keys %fault);
+			$step->($name, $relief{$name} ? 0 : pick(@whole), '');
 
 			# with a store that is full there are no writes that could be lost
 			$step->('make_room', 0, '') if $name eq 'quota';
@@ -148,7 +148,7 @@ sub choose
 	};
 
 	# a backup for later episodes
-	$step->('save', some($cluster->members), some('cold', 'base')) if rand() < 0.5;
+	$step->('save', pick($cluster->members), pick('cold', 'base')) if rand() < 0.5;
 	$some_faults->(3);
 	my $dice = rand();
 	if ($dice < 0.6)
@@ -156,9 +156,9 @@ sub choose
 		my $most = int(($members - 1) / 2);
 		for (1 .. 1 + int(rand($most)))
 		{
-			my $i = some(grep { my $i = $_; !grep { $_ == $i } @lost } $cluster->members);
+			my $i = pick(grep { my $i = $_; !grep { $_ == $i } @lost } $cluster->members);
 			push @lost, $i;
-			$step->('lose', $i, some('replace', 'restore', 'restore', 'rsync', 'rsync', 'reset'));
+			$step->('lose', $i, pick('replace', 'restore', 'restore', 'rsync', 'rsync', 'reset'));
 			$some_faults->(2);
 		}
 		$step->('return', $_, '') for @lost;
@@ -166,14 +166,14 @@ sub choose
 	}
 	elsif ($dice < 0.8)
 	{
-		$step->('clone', some($cluster->members), some('cold', 'base', 'volume', 'volume'));
+		$step->('clone', pick($cluster->members), pick('cold', 'base', 'volume', 'volume'));
 		$some_faults->(4);
 	}
 	else
 	{
 		$some_faults->(6);
 	}
-	return (\@steps, { map { $_ => some('rejoin', 'rejoin', 'replace') } @lost });
+	return (\@steps, { map { $_ => pick('rejoin', 'rejoin', 'replace') } @lost });
 }
 
 # Carry out one step.  $down has the members that have lost their data and not

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -30,8 +31,6 @@ note("PGQ_FAULT_SEED=$seed");
 my $cluster = QuorumCluster->new('random', proxies => 1, plain => [3],
 	conf => "pg_quorum.request_timeout = '3s'\npg_quorum.catchup_entries = 200")->start;
 
-sub some { return $_[ int(rand(@_)) ] }
-
 my @directed = map { my $a = $_; map { "$a>$_" } grep { $_ != $a } $cluster->members } $cluster->members;
 my %fault = (
 	kill_postmaster => sub { my ($i) = @_; $cluster->kill_postmaster($i) if $cluster->is_running($i) },
@@ -40,15 +39,15 @@ my %fault = (
 	stop_fast       => sub { my ($i) = @_; $cluster->node($i)->stop('fast', fail_ok => 1) if defined $cluster->try_sql($i, 'SELECT') },
 	kill_worker     => sub {
 		my ($i) = @_;
-		my $pid = $cluster->is_running($i) && $cluster->worker_pid($i, some('pg_quorum raft', 'pg_quorum flusher'));
+		my $pid = $cluster->is_running($i) && $cluster->worker_pid($i, pick('pg_quorum raft', 'pg_quorum flusher'));
 		kill('KILL', $pid) if $pid;
 	},
 	start   => sub { my ($i) = @_; $cluster->start_member($i) unless $cluster->is_running($i) },
-	cut     => sub { $cluster->set_links('cut',    some(@directed)) },
-	freeze  => sub { $cluster->set_links('freeze', some(@directed)) },
+	cut     => sub { $cluster->set_links('cut',    pick(@directed)) },
+	freeze  => sub { $cluster->set_links('freeze', pick(@directed)) },
 	isolate => sub {
 		my ($i) = @_;
-		$cluster->set_links(some('cut', 'freeze'), $cluster->links_between([$i], [ grep { $_ != $i } $cluster->members ]));
+		$cluster->set_links(pick('cut', 'freeze'), $cluster->links_between([$i], [ grep { $_ != $i } $cluster->members ]));
 	},
 	heal     => sub { $cluster->heal },
 	put_much => sub {
@@ -63,8 +62,8 @@ $cluster->under_load(
 		my $until = time() + $seconds;
 		while (time() < $until)
 		{
-			my $name = some(sort keys %fault);
-			my $member = some($cluster->members);
+			my $name = pick(sort keys %fault);
+			my $member = pick($cluster->members);
 			note("$name n$member");
 			$fault{$name}->($member);
 			sleep(rand(1.5));

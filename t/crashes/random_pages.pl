@@ -14,6 +14,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use BadPages qw(file_of blocks_with harm start_on_bad_disk set_checksums fill value_of);
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -39,7 +40,6 @@ $cluster->node(1)
 	"pg_quorum.initial_cluster = 'n1=" . $cluster->peer_conninfo(1, 1) . "'");
 set_checksums($cluster, $_, $checksums{$_}) for $cluster->members;
 
-sub some { my (@choices) = @_; return $choices[ int(rand(@choices)) ] }
 sub note_of { my ($i) = @_; return $cluster->node($i)->data_dir . '/pg_quorum.damage' }
 
 sub notes
@@ -52,15 +52,15 @@ sub episode
 {
 	my ($number) = @_;
 	srand($number);
-	my $i = some($cluster->members);
+	my $i = pick($cluster->members);
 	my @others = grep { $_ != $i } $cluster->members;
-	my $relation = some(qw(mvcc mvcc raft_log));
+	my $relation = pick(qw(mvcc mvcc raft_log));
 	my $runs = rand() < 0.3;
-	my $how = some(
+	my $how = pick(
 		qw(zero garbage sector),
 		$runs ? () : qw(truncate truncate unlink),
 		$checksums{$i} eq 'on' ? qw(flip flip) : ());
-	my $where = $runs ? 'values' : some(qw(meta members values any any));
+	my $where = $runs ? 'values' : pick(qw(meta members values any any));
 	my ($place, $compacts) = (rand(), rand() < 0.5);
 	my $node = $cluster->node($i);
 

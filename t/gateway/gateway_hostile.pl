@@ -18,6 +18,7 @@ use Cwd 'abs_path';
 use File::Temp 'tempdir';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use IO::Socket::INET;
 use IPC::Run;
 use MIME::Base64;
@@ -215,8 +216,8 @@ my @conversations = (
 # One of them with some bytes changed, left out, doubled, or cut off.
 sub spoilt
 {
-	my $bytes = $conversations[ rand @conversations ];
-	$bytes .= $conversations[ rand @conversations ] if rand() < 0.1;
+	my $bytes = pick(@conversations);
+	$bytes .= pick(@conversations) if rand() < 0.1;
 	for (1 .. 1 + int(rand(4)))
 	{
 		my $at = int(rand(length $bytes));

@@ -17,6 +17,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use lib "$FindBin::RealBin/../../cli";
+use Dice 'pick';
 use Digest::SHA 'sha256_hex';
 use Etcd qw(etcdctl etcd_tool);
 use FaultSeed 'fault_seed';
@@ -43,7 +44,6 @@ use PgQuorum::Launcher::Directory;
 
 my $dir = File::Temp::tempdir(TMPDIR => 1, CLEANUP => 1) . '/data';
 
-sub pick { my (@choices) = @_; return $choices[ rand @choices ] }
 sub text { my ($path) = @_; return -f $path ? slurp_file($path) : '' }
 
 # The files and links in a folder, without most of the zeros of a WAL

@@ -16,11 +16,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Container;
+use Dice;
 use FaultSeed 'fault_seed';
 use IO::Socket::IP;
 use JSON::XS;
 use MIME::Base64;
-use Operator::Dice;
 use Releases;
 use Test::More;
 use Time::HiRes 'sleep';
@@ -324,7 +324,7 @@ pod(user => 1001,
 	meanwhile => 'load',
 	signal => 'KILL');
 pod(user => 'root', meanwhile => 'inodes');
-draw(Operator::Dice->new(fault_seed(), $_)) for 1 .. 3;
+draw(Dice->new(fault_seed(), $_)) for 1 .. 3;
 
 # As the init containers of some charts do
 $host->must('chmod -R a+rwX /srv/volume/etcd/pg_quorum && chmod a+rx /srv/volume/etcd');
@@ -338,11 +338,11 @@ is($host->must('stat -c %a /srv/volume/etcd'),
 
 for my $kind ($ENV{PGQ_SOAK} ? sort keys %VOLUMES : ())
 {
-	my $dice = Operator::Dice->new(fault_seed(), $kind);
+	my $dice = Dice->new(fault_seed(), $kind);
 	new_volume($kind);
 	pod(user => $dice->one_of(grep { $_ ne 'bare root' } @{ $volume->{users} }), release => 1)
 	  if $dice->chance(0.3);
-	draw(Operator::Dice->new(fault_seed(), $kind, $_)) for 1 .. 15;
+	draw(Dice->new(fault_seed(), $kind, $_)) for 1 .. 15;
 }
 
 # What runs out while it serves is named too, and nothing is lost.

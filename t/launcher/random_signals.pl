@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use Digest::SHA 'sha1';
 use EtcdUnit;
 use FaultSeed 'fault_seed';
@@ -49,23 +50,19 @@ for (my $i = 0;; $i++)
 }
 PERL
 
-sub one_of { my (@choices) = @_; return $choices[ rand(@choices) ] }
-
 sub draw
 {
 	my ($seed) = @_;
 	srand(unpack('N', sha1($seed)));    # neighbouring seeds would draw alike
 	return {
 		seed => $seed,
-		unit => one_of(qw(debian debian upstream kubespray)),
-		moment => one_of('first start', 'takeover', (qw(start service recovery stop)) x 2),
+		unit => pick(qw(debian debian upstream kubespray)),
+		moment => pick('first start', 'takeover', (qw(start service recovery stop)) x 2),
 		signal => rand() < 0.7
-		? one_of(qw(KILL TERM INT QUIT STOP USR2))
-		: one_of(sort keys %EFFECT),
-		target => one_of(
-			qw(launcher all postmaster youngest any),
-			one_of('startup', @WORKERS),
-			one_of(@WORKERS)),
+		? pick(qw(KILL TERM INT QUIT STOP USR2))
+		: pick(sort keys %EFFECT),
+		target =>
+		  pick(qw(launcher all postmaster youngest any), pick('startup', @WORKERS), pick(@WORKERS)),
 		delay => rand(),
 		pick => rand(),
 		client => rand() < 0.2

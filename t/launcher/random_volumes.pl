@@ -11,11 +11,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../cli";
 use Cwd 'abs_path';
+use Dice;
 use Errno qw(EIO ENOSYS EOVERFLOW);
 use EtcdCheck 'start_check';
 use EtcdMembers;
 use FaultSeed 'fault_seed';
-use Operator::Dice;
 use PgQuorum::Discard;
 use PgQuorum::Launcher::Resources;
 use PostgreSQL::Test::Utils;
@@ -40,7 +40,7 @@ my @BLOCKS = (
 my @INODES =
   ('28556 -1', '0 0', '-1 -1', '28556 0', '-1 0', '1000 1000', '999 1000000', "$LARGEST $LARGEST");
 
-my $dice = Operator::Dice->new(fault_seed());
+my $dice = Dice->new(fault_seed());
 my @reports = (
 	EIO, ENOSYS, EOVERFLOW,
 	(map { "$_ " . $dice->one_of(@INODES) } @BLOCKS),

@@ -14,7 +14,7 @@ package EtcdCheck;
 use strict;
 use warnings;
 use Carp;
-use Digest::SHA 'sha256';
+use Dice;
 use EtcdMembers;
 use EtcdWal;
 use Exporter 'import';
@@ -31,14 +31,7 @@ our @EXPORT_OK = qw(compare_check start_check);
 
 use constant MAX_KEY => 2656;
 
-my ($cluster, $member, $state, $folder);
-
-sub pick
-{
-	my (@items) = @_;
-	$state = sha256($state);
-	return $items[ unpack('N', $state) % @items ];
-}
+my ($cluster, $member, $dice, $folder);
 
 sub put
 {
@@ -66,11 +59,11 @@ sub v2_call
 	my ($method, $path) = @_;
 	my $answer = HTTP::Tiny->new->request($method, "$member->{client}/v2/keys/$path");
 	$answer->{success} or croak "$method $path: $answer->{content}";
-	put('a') for 1 .. pick(0, 12);
+	put('a') for 1 .. $dice->one_of(0, 12);
 	return;
 }
 
-sub v2_write { my ($path) = @_; return v2_call(pick(qw(PUT PUT POST)), "$path?value=1") }
+sub v2_write { my ($path) = @_; return v2_call($dice->one_of(qw(PUT PUT POST)), "$path?value=1") }
 
 sub certificate
 {
@@ -171,7 +164,10 @@ my @TRAITS = (
 	},
 	damage => {
 		afterwards => sub {
-			truncate(pick("$member->{dir}/member/snap/db", glob("$member->{dir}/member/wal/*.wal")),
+			truncate(
+				$dice->one_of(
+					"$member->{dir}/member/snap/db",
+					glob("$member->{dir}/member/wal/*.wal")),
 				10);
 		},
 		problem => qr/is damaged/
@@ -182,13 +178,13 @@ my %TRAIT = @TRAITS;
 sub draw_traits
 {
 	my ($has_v2) = @_;
-	my $v2 = $has_v2 ? pick(grep { /v2/ } pairkeys @TRAITS) : '';
-	my $without = pick('authentication', ('costly password') x 3);
+	my $v2 = $has_v2 ? $dice->one_of(grep { /v2/ } pairkeys @TRAITS) : '';
+	my $without = $dice->one_of('authentication', ('costly password') x 3);
 	my @names = grep { $_ ne $without && (!/v2/ || $_ eq $v2) } pairkeys @TRAITS;
 	my @defects = grep { $TRAIT{$_}{problem} } @names;
 	return (
-		(grep { !$TRAIT{$_}{problem} && pick(0, 1) } @names),
-		map { pick(@defects) } 1 .. pick(0, 0, 0, 1, 1, 4));
+		(grep { !$TRAIT{$_}{problem} && $dice->one_of(0, 1) } @names),
+		map { $dice->one_of(@defects) } 1 .. $dice->one_of(0, 0, 0, 1, 1, 4));
 }
 
 # Returns the harness of IPC::Run
@@ -271,7 +267,8 @@ sub compare_check
 {
 	my ($seed, $etcd, @chosen) = @_;
 	my ($version) = (run_command([ $etcd, '--version' ]))[0] =~ /Version: (\d+\.\d+)/;
-	my $name = $state = "seed $seed, etcd $version";
+	my $name = "seed $seed, etcd $version";
+	$dice = Dice->with_generator(sha256 => $name);
 	my %has = map { ($_ => 1) } @chosen ? @chosen : draw_traits($version < 3.6);
 	my @traits = grep { $has{$_} } pairkeys @TRAITS;
 	my $apply = sub {
@@ -281,15 +278,15 @@ sub compare_check
 	note("$name: ", join(', ', @traits));
 
 	$folder = PostgreSQL::Test::Utils::tempdir_short();
-	$cluster = EtcdMembers->new($etcd, 0, '--snapshot-count', pick(10, 100_000),
-		'--backend-batch-interval', pick(qw(1ms 1ms 100ms 1h)));
+	$cluster = EtcdMembers->new($etcd, 0, '--snapshot-count', $dice->one_of(10, 100_000),
+		'--backend-batch-interval', $dice->one_of(qw(1ms 1ms 100ms 1h)));
 	$member = $cluster->enrol(state => 'new');
 	my @flags = $apply->('both');
 	$cluster->start($member, @flags, $apply->('etcd'));
 	$cluster->settle;
-	for my $round (1 .. pick(1, 10, 30))
+	for my $round (1 .. $dice->one_of(1, 10, 30))
 	{
-		my $value = 'x' x pick(10, 1000, 5000);
+		my $value = 'x' x $dice->one_of(10, 1000, 5000);
 		$cluster->must(
 			'kv/txn',
 			{
@@ -301,7 +298,7 @@ sub compare_check
 	push @flags, $apply->('ours');
 
 	my $beside = check("$name, running", [ grep { !$TRAIT{$_}{afterwards} } @traits ], @flags);
-	$cluster->stop(pick(qw(TERM KILL)), $member);
+	$cluster->stop($dice->one_of(qw(TERM KILL)), $member);
 	$apply->('afterwards');
 	my $after = check("$name, stopped", $has{damage} ? ['damage'] : \@traits, @flags);
 	my $outcome = take_over(@flags);

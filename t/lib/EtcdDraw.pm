@@ -14,6 +14,7 @@ package EtcdDraw;
 
 use strict;
 use warnings;
+use Dice 'pick';
 use Digest::MD5 'md5';
 use Encode qw(decode encode);
 use JSON::XS;
@@ -102,7 +103,6 @@ my @SAVINGS = (
 	sub { "```yaml\n$_```\n" });
 
 sub chance { my ($share) = @_; return rand() < $share }
-sub pick { my (@choices) = @_; return $choices[ rand @choices ] }
 sub changed { my ($text, @changes) = @_; local $_ = $text; return pick(@changes)->() }
 
 # The default of each flag

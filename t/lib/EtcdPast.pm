@@ -15,7 +15,7 @@ package EtcdPast;
 use strict;
 use warnings;
 use Carp;
-use Digest::SHA 'sha256';
+use Dice;
 use EtcdMembers;
 use Exporter 'import';
 use File::Basename 'basename';
@@ -32,57 +32,61 @@ my @LEASES = (1 .. 3);
 my @RANGES = ([ key => 'a' ], [ key => 'a', range_end => 'b' ], [ key => 'a', range_end => 'c' ]);
 
 my $json = JSON::XS->new->canonical;
-my ($cluster, $state);
-
-# Libraries draw from rand() too, so it would not repeat a run.
-sub pick
-{
-	my (@items) = @_;
-	$state = sha256($state);
-	return @items ? $items[ unpack('N', $state) % @items ] : undef;
-}
+my ($cluster, $dice);
 
 # ---------------------------------------------------------------------------
 # Requests: a path, a body, and a user
 # ---------------------------------------------------------------------------
 
-sub put { return { key => pick(@KEYS), value => pick(1 .. 999) } }
+sub put { return { key => $dice->one_of(@KEYS), value => $dice->one_of(1 .. 999) } }
 
 sub grant
 {
 	my (@types) = @_;
 	return [
 		'auth/role/grant',
-		{ name => pick(@ROLES), perm => { permType => pick(@types), @{ pick(@RANGES) } } }
+		{
+			name => $dice->one_of(@ROLES),
+			perm => { permType => $dice->one_of(@types), @{ $dice->one_of(@RANGES) } }
+		}
 	];
 }
 
 sub request
 {
 	my (@types) = @_;
-	my ($user, $role, $lease) = (pick(@USERS), pick(@ROLES), pick(@LEASES));
-	return pick(
+	my ($user, $role, $lease) =
+	  ($dice->one_of(@USERS), $dice->one_of(@ROLES), $dice->one_of(@LEASES));
+	return $dice->one_of(
 		(   [ 'kv/put', put(), $user ],
-			[ 'kv/put', { %{ put() }, lease => pick(0, $lease) } ],
+			[ 'kv/put', { %{ put() }, lease => $dice->one_of(0, $lease) } ],
 			grant(@types)) x 4,
-		[ 'kv/deleterange', { @{ pick(@RANGES) } } ],
+		[ 'kv/deleterange', { @{ $dice->one_of(@RANGES) } } ],
 		[
 			'kv/txn',
 			{
-				compare =>
-				  [ { key => pick(@KEYS), target => 'VERSION', result => 'LESS', version => 2 } ],
+				compare => [
+					{
+						key => $dice->one_of(@KEYS),
+						target => 'VERSION',
+						result => 'LESS',
+						version => 2
+					}
+				],
 				success => [ { request_put => put() } ],
-				failure => [ { request_delete_range => { key => pick(@KEYS) } } ]
+				failure => [ { request_delete_range => { key => $dice->one_of(@KEYS) } } ]
 			}
 		],
-		[ 'kv/compaction', { revision => pick(2 .. 30), physical => \1 } ],
+		[ 'kv/compaction', { revision => $dice->one_of(2 .. 30), physical => \1 } ],
 		([ 'lease/grant', { ID => $lease, TTL => 36000 + $lease } ]) x 2,
 		[ 'lease/revoke', { ID => $lease } ],
-		[ 'auth/role/revoke', { role => $role, @{ pick(@RANGES) } } ],
-		[ 'auth/user/' . pick(qw(add add changepw)), { name => $user, password => $user } ],
+		[ 'auth/role/revoke', { role => $role, @{ $dice->one_of(@RANGES) } } ],
+		[
+			'auth/user/' . $dice->one_of(qw(add add changepw)), { name => $user, password => $user }
+		],
 		[ 'auth/role/add', { name => $role } ],
 		([ 'auth/user/grant', { user => $user, role => $role } ]) x 2,
-		pick(
+		$dice->one_of(
 			[ 'auth/user/revoke', { name => $user, role => $role } ],
 			[ 'auth/user/delete', { name => $user } ],
 			[ 'auth/role/delete', { role => $role } ]));
@@ -96,7 +100,7 @@ sub survey
 		[ 'auth/user/list', {} ],
 		[ 'auth/role/list', {} ],
 		(   map { [ 'kv/range', { key => 'a', range_end => 'z', revision => $_ } ] } 0,
-			map { pick(1 .. 50) } 1 .. 10),
+			map { $dice->one_of(1 .. 50) } 1 .. 10),
 		(map { [ 'lease/timetolive', { ID => $_, keys => \1 } ] } @LEASES),
 		(map { [ 'auth/role/get', { role => $_ } ] } @ROLES));
 	for my $user (@USERS)
@@ -114,8 +118,8 @@ sub future
 	my @revocations;
 	for my $role (@ROLES)
 	{
-		push @revocations,
-		  map { [ 'auth/role/revoke', { role => $role, @$_ } ] } grep { pick(0, 1, 1) } @RANGES;
+		push @revocations, map { [ 'auth/role/revoke', { role => $role, @$_ } ] }
+		  grep { $dice->one_of(0, 1, 1) } @RANGES;
 	}
 	return (survey(), @revocations, survey(), (map { request('READWRITE') } 1 .. 25), survey());
 }
@@ -127,15 +131,15 @@ sub future
 # The last write is acknowledged, so the fate of all others is decided.
 sub work
 {
-	$cluster->call(pick($cluster->serving), @{ request(qw(READ WRITE READWRITE)) })
-	  for 1 .. pick(2 .. 12);
+	$cluster->call($dice->one_of($cluster->serving), @{ request(qw(READ WRITE READWRITE)) })
+	  for 1 .. $dice->one_of(2 .. 12);
 	$cluster->must('kv/put', put());
 	return;
 }
 
 sub learner
 {
-	return pick(grep { $_->{learner} } $cluster->members);
+	return $dice->one_of(grep { $_->{learner} } $cluster->members);
 }
 
 sub stopped
@@ -148,7 +152,7 @@ sub can_lose
 	my ($member) = @_;
 	return 2 * (grep { $_ != $member } $cluster->serving) > $cluster->voters;
 }
-sub halt { my (@members) = @_; return $cluster->stop(pick(qw(TERM KILL KILL)), @members) }
+sub halt { my (@members) = @_; return $cluster->stop($dice->one_of(qw(TERM KILL KILL)), @members) }
 sub resume { $cluster->start($_) for stopped(); return $cluster->settle }
 
 # Each step does nothing and returns false if it is not possible now.
@@ -157,7 +161,7 @@ my %STEP = (
 	'add a learner' => sub {
 		$cluster->voters < 5
 		  && !learner()
-		  && $cluster->add(learner => 1, absent => pick(0, 0, 0, 1));
+		  && $cluster->add(learner => 1, absent => $dice->one_of(0, 0, 0, 1));
 	},
 	'add one too many' => sub {
 		learner()
@@ -168,23 +172,23 @@ my %STEP = (
 	'add an address in use' => sub {
 		$cluster->must(
 			'cluster/member/add',
-			{ peerURLs => [ pick($cluster->members)->{peer} ] },
+			{ peerURLs => [ $dice->one_of($cluster->members)->{peer} ] },
 			qr/already exist/);
 	},
 	promote => sub {
-		$cluster->promote(pick(grep { $_->{learner} } $cluster->running) // return);
+		$cluster->promote($dice->one_of(grep { $_->{learner} } $cluster->running) // return);
 		1;
 	},
 	move => sub {
-		$cluster->move(pick(grep { can_lose($_) } $cluster->serving) // return);
+		$cluster->move($dice->one_of(grep { can_lose($_) } $cluster->serving) // return);
 		1;
 	},
 	remove => sub {
-		$cluster->remove(pick(grep { can_lose($_) } $cluster->members) // return);
+		$cluster->remove($dice->one_of(grep { can_lose($_) } $cluster->members) // return);
 		1;
 	},
 	'stop one' => sub {
-		halt(pick(grep { can_lose($_) } $cluster->running) // return);
+		halt($dice->one_of(grep { can_lose($_) } $cluster->running) // return);
 		$cluster->settle;
 		1;
 	},
@@ -192,7 +196,8 @@ my %STEP = (
 	'restart all' => sub { halt($cluster->running); resume(); 1 },
 	'enable authentication' => sub { return if $cluster->{logs_in}; $cluster->enable_auth; 1 },
 	'repeat grants' => sub {
-		$cluster->call(pick($cluster->serving), @{ grant(qw(READ WRITE READWRITE)) }) for 1 .. 8;
+		$cluster->call($dice->one_of($cluster->serving), @{ grant(qw(READ WRITE READWRITE)) })
+		  for 1 .. 8;
 		1;
 	});
 
@@ -202,7 +207,8 @@ sub take_steps
 	while ($count > 0)
 	{
 		my $step =
-		  pick(sort(keys %STEP), ('add a learner', 'promote', 'enable authentication') x 2);
+		  $dice->one_of(sort(keys %STEP),
+			('add a learner', 'promote', 'enable authentication') x 2);
 		$STEP{$step}->() or next;
 		note(
 			"$step: ",
@@ -236,7 +242,7 @@ sub upgrade
 # Clients go on for as long as there is a majority.
 sub shut_down
 {
-	while (my $member = pick(grep { can_lose($_) } $cluster->running))
+	while (my $member = $dice->one_of(grep { can_lose($_) } $cluster->running))
 	{
 		note("$member->{name} ends early");
 		halt($member);
@@ -299,13 +305,14 @@ sub transcript
 sub check_takeover
 {
 	my ($seed, $etcd, @upgrades) = @_;
-	my $name = $state = "seed $seed, " . join(' to ', map { basename($_) } $etcd, @upgrades);
+	my $name = "seed $seed, " . join(' to ', map { basename($_) } $etcd, @upgrades);
+	$dice = Dice->with_generator(sha256 => $name);
 	# with few flushes, a crash leaves much in the WAL only
 	my @flags = (
-		'--snapshot-count', pick(7, 40, 100_000),
-		'--backend-batch-interval', pick(qw(100ms 1h 1h)));
+		'--snapshot-count', $dice->one_of(7, 40, 100_000),
+		'--backend-batch-interval', $dice->one_of(qw(100ms 1h 1h)));
 	note("$name: @flags");
-	$cluster = EtcdMembers->new($etcd, pick(1, 1, 3), @flags);
+	$cluster = EtcdMembers->new($etcd, $dice->one_of(1, 1, 3), @flags);
 	for my $i (0, 1)
 	{
 		$cluster->must(@$_, qr/already exists/)
@@ -313,15 +320,15 @@ sub check_takeover
 		  [ 'auth/user/add', { name => $USERS[$i], password => $USERS[$i] } ],
 		  [ 'auth/user/grant', { user => $USERS[$i], role => $ROLES[$i] } ];
 	}
-	take_steps(pick(5 .. 9));
+	take_steps($dice->one_of(5 .. 9));
 	for my $next (@upgrades)
 	{
 		upgrade($next);
-		take_steps(pick(0 .. 3));
+		take_steps($dice->one_of(0 .. 3));
 	}
 	shut_down();
 
-	my @script = (pick($cluster->voters), future());
+	my @script = ($dice->one_of($cluster->voters), future());
 	system('cp', '-a', '--sparse=always', $_->{dir}, "$_->{dir}.copy") == 0
 	  or croak "could not copy $_->{dir}"
 	  for stopped();

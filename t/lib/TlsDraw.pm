@@ -14,8 +14,8 @@ package TlsDraw;
 
 use strict;
 use warnings;
+use Dice;
 use Hosts::System qw(must read_file write_file);
-use Operator::Dice;
 use PostgreSQL::Test::Utils ();
 
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
@@ -184,7 +184,7 @@ sub key_file
 sub new
 {
 	my ($class, $name, %chosen) = @_;
-	my $dice = Operator::Dice->new($name);
+	my $dice = Dice->new($name);
 	my %traits = (
 		recipe => $dice->one_of(recipes()),
 		shape => $dice->one_of(shapes()),

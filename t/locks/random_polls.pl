@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Carp;
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use IPC::Run;
 use JSON::XS;
@@ -40,7 +41,6 @@ my $config = { id => 2, watch => { key => b('c/'), prefix => \1, latest => \1 } 
 
 sub b { my ($text) = @_; return encode_base64($text, '') }
 sub text { my ($bytes) = @_; return decode_base64($bytes // '') }
-sub pick { my (@list) = @_; return $list[ rand @list ] }
 sub sql { my ($query) = @_; return $cluster->sql(pick($cluster->running), $query) }
 
 sub expect

@@ -16,6 +16,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Damage;
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use HostCluster;
 use List::Util 'shuffle';
@@ -42,7 +43,6 @@ my @servers = ($cluster->members, $proxy);
 my $holder = $bed->add('holder');
 
 sub say_what { my (@words) = @_; note(strftime('%H:%M:%S ', gmtime), "@words"); return }
-sub some { my (@choices) = @_; return $choices[ rand(@choices) ] }
 
 # ---------------------------------------------------------------------------
 # Faults.  Each gets a host, another one, and a random number below 1.
@@ -159,21 +159,21 @@ sub choose
 	srand($number);
 	my @members = (0, 0 .. $size - 1);
 	my %plan = (
-		save => rand() < 0.3 ? some(@members) : undef,
-		restore => rand() < 0.25 ? [ some(@members), some(sort keys %restore) ] : undef,
-		holder => rand() < 0.25 ? [ some(@servers), some(qw(power_cut link_down freeze)) ] : undef,
+		save => rand() < 0.3 ? pick(@members) : undef,
+		restore => rand() < 0.25 ? [ pick(@members), pick(sort keys %restore) ] : undef,
+		holder => rand() < 0.25 ? [ pick(@servers), pick(qw(power_cut link_down freeze)) ] : undef,
 		mending => [ shuffle(qw(network machines)) ]);
 	for (0 .. rand(4))
 	{
-		my $place = some(@members, @members, $size, $size + 1);
+		my $place = pick(@members, @members, $size, $size + 1);
 
 		# The checkers keep their records in memory, so their machine stays up.
-		my $name = some(sort keys %{ $place > $size ? \%network : \%fault });
+		my $name = pick(sort keys %{ $place > $size ? \%network : \%fault });
 		push @{ $plan{steps} },
 		  {
 			name => $name,
 			place => $place,
-			other => some(grep { $_ != $place } 0 .. $size),
+			other => pick(grep { $_ != $place } 0 .. $size),
 			dice => rand(),
 			pause => rand(4)
 		  };

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use LoadErrors qw(crashes odd_errors);
 use PostgreSQL::Test::Cluster;
@@ -31,8 +32,6 @@ my $cluster = QuorumCluster->new('random', members => 5, founders => 3,
 # Two instances that join when they are added, and wait until then.
 $cluster->make_member($_, "pg_quorum.initial_cluster_state = existing\n") for 4, 5;
 
-sub some { return $_[ int(rand(@_)) ] }
-
 # The changes are drawn blindly (docs/reference/errors.md#changes-of-the-membership).
 use constant REFUSALS => qw(42704 42710 55000);
 my %refusals;
@@ -42,7 +41,7 @@ sub ask
 {
 	my ($call, @whom) = @_;
 	@whom = $cluster->members unless @whom;
-	my $through = some(grep { $cluster->is_running($_) && ($cluster->try_sql($_, 'SELECT role FROM quorum.status') // '') =~ /^(?:leader|follower|learner)$/ } @whom)
+	my $through = pick(grep { $cluster->is_running($_) && ($cluster->try_sql($_, 'SELECT role FROM quorum.status') // '') =~ /^(?:leader|follower|learner)$/ } @whom)
 	  // return;
 	my ($state, $message) = $cluster->sql_error($through, "SELECT $call");
 	$refusals{"state_$state"}++ if $state;
@@ -52,20 +51,20 @@ sub ask
 
 my %fault = (
 	add => sub {
-		my $i = some(1 .. 5);
+		my $i = pick(1 .. 5);
 		ask("quorum.member_add('n$i', '" . $cluster->peer_conninfo(1, $i) . "')");
 		# one that was removed before gives up what it has
 		$cluster->node($i)->psql('postgres', "SET statement_timeout = '2s'; SELECT quorum.rejoin()")
 		  if $cluster->is_running($i) && ($cluster->try_sql($i, 'SELECT role FROM quorum.status') // '') eq 'removed';
 	},
 	# n1 stays: who was removed finds the others again by its pg_quorum.initial_cluster
-	remove => sub { ask("quorum.member_remove('n" . some(2 .. 5) . "')") },
+	remove => sub { ask("quorum.member_remove('n" . pick(2 .. 5) . "')") },
 	leave  => sub { ask('quorum.leave()', 2 .. 5) },
-	update => sub { my $i = some(1 .. 5); ask("quorum.member_update('n$i', '" . $cluster->peer_conninfo(1, $i) . ' sslmode=' . some(qw(disable allow prefer)) . "')") },
-	move   => sub { ask("quorum.move_leader('n" . some(1 .. 5) . "')") },
-	kill_postmaster => sub { my $i = some(1 .. 5); note("kill n$i"); $cluster->kill_postmaster($i) if $cluster->is_running($i) },
+	update => sub { my $i = pick(1 .. 5); ask("quorum.member_update('n$i', '" . $cluster->peer_conninfo(1, $i) . ' sslmode=' . pick(qw(disable allow prefer)) . "')") },
+	move   => sub { ask("quorum.move_leader('n" . pick(1 .. 5) . "')") },
+	kill_postmaster => sub { my $i = pick(1 .. 5); note("kill n$i"); $cluster->kill_postmaster($i) if $cluster->is_running($i) },
 	kill_worker     => sub {
-		my $i = some(1 .. 5);
+		my $i = pick(1 .. 5);
 		my $pid = $cluster->is_running($i) && $cluster->worker_pid($i, 'pg_quorum raft');
 		note("kill worker of n$i");
 		kill('KILL', $pid) if $pid;
@@ -85,7 +84,7 @@ $cluster->await_answers($load);
 my $until = time() + $seconds;
 while (time() < $until)
 {
-	$fault{ some(sort(keys %fault), qw(add add add add remove move start start)) }->();
+	$fault{ pick(sort(keys %fault), qw(add add add add remove move start start)) }->();
 	sleep(rand(1));
 }
 $fault{start}->();

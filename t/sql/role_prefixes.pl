@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice;
 use FaultSeed 'fault_seed';
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -21,6 +22,7 @@ use Test::More;
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();
+my $dice = Dice->with_generator(ansi_c => $seed);
 note("PGQ_FAULT_SEED=$seed");
 
 my @options = (
@@ -30,14 +32,6 @@ my $cluster = QuorumCluster->new('roles', members => 4, founders => 3, @options)
 my @roles = ('app', 'app two');
 my %model;    # role => scope => prefix
 my $writes = 0;
-
-# Not rand(), from which the test's modules draw too
-sub pick
-{
-	my (@choices) = @_;
-	$seed = ($seed * 1103515245 + 12345) % 2**31;
-	return $choices[ ($seed >> 16) % @choices ];
-}
 
 sub expected
 {
@@ -91,12 +85,13 @@ sub go_back
 sub change
 {
 	my ($role, $step) = @_;
-	my $i = pick($cluster->running);
-	my $scope = pick('', '', 'IN DATABASE postgres');
-	my $prefix = pick("p$step/", "p$step/", "it's$step:", '');
+	my $i = $dice->one_of($cluster->running);
+	my $scope = $dice->one_of('', '', 'IN DATABASE postgres');
+	my $prefix = $dice->one_of("p$step/", "p$step/", "it's$step:", '');
 	my $alter = qq{ALTER ROLE "$role" $scope};
 	my $assign = "$alter SET quorum.prefix = \$\$$prefix\$\$";
-	my $kind = $step < 2 ? 'set' : pick(qw(set set set elsewhere reset rollback login drop));
+	my $kind =
+	  $step < 2 ? 'set' : $dice->one_of(qw(set set set elsewhere reset rollback login drop));
 	my %ways = (
 		set => sub { $cluster->sql($i, $assign); $model{$role}{$scope} = $prefix },
 		elsewhere => sub {
@@ -108,12 +103,14 @@ sub change
 		reset => sub {
 			$cluster->sql($i,
 				"$alter "
-				  . pick('RESET ALL', 'RESET quorum.prefix', 'SET quorum.prefix TO DEFAULT'));
+				  . $dice->one_of('RESET ALL', 'RESET quorum.prefix',
+					'SET quorum.prefix TO DEFAULT'));
 			delete $model{$role}{$scope};
 		},
 		rollback => sub {
 			$cluster->sql($i,
-				"BEGIN; SAVEPOINT s; $assign; " . pick('ROLLBACK', 'ROLLBACK TO s; COMMIT'));
+				"BEGIN; SAVEPOINT s; $assign; "
+				  . $dice->one_of('ROLLBACK', 'ROLLBACK TO s; COMMIT'));
 		},
 		login => sub { make_role($i, $role) },
 		drop => sub {
@@ -134,16 +131,16 @@ make_role(1, $_) for @roles;
 my $step = 0;
 for my $event ($ENV{PGQ_SOAK} ? qw(nothing stop crash join rejoin) : qw(nothing crash join rejoin))
 {
-	my $victim = pick(1 .. 3);
+	my $victim = $dice->one_of(1 .. 3);
 	$cluster->node($victim)->backup('old') if $event eq 'rejoin';
 	$cluster->node($victim)->stop($event eq 'crash' ? 'immediate' : 'fast')
 	  if $event =~ /stop|crash|rejoin/;
 	$cluster->agreed;
 	for (1 .. ($ENV{PGQ_SOAK} ? 5 : 3))
 	{
-		my $role = pick(@roles);
+		my $role = $dice->one_of(@roles);
 		change($role, $step++);
-		writes($cluster, pick($cluster->running), $role);
+		writes($cluster, $dice->one_of($cluster->running), $role);
 	}
 	go_back($cluster->node($victim)) if $event eq 'rejoin';
 	$cluster->start_member($victim) if !$cluster->is_running($victim);

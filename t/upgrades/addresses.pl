@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use HTTP::Tiny;
 use IPC::Run;
@@ -45,13 +46,12 @@ unlike($records[0], qr/secret/, 'it has no password');
 note('PGQ_FAULT_SEED=' . fault_seed());
 srand(fault_seed());
 
-sub one_of { my @choices = @_; return $choices[ rand @choices ] }
-sub mostly { my ($usual, @odd) = @_; return one_of(rand() < 0.85 ? @$usual : @odd) }
+sub mostly { my ($usual, @odd) = @_; return pick(rand() < 0.85 ? @$usual : @odd) }
 
 sub some
 {
 	my ($make) = @_;
-	return map { $make->() } 1 .. one_of(1, 1, 2, 3);
+	return map { $make->() } 1 .. pick(1, 1, 2, 3);
 }
 sub port { return mostly([qw(1 080 5432 65535)], '', qw(0 65536 99999999999999999999 -1 +1 1x)) }
 
@@ -70,7 +70,7 @@ sub url
 sub option
 {
 	return mostly(
-		[ 'port=' . port(), 'sslmode = ' . one_of(qw(disable require verify-full)) ],
+		[ 'port=' . port(), 'sslmode = ' . pick(qw(disable require verify-full)) ],
 		qw(sslmode=on hostaddr=::1 password=se;cret sslpassword=secret user=a;b user='a;b' user=a\'b user=' channel_binding=on what=1),
 		'port=1,',
 		'port=1,x');
@@ -86,7 +86,7 @@ sub conninfo
 }
 
 sub urls { return join(mostly([','], ', ', ';', ',,'), some(\&url)) }
-sub address { return one_of(\&urls, \&conninfo)->() }
+sub address { return pick(\&urls, \&conninfo)->() }
 
 # $ask returns what a cluster answers to each of the texts.
 sub compare
@@ -143,8 +143,8 @@ my %settings = (
 	advertise_client_urls => \&client_urls,
 	listen_client_urls => \&client_urls,
 	peer_conninfo => \&address,
-	initial_cluster => sub { 'a=' . address() . one_of('', ';b=' . address(), ',a=' . url()) },
-	proxy_for => sub { join(one_of(';', " ;\t;"), some(\&conninfo)) });
+	initial_cluster => sub { 'a=' . address() . pick('', ';b=' . address(), ',a=' . url()) },
+	proxy_for => sub { join(pick(';', " ;\t;"), some(\&conninfo)) });
 compare($_, $settings{$_}, by_sql("ALTER SYSTEM SET pg_quorum.$_ = %s")) for sort keys %settings;
 
 done_testing();

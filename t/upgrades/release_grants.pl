@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Releases;
@@ -74,29 +75,27 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 SQL
 
-sub any_of { my (@choices) = @_; return $choices[ rand @choices ] }
-
 # Several statements on the two forms of count(), also by a role that passes them on
 sub random_script
 {
 	my @steps = (
 		'GRANT EXECUTE ON %s TO deputy WITH GRANT OPTION',
 		map {
-			any_of(
-				'GRANT EXECUTE ON %s TO ' . any_of('app', 'PUBLIC', 'deputy WITH GRANT OPTION'),
+			pick(
+				'GRANT EXECUTE ON %s TO ' . pick('app', 'PUBLIC', 'deputy WITH GRANT OPTION'),
 				'REVOKE '
-				  . any_of('', 'GRANT OPTION FOR')
+				  . pick('', 'GRANT OPTION FOR')
 				  . ' ALL ON %s FROM '
-				  . any_of('app, PUBLIC', 'deputy', 'deputy CASCADE'),
+				  . pick('app, PUBLIC', 'deputy', 'deputy CASCADE'),
 				'SET ROLE deputy; '
-				  . any_of('GRANT ALL ON %s TO app', 'REVOKE ALL ON %s FROM app')
+				  . pick('GRANT ALL ON %s TO app', 'REVOKE ALL ON %s FROM app')
 				  . '; RESET ROLE')
 		} 0 .. rand 5);
 	return join(
 		'; ',
 		map {
 			sprintf($_,
-				any_of(@count{qw(text bytea)}, "$count{text}," . $count{bytea} =~ s/FUNCTION//r))
+				pick(@count{qw(text bytea)}, "$count{text}," . $count{bytea} =~ s/FUNCTION//r))
 		} @steps);
 }
 

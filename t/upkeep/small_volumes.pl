@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use Hosts;
 use HostServers qw(be_patient pg_ctl);
@@ -44,8 +45,6 @@ be_patient(@hosts);
 $_->sql(
 	'CREATE TABLE noise AS SELECT string_agg(sha512(int4send(i)), NULL) AS bytes FROM generate_series(1, 24000) i'
 ) for @hosts;
-
-sub any_of { my (@list) = @_; return $list[ rand @list ] }
 
 sub others
 {
@@ -96,7 +95,7 @@ sub statements
 	for (1 .. $mb / 4)
 	{
 		my ($key, $size) =
-		  (any_of('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
+		  (pick('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
 		my $count = int(4 * MB / $size) + 1;
 		$model{$key} = "substr(bytes, $count, $size)";
 		$sql .=
@@ -136,7 +135,7 @@ my %faults = (
 			  $_->sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
 		} @hosts;
 		my $held = $bed->leader;
-		my @stopped = any_of(0, 1) ? @hosts : others($held);
+		my @stopped = pick(0, 1) ? @hosts : others($held);
 		for my $host (@stopped)
 		{
 			# it holds no lock while it is idle
@@ -218,7 +217,7 @@ my %faults = (
 writes($ENV{PGQ_SOAK} ? 400 : 8);
 for my $fault (shuffle(sort keys %faults))
 {
-	$faults{$fault}->(any_of(@hosts));
+	$faults{$fault}->(pick(@hosts));
 	all_agree("after \"$fault\"");
 }
 for my $host (@hosts)

@@ -14,6 +14,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Carp;
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use File::Find;
 use Grpc 'b64';
@@ -155,7 +156,7 @@ sub post
 sub work
 {
 	my ($shift) = @_;
-	sql($members[ rand(@members) ], <<"SQL");
+	sql(pick(@members), <<"SQL");
 SELECT FROM quorum.watch('services/', prefix => true);
 SELECT FROM generate_series(1, 15) WHERE quorum.release('job', quorum.acquire('job', 'worker', ttl => '1h'));
 SELECT quorum.lock('session/$shift'), quorum.unlock('session/$shift');

@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use IdleSession 'bytes_of';
 use List::Util qw(all any sum0);
@@ -37,7 +38,6 @@ my @clients =
   1 .. 4;
 $_->{session}->sql("SET quorum.prefix = 'p/'") for grep { !$_->{path} } @clients;
 
-sub pick { my @choices = @_; return $choices[ rand @choices ] }
 sub is_open { my ($item) = @_; return !$item->{admitted} && !$item->{lost} }
 
 sub is_queued

@@ -9,6 +9,7 @@ package Fleet::Round;
 
 use strict;
 use warnings;
+use Dice;
 use Fleet::Calls;
 use Fleet::Faults;
 use Fleet::History;
@@ -18,7 +19,6 @@ use Fleet::Surroundings;
 use Fleet::Worker qw(now order said);
 use Hosts::System;
 use List::Util qw(any head tail uniq);
-use Operator::Dice;
 use Test::More;
 use Time::HiRes ();
 
@@ -27,7 +27,7 @@ use constant { FAULTS => $ENV{PGQ_SOAK} ? 6 : 3, LIMIT => 120 };
 # What the libraries promise: the seconds for which close() tries, and the connections of a client
 use constant { CLOSING => 5, CONNECTIONS => 3 };
 
-sub dice { my ($self, @name) = @_; return Operator::Dice->new($self->{seed}, @name) }
+sub dice { my ($self, @name) = @_; return Dice->new($self->{seed}, @name) }
 sub workers { my ($self) = @_; return @{ $self->{workers} } }
 sub wants { my (undef, $kind) = @_; return !$ENV{PGQ_CASES} || $kind =~ /^(?:$ENV{PGQ_CASES})$/ }
 sub has_majority { my ($self) = @_; return @{ $self->{site}{sound} } > 1 }

@@ -9,10 +9,10 @@ package Operator::Round;
 
 use strict;
 use warnings;
+use Dice;
 use List::Util qw(any head);
 use Operator::Access;
 use Operator::Commands;
-use Operator::Dice;
 use Operator::Doctor;
 use Operator::Faults;
 use Operator::Rules;
@@ -32,8 +32,7 @@ sub draw
 	{
 		$machines{$name} = [ grep { $fits->($table->{$name}) } $world->machines ];
 		$weight{$name} =
-		  $table->{$name}{weight} *
-		  (Operator::Dice->new($world->{seed}, $name)->chance(0.3) ? 5 : 1)
+		  $table->{$name}{weight} * (Dice->new($world->{seed}, $name)->chance(0.3) ? 5 : 1)
 		  if @{ $machines{$name} };
 	}
 	my $name = $dice->weighted(%weight) // return;
@@ -136,7 +135,7 @@ sub check_end
 sub play
 {
 	my ($seed, $logs) = @_;
-	my $dice = Operator::Dice->new($seed);
+	my $dice = Dice->new($seed);
 	Psql::keep_all_sessions();
 	my $world = Operator::World->new(
 		seed => $seed,
@@ -158,7 +157,7 @@ sub play
 	}
 	for my $step (1 .. STEPS)
 	{
-		my $own = Operator::Dice->new($seed, $step);
+		my $own = Dice->new($seed, $step);
 		my $is_calm = !any { !$_->serves } $world->members;
 		$own->chance($is_calm ? 0.5 : 0.15)
 		  ? cause_fault($world, $own)
