@@ -16,6 +16,7 @@ use JSON::XS;
 use MIME::Base64;
 use Takeover;
 use Test::More;
+use Timeout 'eventually';
 
 use constant LONG => 300;
 
@@ -31,8 +32,7 @@ my $endpoints = join(',', $store->endpoints);
 sub await
 {
 	my ($what, $condition) = @_;
-	return ok($bed->wait_until($what, $condition, LONG), $what)
-	  || die "the logs of Patroni are in $bed->{logs}\n";
+	return eventually($what, $condition, LONG) || die "the logs of Patroni are in $bed->{logs}\n";
 }
 
 # Only for calls that can be repeated

@@ -18,6 +18,7 @@ use HostServers qw(be_patient prevent_elections);
 use List::Util qw(first shuffle uniq);
 use Psql;
 use Test::More;
+use Timeout 'eventually';
 
 Psql::keep_all_sessions();
 my $seed = fault_seed();
@@ -45,12 +46,6 @@ sub diagnosis
 	return sub { $host->try_sql('SELECT quorum.diagnose()') }
 }
 sub reload { my ($host) = @_; return $host->sql('SELECT pg_reload_conf()') }
-
-sub eventually
-{
-	my ($what, $condition) = @_;
-	return ok($bed->wait_until($what, $condition), $what);
-}
 
 sub etcdctl
 {

@@ -75,7 +75,6 @@ sub sql
 }
 
 sub holds { my ($i, $sql) = @_; return (psql($i, $sql))[1] eq 't' }
-sub await { my (@arguments) = @_; return QuorumCluster->wait_until(@arguments) }
 
 # Does the server's diagnosis contain this JSON?  That costs much less than a call of the command.
 sub finds { my ($i, $json) = @_; return holds($i, "SELECT quorum.diagnose() @> '$json'") }
@@ -85,7 +84,7 @@ sub doctor_says
 {
 	my ($i, $json, $expected, $what) = @_;
 	my $said;
-	await($what, sub { finds($i, $json) && ($said = join(': ', (command('', 'doctor', '--name', "n$i"))[ 0, 1 ])) =~ $expected });
+	QuorumCluster->wait_until($what, sub { finds($i, $json) && ($said = join(': ', (command('', 'doctor', '--name', "n$i"))[ 0, 1 ])) =~ $expected });
 	return like($said, $expected, $what);
 }
 
@@ -186,7 +185,7 @@ refused('a name that is taken', qr/another instance is member "n2"/, 'join', '--
 $ENV{PG_QUORUM_HOME} = "$folder/home";
 delete $ENV{PG_QUORUM_TOKEN};
 
-ok(await('the votes', sub { holds(3, 'SELECT count(*) = 3 FROM quorum.members WHERE NOT is_learner') }), 'all three vote');
+ok(QuorumCluster->wait_until('the votes', sub { holds(3, 'SELECT count(*) = 3 FROM quorum.members WHERE NOT is_learner') }), 'all three vote');
 unlike(slurp_file("$folder/home/n1/data/server.log"), qr/(?:ERROR: +too few members.*){3}/s, 'their waits have not filled the log');
 cmp_ok(sql(2, "SELECT quorum.put('a', '1')"), '>', 0, 'a write');
 is(sql(3, "SELECT quorum.get('a')"), 1, 'is read elsewhere');
@@ -260,7 +259,7 @@ for my $end ('pg_cancel_backend', 'pg_terminate_backend')
 {
 	$report = '';
 	my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
-	await('the import', sub { holds(3, "SELECT $end(pid) FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") });
+	QuorumCluster->wait_until('the import', sub { holds(3, "SELECT $end(pid) FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") });
 	$restore->finish;
 	like($report, qr/it is not known whether the store was restored/, "a restore says so after $end()");
 }
@@ -285,7 +284,7 @@ my $misses_n3 = sub {
 	return ($report->{survives} // 1) == 0 && grep { $_->{name} eq 'n3' && !($_->{reachable} // 1) } @{ $report->{members} };
 };
 my $follower;
-await('a follower that misses n3', sub { ($follower) = grep { holds($_, "SELECT role = 'follower' FROM quorum.status") && $misses_n3->($_) } 1, 2 });
+QuorumCluster->wait_until('a follower that misses n3', sub { ($follower) = grep { holds($_, "SELECT role = 'follower' FROM quorum.status") && $misses_n3->($_) } 1, 2 });
 refused('a restart beside a silent member', qr/no majority/, 'restart', '--name', "n$follower");
 kill('CONT', $silent);
 works('n3 stops', 'stop', '--name', 'n3');
@@ -336,7 +335,7 @@ for my $i (2, 3)
 cmp_ok(sql($_, "SELECT quorum.put('renewed', '$_')"), '>', 0, "n$_ writes") for 1 .. 3;
 like($log_in->($_, "$folder/stolen"), qr/FATAL|alert/, "n$_ refuses the old files") for 1 .. 3;
 
-await('all links', sub { finds($_, '{"survives": 1}') }) for 1 .. 3;
+QuorumCluster->wait_until('all links', sub { finds($_, '{"survives": 1}') }) for 1 .. 3;
 like(works('status', 'status', '--name', 'n1'), qr/n3 +\| host=127.0.0.1 port=$ports[2]/, 'status lists the members');
 refused('one of several members must be named', qr/several members/, 'status');
 works('n1 leaves', 'leave', '--name', 'n1');

@@ -17,6 +17,7 @@ use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
+use Timeout 'eventually';
 
 Psql::keep_all_sessions();
 
@@ -71,12 +72,6 @@ sub as_role
 	return outcome('', "$bin/psql", '-XAtw', '-d',
 		"host=127.0.0.1 port=$port{$name} dbname=postgres sslmode=require $login",
 		'-c', $sql // 'SELECT current_user');
-}
-
-sub eventually
-{
-	my ($what, $condition) = @_;
-	return ok(QuorumCluster->wait_until($what, $condition), $what);
 }
 
 sub new_member

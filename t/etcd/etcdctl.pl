@@ -27,8 +27,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Elections 'prevent_elections';
 use Test::More;
-use Time::HiRes qw(sleep time);
-use Timeout 'timed_out';
+use Timeout qw(happens_within wait_until);
 
 Psql::keep_all_sessions();
 
@@ -438,9 +437,8 @@ sub mirrored
 	etcdctl($from, 'txn', { input => join('', "\n", (map { "put mirror/$_ value$_\n" } 1 .. 20), "\n\n") });
 	my $run = etcdctl_start($from, 'make-mirror', (split(/,/, $to))[0]);
 	my $await = sub {
-		my $deadline = time() + 120;
 		my ($wanted, $copy) = contents($from);
-		while (($copy = contents($to)) ne $wanted && time() < $deadline) { eval { $run->{run}->pump_nb }; sleep(0.1) }
+		happens_within(120, sub { eval { $run->{run}->pump_nb }; $copy = contents($to); $copy eq $wanted }, first_pause => 0.1);
 		return is($copy, $wanted, $_[0]);
 	};
 	$await->("$name: what was there is copied");
@@ -532,15 +530,12 @@ for my $side ($cluster, $etcds)
 		etcdctl($endpoints, 'move-leader', 'nonsense'),
 		etcdctl($endpoints, 'move-leader', '123456'),
 		etcdctl($endpoints, 'move-leader', $target));
-	my $deadline = time() + 120;
 	my $now = '';
-	until ($now eq $target || time() > $deadline)
-	{
-		my $status = etcdctl($follower->{Endpoint}, qw(endpoint status -w json));
-		$now = eval { sprintf('%x', decode_json($status->{out})->[0]{Status}{leader} // 0) } // '';
-		sleep(0.1);
-	}
-	timed_out('the move of the leader') if $now ne $target;
+	wait_until('the move of the leader', sub {
+			my $status = etcdctl($follower->{Endpoint}, qw(endpoint status -w json));
+			$now = eval { sprintf('%x', decode_json($status->{out})->[0]{Status}{leader} // 0) } // '';
+			return $now eq $target;
+		}, 120, first_pause => 0.1);
 	push @moved, join("\n", @said) . ($now eq $target ? 'moved' : "not moved: $now is not $target");
 }
 is($moved[0], $moved[1], 'etcdctl move-leader');
@@ -609,13 +604,11 @@ ok(!-e "$folder/copy.part", 'no part is left');
 # Its minute is too long for here (scripts/soak takes it); what it does is seen sooner.
 my $check = etcdctl_start($cluster->endpoints, qw(check perf --load=s --prefix=check/));
 my $checks = 0;
-for (1 .. 600)
-{
-	$check->{run}->pump_nb;
-	($checks) = etcdctl($cluster->endpoints, qw(get check/ --prefix --limit=1 -w json))->{out} =~ /"count":(\d+)/;
-	last if ($checks // 0) > 150;
-	sleep(0.5);
-}
+happens_within(300, sub {
+		$check->{run}->pump_nb;
+		($checks) = etcdctl($cluster->endpoints, qw(get check/ --prefix --limit=1 -w json))->{out} =~ /"count":(\d+)/;
+		return ($checks // 0) > 150;
+	}, first_pause => 0.5);
 etcdctl_stop($check, 'KILL');
 cmp_ok($checks // 0, '>', 150, 'etcdctl check perf writes');
 etcdctl($cluster->endpoints, qw(del check/ --prefix));

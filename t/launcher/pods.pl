@@ -24,6 +24,7 @@ use MIME::Base64;
 use Releases;
 use Test::More;
 use Time::HiRes 'sleep';
+use Timeout 'wait_until';
 
 my $bed = Hosts->new;
 my $host = $bed->add('node');
@@ -149,7 +150,8 @@ sub insist
 {
 	my ($member, @call) = @_;
 	my $text;
-	Hosts::System::await(120, sub { ($text = answer(ask(@call))) || !$member->is_running });
+	wait_until('an answer of the member',
+		sub { ($text = answer(ask(@call))) || !$member->is_running });
 	return $text && decode_json($text);
 }
 
@@ -255,8 +257,8 @@ sub pod
 	fill($pod{full}, 0) if $pod{full};
 
 	my $member = start(%pod);
-	Hosts::System::await(180,
-		sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ });
+	wait_until('the start of the member',
+		sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ }, 180);
 	my $is_right = $member->output !~ $CRASH
 	  && (
 		$says
@@ -280,8 +282,8 @@ sub interrupted
 {
 	my ($user, $condition) = @_;
 	my $member = start(user => $user);
-	Hosts::System::await(180,
-		sub { !$member->is_running || $member->output =~ /ready to serve/ || $condition->() });
+	wait_until('the moment to interrupt the member',
+		sub { !$member->is_running || $member->output =~ /ready to serve/ || $condition->() }, 180);
 	$member->stop('KILL');
 	note("killed: user $user");
 	return;

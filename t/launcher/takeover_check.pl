@@ -13,7 +13,7 @@ use EtcdCheck qw(compare_check start_check);
 use FaultSeed qw(fault_seed);
 use PostgreSQL::Test::Utils;
 use Test::More;
-use Time::HiRes 'sleep';
+use Timeout 'wait_until';
 
 compare_check(fault_seed(), 'etcd', 'TLS', 'authentication', 'v2 keys forgotten', 'longest key');
 compare_check(fault_seed() + 1, 'etcd', 'v2 keys in use');
@@ -57,11 +57,12 @@ append_to_file("$keys/key", "-----BEGIN sesame\n");
 for my $signal (qw(TERM KILL))
 {
 	my $run = start_check($folder, \$output, @flags, "--key-file=$keys/key");
-	while ($run->pumpable && !(() = glob("$folder/*/pg_quorum/data*")))
-	{
+	my $has_begun = sub {
 		$run->pump_nb;
-		sleep(0.01);
-	}
+		my @copies = glob("$folder/*/pg_quorum/data*");
+		return @copies || !$run->pumpable;
+	};
+	wait_until('the instance of the check', $has_begun, 600, last_pause => 0.01);
 	is((run_command([ qw(grep -rls sesame), $folder ]))[0],
 		'', 'no copy of a key would outlast the end of all processes');
 	$run->signal($signal);

@@ -13,6 +13,7 @@ use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Timeout 'happens_within';
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('turns', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -21,12 +22,10 @@ append_to_file($cluster->node(1)->data_dir . '/fault.one_round', 'wanted');
 
 # The worker revokes these leases.  Meanwhile, requests use the memory of its turns.
 $cluster->sql(1, "SELECT count(quorum.lease_grant('2s')) FROM generate_series(1, 3000)");
-my $deadline = time() + 300;
-while (time() < $deadline)
-{
-	$cluster->try_sql(1, "SELECT count(quorum.put('key' || i, repeat('x', i * 40))) FROM generate_series(1, 200) i");
-	last if ($cluster->try_sql(1, 'SELECT count(*) FROM quorum.leases') // '0') eq '0';
-}
+happens_within(300, sub {
+		$cluster->try_sql(1, "SELECT count(quorum.put('key' || i, repeat('x', i * 40))) FROM generate_series(1, 200) i");
+		return ($cluster->try_sql(1, 'SELECT count(*) FROM quorum.leases') // '0') eq '0';
+	}, first_pause => 0, last_pause => 0);
 is($cluster->try_sql(1, 'SELECT count(*) FROM quorum.leases'), '0', 'all leases have expired');
 is($cluster->worker_pid(1, 'pg_quorum raft'), $worker, 'the worker has not failed');
 ok(!$cluster->node(1)->log_contains(qr/could not decode log entry/), 'all log entries are valid');

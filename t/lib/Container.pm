@@ -18,7 +18,8 @@ use Carp;
 use Config;
 use Cwd 'abs_path';
 use File::Basename 'dirname';
-use Hosts::System qw(await read_file write_file);
+use Hosts::System qw(read_file write_file);
+use Timeout 'wait_until';
 
 my $script = dirname(abs_path(__FILE__)) . '/Hosts/pod';
 my @groups;
@@ -28,12 +29,13 @@ END
 	local $? = $?;
 	for my $group (grep { -d } @groups)
 	{
-		await(
-			60,
+		wait_until(
+			'the end of the control group',
 			sub {
 				kill('KILL', grep { $_ > 0 } split(' ', read_file("$group/cgroup.procs")));
 				rmdir($group);
-			});
+			},
+			60);
 	}
 }
 
@@ -170,13 +172,14 @@ sub pid
 	my ($self) = @_;
 	my $parent = $self->SUPER::pid // return;
 	my $pid;
-	await(
-		60,
+	wait_until(
+		'the process of the container',
 		sub {
 			($pid) = grep { ((Hosts::System::state_and_parent($_))[1] // 0) == $parent }
 			  Hosts::System::processes();
 			$pid || !$self->is_running;
-		});
+		},
+		60);
 	return $pid;
 }
 

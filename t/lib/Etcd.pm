@@ -23,8 +23,7 @@ use File::Path 'rmtree';
 use File::Temp 'tempdir';
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
-use Time::HiRes qw(sleep time);
-use Timeout 'timed_out';
+use Timeout qw(happens_within wait_until);
 
 our @EXPORT_OK = qw(etcdctl etcdctl_start etcdctl_stop etcd_tool);
 
@@ -83,12 +82,8 @@ sub start
 {
 	my ($self) = @_;
 	$self->start_member($_) for 1 .. $self->{members};
-	my $deadline = time() + 120;
-	until (etcdctl($self->endpoints, qw(endpoint health))->{code} == 0)
-	{
-		croak 'etcd did not start: ' . join('', map { $$_ } @{ $self->{logs} }) if time() > $deadline;
-		sleep(0.2);
-	}
+	happens_within(120, sub { etcdctl($self->endpoints, qw(endpoint health))->{code} == 0 }, first_pause => 0.2)
+	  or croak 'etcd did not start: ' . join('', map { $$_ } @{ $self->{logs} });
 	return $self;
 }
 
@@ -171,13 +166,10 @@ sub etcdctl_stop
 	my ($run, $signal) = @_;
 	return unless $run->{run};
 	eval { $run->{run}->signal($signal // 'INT'); };
-	my $deadline = time() + 120;
-	while ($run->{run}->pumpable && time() < $deadline)
-	{
-		eval { $run->{run}->pump_nb };
-		sleep(0.02);
-	}
-	timed_out('the end of etcdctl') if $run->{run}->pumpable;
+	wait_until('the end of etcdctl', sub {
+			eval { $run->{run}->pump_nb } if $run->{run}->pumpable;
+			return !$run->{run}->pumpable;
+		});
 	$run->{run}->kill_kill(grace => 1);
 	$run->{code} = $run->{run}->result(0);
 	delete $run->{run};

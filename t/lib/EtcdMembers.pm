@@ -25,7 +25,7 @@ use FindBin;
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
-use Time::HiRes qw(sleep time);
+use Timeout 'happens_within';
 
 sub free_url { return 'http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port() }
 
@@ -173,20 +173,24 @@ sub call
 	return $answer;
 }
 
+# Wait for a condition.  Dies with the ends of the logs if a member ends, or if the time is over.
 sub await
 {
 	my ($self, $what, $condition) = @_;
-	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
-	until ($condition->())
-	{
-		my @ended = grep { $_->{run}->reap_nb; !$_->{run}->pumpable } $self->running;
-		croak "waited in vain for $what\n",
-		  map { "$_->{name}: " . substr($self->log_of($_), -1500) }
-		  @ended ? @ended : $self->running
-		  if @ended || time() > $deadline;
-		sleep(0.1);
-	}
-	return;
+	my @ended;
+	my $is_over = sub {
+		return 1 if $condition->();
+		$_->{run}->reap_nb for $self->running;
+		@ended = grep { !$_->{run}->pumpable } $self->running;
+		return @ended > 0;
+	};
+	my $is_in_time =
+	  happens_within($PostgreSQL::Test::Utils::timeout_default, $is_over, first_pause => 0.1);
+	return if $is_in_time && !@ended;
+
+	my @suspects = @ended ? @ended : $self->running;
+	croak "waited in vain for $what\n",
+	  map { "$_->{name}: " . substr($self->log_of($_), -1500) } @suspects;
 }
 
 sub await_ready

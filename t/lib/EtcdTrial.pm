@@ -18,13 +18,14 @@ use warnings;
 use Carp;
 use EtcdDraw;
 use File::Basename 'dirname';
-use Hosts::System qw(must await read_file write_file);
+use Hosts::System qw(must read_file write_file);
 use IO::Select;
 use IO::Socket::UNIX;
 use List::Util 'uniq';
 use POSIX 'WNOHANG';
 use Protobuf qw(field fields_of varint_field);
 use Socket qw(AF_INET AF_INET6 inet_ntop);
+use Timeout 'wait_until';
 
 use constant { PATIENCE => 120, PEER_PORT => 2380, FIRST_FREE_PORT => 32_768, MNT_DETACH => 2 };
 
@@ -159,13 +160,17 @@ sub run
 		  && defined $systemd->recv($news, 4096)
 		  && $news =~ /^READY=1/m;
 	};
-	if (await(PATIENCE, sub { $is_ready->() || $has_ended->() }) && !$has_ended->())
+	if (wait_until(
+			'the start or the end of the member',
+			sub { $is_ready->() || $has_ended->() },
+			PATIENCE)
+		&& !$has_ended->())
 	{
 		my $seen = look($who, scalar(EtcdDraw::as_text($drawn) =~ /https:/i));
 		# etcd is ready before it has loaded its certificates
 		$result{seen} = $seen
 		  if read_file('log') !~ /listener failed|setting up serving from embedded etcd failed/
-		  || !await(PATIENCE, $has_ended);
+		  || !wait_until('the end of the member', $has_ended, PATIENCE);
 	}
 	if (!$has_ended->())
 	{

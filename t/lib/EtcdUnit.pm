@@ -12,9 +12,10 @@ use warnings;
 use Carp;
 use Hosts::Init;
 use Hosts::Member;
-use Hosts::System qw(await read_file);
+use Hosts::System 'read_file';
 use List::Util 'first';
 use Test::More;
+use Timeout 'wait_until';
 
 # Debian's own file; of the two others, what concerns the supervision
 my %UNIT = (
@@ -96,8 +97,8 @@ sub find
 sub pid_of
 {
 	my ($self, $title) = @_;
-	return (await(120, sub { $self->find($title) }) // croak "there is no process \"$title\"")
-	  ->{pid};
+	return (wait_until("the process \"$title\"", sub { $self->find($title) })
+		  // croak "there is no process \"$title\"")->{pid};
 }
 
 # The output of Debian's etcdctl, for a command that can be repeated
@@ -105,8 +106,8 @@ sub etcdctl
 {
 	my ($self, @arguments) = @_;
 	my ($status, $output, $errors);
-	await(
-		120,
+	wait_until(
+		"etcdctl @arguments",
 		sub {
 			($status, $output, $errors) =
 			  $self->{host}->run([ qw(etcdctl --command-timeout=60s), @arguments ]);

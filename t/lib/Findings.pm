@@ -15,10 +15,10 @@ package Findings;
 use strict;
 use warnings;
 use Exporter 'import';
-use Hosts::System 'await';
 use JSON::PP;
 use List::Util 'first';
 use Test::More;
+use Timeout 'wait_until';
 
 our @EXPORT_OK = qw(causes);
 
@@ -34,7 +34,7 @@ sub causes
 		  ref $diagnosis ? $diagnosis : eval { JSON::PP->new->decode($diagnosis) } // {};
 		return first { $_->{id} eq $id } @{ $document->{findings} // [] };
 	};
-	my $finding = ref $source eq 'CODE' ? await(120, $find) : $find->();
+	my $finding = ref $source eq 'CODE' ? wait_until("the finding \"$id\"", $find) : $find->();
 	ok($finding, "the diagnosis has the finding \"$id\"") or diag(explain($diagnosis));
 	return $finding // {};
 }

@@ -33,12 +33,10 @@ use File::Path 'make_path';
 use File::Temp 'tempdir';
 use Hosts::Host;
 use Hosts::Job;
-use Hosts::System qw(must await);
+use Hosts::System 'must';
 use List::Util 'first';
 use Psql;
-
-# How many seconds anything that should happen soon may take.
-use constant SOON => 120;
+use Timeout;
 
 # Why no bed can be made here, or undef.
 sub obstacle
@@ -151,7 +149,7 @@ sub cluster
 sub wait_until
 {
 	my ($self, $what, $test, $limit) = @_;
-	return Psql::keep_sessions(sub { await($limit // SOON, $test, $what) });
+	return Psql::keep_sessions(sub { Timeout::wait_until($what, $test, $limit) });
 }
 
 # The leader, once all of these hosts name the same one of them.  The default is

@@ -20,7 +20,8 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
+use Timeout 'happens_within';
 
 # How long it may take for what it does within seconds when nothing else is busy.
 use constant LIMIT => 300;
@@ -105,8 +106,7 @@ sub await
 {
 	my ($self, $what, $condition) = @_;
 	my $started = time();
-	my $done;
-	sleep(0.1) until ($done = $condition->()) || time() - $started > LIMIT;
+	my $done = happens_within(LIMIT, $condition, first_pause => 0.1);
 	ok($done, $what);
 	note(sprintf('%s: %.1f s', $what, time() - $started));
 	return;

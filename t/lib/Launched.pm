@@ -19,7 +19,7 @@ use warnings;
 use parent 'Hosts::Job';
 use Carp;
 use Hosts::Member;
-use Hosts::System;
+use Timeout 'wait_until';
 
 use constant DATA_DIR => '/var/lib/etcd';
 
@@ -102,8 +102,8 @@ sub insist
 {
 	my ($self, @arguments) = @_;
 	my $output;
-	Hosts::System::await(180,
-		sub { defined($output = $self->try_etcdctl(@arguments)) || !$self->is_running });
+	wait_until("etcdctl @arguments",
+		sub { defined($output = $self->try_etcdctl(@arguments)) || !$self->is_running }, 180);
 	return $output // croak "etcdctl @arguments: $self->{complaint}";
 }
 

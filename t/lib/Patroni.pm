@@ -29,7 +29,8 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'time';
+use Timeout 'happens_within';
 
 # How long Patroni may take for what it does within seconds when nothing else is busy.
 use constant LIMIT => 300;
@@ -162,8 +163,7 @@ sub stop
 		if ($run)
 		{
 			eval { $run->signal('TERM') };
-			my $deadline = time() + 60;
-			sleep(0.1) while $self->postmaster_pid($name) && time() < $deadline;
+			happens_within(60, sub { !$self->postmaster_pid($name) }, first_pause => 0.1);
 			$run->kill_kill(grace => 5);
 		}
 		system("$self->{bindir}/pg_ctl", '-D', $node->{data}, '-m', 'immediate', '-s', 'stop') if $self->postmaster_pid($name);
@@ -291,8 +291,7 @@ sub await
 {
 	my ($self, $what, $condition) = @_;
 	my $started = time();
-	my $done = 0;
-	sleep(0.5) until ($done = $condition->()) || time() - $started > LIMIT;
+	my $done = happens_within(LIMIT, $condition, first_pause => 0.5);
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	if (!ok($done, $what))
 	{

@@ -20,7 +20,7 @@ use warnings;
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
-use Time::HiRes qw(sleep);
+use Timeout 'happens_within';
 
 sub start
 {
@@ -52,12 +52,9 @@ sub restart
 	$self->{run}->kill_kill if $self->{run};
 	$self->{run} = IPC::Run::start([ 'pgbouncer', "$self->{folder}/ini" ], '<', \undef,
 		'>>', "$PostgreSQL::Test::Utils::log_path/pgbouncer.log", '2>&1');
-	for (1 .. 300)
-	{
-		return $self if IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $self->{port});
-		sleep(0.1);
-	}
-	die "pgbouncer does not listen\n";
+	happens_within(30, sub { IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $self->{port}) }, first_pause => 0.1)
+	  or die "pgbouncer does not listen\n";
+	return $self;
 }
 
 sub signal { my ($self, $signal) = @_; $self->{run}->signal($signal); return }

@@ -45,7 +45,6 @@ use File::Basename 'dirname';
 use IO::Socket::INET;
 use IPC::Open2;
 use IPC::Run;
-use List::Util 'min';
 use LoadErrors qw(crashes odd_errors);
 use POSIX ':sys_wait_h';
 use PostgreSQL::Test::Cluster;
@@ -54,7 +53,7 @@ use Psql;
 use QuorumNode;
 use Test::More;
 use Time::HiRes qw(sleep time clock_gettime CLOCK_MONOTONIC);
-use Timeout 'timed_out';
+use Timeout 'happens_within';
 
 my $tools = abs_path(dirname(__FILE__) . '/../../test/build');
 
@@ -396,13 +395,13 @@ sub start_member
 	my ($self, $i) = @_;
 	my $deadline = time() + NEVER;
 	my $killed = delete $self->{killed}{$i};
-	sleep(0.05) while $killed && kill(0, $killed) && time() < $deadline;
-	until ($self->node($i)->start(fail_ok => 1))
-	{
-		croak "member n$i did not start again" if time() > $deadline;
+	happens_within(NEVER, sub { !kill(0, $killed) }, first_pause => 0.05) if $killed;
+	my $start = sub {
+		return 1 if $self->node($i)->start(fail_ok => 1);
 		undef $self->node($i)->{_pid};
-		sleep(0.2);
-	}
+		return 0;
+	};
+	happens_within($deadline - time(), $start, first_pause => 0.2) or croak "member n$i did not start again";
 	return;
 }
 
@@ -457,28 +456,8 @@ sub sql_error
 
 sub wait_until
 {
-	my ($self, @arguments) = @_;
-	return Psql::keep_sessions(sub { poll(@arguments) });
-}
-
-sub poll
-{
-	my ($what, $test, $limit) = @_;
-	my $began    = time();
-	my $deadline = $began + ($limit // NEVER);
-	while (1)
-	{
-		my $result = $test->();
-		return $result if $result;
-		if (time() > $deadline)
-		{
-			timed_out($what);
-			return undef;
-		}
-
-		# Some questions start a process, so a long wait asks less often.
-		sleep(min(0.25, 0.05 + (time() - $began) / 15));
-	}
+	my ($self, $what, $test, $limit) = @_;
+	return Psql::keep_sessions(sub { Timeout::wait_until($what, $test, $limit // NEVER, first_pause => 0.05) });
 }
 
 # The number of the member that leads, once most of the running members agree
@@ -845,16 +824,11 @@ sub stop_load
 	my $pid = delete $self->{load_pid} // croak "no load runs";
 	my $load = delete $self->{load};
 	kill('TERM', $pid);
-	my $deadline = time() + LONGEST;
-	while (waitpid($pid, WNOHANG) == 0)
+	if (!happens_within(LONGEST, sub { waitpid($pid, WNOHANG) != 0 }))
 	{
-		if (time() > $deadline)
-		{
-			kill('KILL', $pid);
-			waitpid($pid, 0);
-			croak "the load did not end";
-		}
-		sleep(0.05);
+		kill('KILL', $pid);
+		waitpid($pid, 0);
+		croak "the load did not end";
 	}
 	my $status = $?;
 	my $words  = slurp_file($load->{log});

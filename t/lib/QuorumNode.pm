@@ -13,8 +13,7 @@ use parent 'PostgreSQL::Test::Cluster';
 use Carp;
 use Psql;
 use Test::More;
-use Time::HiRes qw(sleep time);
-use Timeout 'timed_out';
+use Timeout 'wait_until';
 
 sub psql
 {
@@ -43,19 +42,15 @@ sub psql
 sub poll_query_until
 {
 	my ($self, $dbname, $query, $expected) = @_;
-	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
+	my $limit = $PostgreSQL::Test::Utils::timeout_default;
 	my ($output, $errors);
-	return 1 if Psql::keep_sessions(
-		sub {
-			while (time() < $deadline)
-			{
-				$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
-				return 1 if $output eq ($expected // 't') && $errors eq '';
-				sleep(0.1);
-			}
-			return 0;
-		});
-	timed_out($query // 'a login');
+	my $is_expected = sub {
+		$self->psql($dbname, $query // '', stdout => \$output, stderr => \$errors);
+		return $output eq ($expected // 't') && $errors eq '';
+	};
+	return 1
+	  if Psql::keep_sessions(
+		sub { wait_until($query // 'a login', $is_expected, $limit, first_pause => 0.1) });
 	diag("$output\n$errors");
 	return 0;
 }

@@ -25,8 +25,9 @@ use File::Basename 'dirname';
 use File::Temp;
 use IPC::Run;
 use JSON::XS;
+use POSIX ();
 use Time::HiRes qw(sleep time);
-use Timeout 'timed_out';
+use Timeout qw(happens_within timed_out);
 
 my $tool = abs_path(dirname(__FILE__) . '/../../test/build') . '/watchers';
 my $json = JSON::XS->new->utf8;
@@ -40,12 +41,9 @@ sub new
 	$self->{run} = IPC::Run::start(
 		[ $tool, '--conninfo', $conninfo, '--sessions', $sessions, ($sql =~ /\bCALL quorum\.watch_stream/ ? '--stream' : ()), $sql ],
 		'<', \$self->{in}, '>', $record->filename, '2>', \$self->{err}, IPC::Run::timeout(1200));
-	my $deadline = time() + 120;
-	until ($self->{ready})
-	{
-		sleep(0.02);
-		croak "watchers did not start: $self->{err}" if $self->has_ended || time() > $deadline;
-	}
+	my $has_ended;
+	my $is_ready = happens_within(120, sub { $has_ended = $self->has_ended; $has_ended || $self->{ready} }, first_pause => 0.02);
+	croak "watchers did not start: $self->{err}" if $has_ended || !$is_ready;
 	return $self;
 }
 
@@ -75,13 +73,14 @@ sub heard_until
 {
 	my ($self, $condition, $limit) = @_;
 	my $deadline = time() + ($limit // 120);
-	while (1)
-	{
+	my $holds;
+	my $is_over = sub {
 		$deadline = time() + ($limit // 120) if $self->pump;
-		return 1 if $condition->();
-		last if time() > $deadline;
-		sleep(0.02);
-	}
+		$holds = $condition->();
+		return $holds || time() > $deadline;
+	};
+	happens_within(POSIX::INFINITY, $is_over, first_pause => 0.02, last_pause => 0.02);
+	return 1 if $holds;
 	timed_out('the expected notifications');
 	return 0;
 }

@@ -15,6 +15,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Timeout 'wait_until';
 
 my $tls = PostgreSQL::Test::Utils::tempdir();
 
@@ -100,7 +101,7 @@ sub configure
 	  ->append_conf('postgresql.conf',
 		join('', map { "$_ = '$settings{$_}'\n" } keys %settings) . "test.mark = $mark");
 	$cluster->node($i)->reload;
-	QuorumCluster::poll($mark,
+	wait_until($mark,
 		sub { ($cluster->try_sql($i, "SELECT current_setting('test.mark', true)") // '') eq $mark })
 	  or BAIL_OUT('no reload');
 	return;

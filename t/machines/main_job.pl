@@ -14,6 +14,7 @@ use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use List::Util 'first';
 use Test::More;
+use Timeout 'eventually';
 
 # Patroni acts every ten seconds, and its keys live for thirty.
 use constant LONG => 300;
@@ -29,9 +30,7 @@ sub ca_file { my ($host) = @_; return '/etc/pg_quorum/' . $host->name . '/tls/ca
 sub await
 {
 	my ($what, $condition) = @_;
-	my $result = $bed->wait_until($what, $condition, LONG);
-	ok($result, $what) or die "the logs of Patroni are in $bed->{logs}\n";
-	return $result;
+	return eventually($what, $condition, LONG) || die "the logs of Patroni are in $bed->{logs}\n";
 }
 
 # ----- The store: README.md, docs/operate/cluster.md, docs/etcd/clients.md

@@ -21,6 +21,7 @@ use QuorumCluster;
 use Releases;
 use Test::More;
 use Time::HiRes 'time';
+use Timeout 'wait_until';
 
 my $present = "$FindBin::RealBin/../../cli/pg_quorum";
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
@@ -54,12 +55,12 @@ sub follow_advice
 		  @{ decode_json((run_command([ $present, 'doctor', '--json', '--name', $member ]))[0])
 			  ->{findings} };
 	};
-	ok(QuorumCluster::poll("the finding $id", sub { $find->() && $finding->{command} }),
+	ok(wait_until("the finding $id", sub { $find->() && $finding->{command} }),
 		"$member: the doctor finds \"$id\"")
 	  or return;
 	my ($command, $began) = ($finding->{command}, time());
 	works($command, 'sh', '-c', $command =~ s/\Apg_quorum/"\$0"/r, $present);
-	ok(QuorumCluster::poll("the end of $id", sub { !$find->() }), 'that mends it');
+	ok(wait_until("the end of $id", sub { !$find->() }), 'that mends it');
 	note(
 		sprintf(
 			'%s: %.1f s from the doctor to a clean report, by: %s',
@@ -153,7 +154,7 @@ for my $release (@releases)
 	  ? qr/, and survives.*^advice: All members run on this machine/ms
 	  : qr/.*The cluster has one member/s;
 	my ($report, $expected) = ('', qr/\AThe cluster works(?!.*^(?:warning|critical):)$advice/ms);
-	QuorumCluster::poll(
+	wait_until(
 		'a clean report',
 		sub {
 			($report) = run_command([ $present, 'doctor', '--name', 'n1' ]);

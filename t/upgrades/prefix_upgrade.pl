@@ -14,6 +14,7 @@ use Psql;
 use QuorumCluster;
 use Releases;
 use Test::More;
+use Timeout 'wait_until';
 
 my ($release) = grep { $_->{name} eq '751f9a5' } releases();
 plan skip_all => 'the release does not exist for this PostgreSQL' if !$release;
@@ -46,7 +47,7 @@ sub everywhere
 	my ($role, $prefix) = @_;
 	for my $i ($cluster->running)
 	{
-		ok(QuorumCluster::poll('the prefix', sub { prefix_of($role, $i) eq $prefix }),
+		ok(wait_until('the prefix', sub { prefix_of($role, $i) eq $prefix }),
 			"$role has $prefix on n$i");
 	}
 	return;
@@ -81,7 +82,7 @@ sub findings
 	);
 }
 
-ok( QuorumCluster::poll(
+ok( wait_until(
 		'one prefix',
 		sub {
 			1 == grep { prefix_of('torn', $_) } 1 .. 3;

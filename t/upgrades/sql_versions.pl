@@ -19,6 +19,7 @@ use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Releases;
 use Test::More;
+use Timeout 'happens_within';
 
 my $top     = "$FindBin::RealBin/../..";
 my $preload = "shared_preload_libraries = 'pg_quorum'\n";
@@ -280,9 +281,8 @@ sub watch_works
 {
 	my ($node, $name) = @_;
 	my $listener = $node->background_psql('postgres');
-	my $deadline = time() + $PostgreSQL::Test::Utils::timeout_default;
 	my $heard    = $listener->query_safe("LISTEN changes; SELECT quorum.put('watched', '$name'), quorum.delete('watched')");
-	$heard .= $listener->query_safe('SELECT pg_sleep(0.02)') while $heard !~ /\Q$name\E/ && time() < $deadline;
+	happens_within($PostgreSQL::Test::Utils::timeout_default, sub { $heard .= $listener->query_safe('SELECT 1'); $heard =~ /\Q$name\E/ });
 	like($heard, qr/notification "changes" with payload .*\Q$name\E/, "$name: the named watch");
 	$listener->quit;
 	return;

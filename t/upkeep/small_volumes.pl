@@ -19,6 +19,7 @@ use HostServers qw(be_patient pg_ctl);
 use List::Util qw(all any max shuffle);
 use Psql;
 use Test::More;
+use Timeout 'eventually';
 
 use constant { MB => 1024 * 1024, VOLUME => '/srv/volume', RESERVE => 48 };
 
@@ -74,8 +75,6 @@ sub wal_mb
 }
 sub role { my ($host) = @_; return $host->try_sql('SELECT role FROM quorum.status') // '' }
 
-sub soon { my ($what, $test) = @_; return ok($bed->wait_until($what, $test), $what) }
-
 # Somebody else's file leaves so much free.
 sub fill
 {
@@ -121,7 +120,7 @@ sub all_agree
 	  . ' FROM noise';
 	for my $host (@hosts)
 	{
-		soon("$when: " . $host->name . ' has all, and room',
+		eventually("$when: " . $host->name . ' has all, and room',
 			sub { ($host->try_sql($query) // '') eq 't' && free_mb($host) > RESERVE });
 		note(sprintf('%d MB free, WAL %d, log %d', free_mb($host), wal_mb($host), log_mb($host)));
 	}
@@ -166,7 +165,7 @@ my %faults = (
 	'a full volume' => sub {
 		my ($host) = @_;
 		HostServers::configure($host, disk_reserve => '1GB');
-		soon(
+		eventually(
 			'a reserve that is set holds, and the member frees what it can',
 			sub { role($host) eq 'suspended' && log_mb($host) <= 6 && wal_mb($host) <= 48 });
 		fill($host, 2 + int(rand(10)));
@@ -193,12 +192,12 @@ my %faults = (
 		note('the member with the smallest volume is ' . role($smallest));
 		my $shrink =
 		  "SELECT quorum.delete('grown/', prefix => true); SELECT quorum.compact(quorum.revision())";
-		soon(
+		eventually(
 			'but the keys can be deleted',
 			sub {
 				any { $_->try_sql($shrink) } @hosts;
 			});
-		soon(
+		eventually(
 			'and all get space back',
 			sub {
 				all { free_mb($_) >= RESERVE + 16 } @hosts;
@@ -208,7 +207,7 @@ my %faults = (
 		my ($host) = @_;
 		resize($host, 1024);
 		writes(56);
-		soon('the WAL uses the new room', sub { wal_mb($host) > 64 });
+		eventually('the WAL uses the new room', sub { wal_mb($host) > 64 });
 		resize($host, 1024 - free_mb($host) + 18 + int(rand(6)));
 		all_agree('with less than half of the reserve left');
 		resize($host, max(draw_size(), size_mb($host)));

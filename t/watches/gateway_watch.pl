@@ -23,6 +23,7 @@ use QuorumCluster;
 use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Timeout 'happens_within';
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
@@ -203,14 +204,12 @@ create($n, 'quiet', progress_notify => \1);
 create($n, 'busy', progress_notify => \1);
 $n->response for 1 .. 2;
 my $now = revision();
-my $deadline = time() + 120;
 my %progress;
-while (($progress{0} // 0) < ($progress{1} // 0) + 3 && time() < $deadline)
-{
-	sql("SELECT quorum.put('busy', 'x')");
-	while (my $r = $n->response(0)) { $progress{ $r->{watch_id} // 0 }++ unless $r->{events} }
-	sleep(0.05);
-}
+happens_within(120, sub {
+		sql("SELECT quorum.put('busy', 'x')");
+		while (my $r = $n->response(0)) { $progress{ $r->{watch_id} // 0 }++ unless $r->{events} }
+		return ($progress{0} // 0) >= ($progress{1} // 0) + 3;
+	}, first_pause => 0.05, last_pause => 0.05);
 cmp_ok($progress{0} // 0, '>=', 2, 'a quiet watch hears of its progress');
 # A put held up for longer than the interval earns the busy watch a notice too.
 cmp_ok(($progress{1} // 0) + 3, '<=', $progress{0} // 0, 'one that is told events hears less of it');

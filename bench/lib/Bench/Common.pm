@@ -15,6 +15,10 @@ use FindBin;
 use POSIX ':sys_wait_h';
 use Time::HiRes qw(time sleep);
 
+# The benchmarks share the kit of the tests.
+use lib "$FindBin::RealBin/../t/lib";
+use Timeout 'happens_within';
+
 our @EXPORT_OK = qw(median summarize spawn run_all run_clients stop_child capture last_line
   wait_until warm_up tool file_content write_file KEY_BASE VALUE);
 
@@ -145,17 +149,11 @@ sub stop_child
 	my ($pid) = @_;
 	return unless $children{$pid};
 	kill('TERM', $pid);
-	for (1 .. 100)
+	if (!happens_within(5, sub { waitpid($pid, WNOHANG) != 0 }))
 	{
-		if (waitpid($pid, WNOHANG) != 0)
-		{
-			delete $children{$pid};
-			return;
-		}
-		sleep(0.05);
+		kill('KILL', $pid);
+		waitpid($pid, 0);
 	}
-	kill('KILL', $pid);
-	waitpid($pid, 0);
 	delete $children{$pid};
 	return;
 }
@@ -175,14 +173,8 @@ sub capture
 sub wait_until
 {
 	my ($limit, $what, $test) = @_;
-	my $deadline = time() + $limit;
-	while (time() < $deadline)
-	{
-		my $result = eval { $test->() };
-		return $result if $result;
-		sleep(0.1);
-	}
-	die "$what did not happen within $limit s\n";
+	return happens_within($limit, sub { eval { $test->() } }, first_pause => 0.1, last_pause => 0.1)
+	  // die "$what did not happen within $limit s\n";
 }
 
 1;

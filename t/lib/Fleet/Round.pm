@@ -21,6 +21,7 @@ use Hosts::System;
 use List::Util qw(any head tail uniq);
 use Test::More;
 use Time::HiRes ();
+use Timeout 'wait_until';
 
 use constant { FAULTS => $ENV{PGQ_SOAK} ? 6 : 3, LIMIT => 120 };
 
@@ -124,8 +125,8 @@ sub await
 {
 	my ($self, $what, $complaints) = @_;
 	my ($began, @left) = now();
-	Hosts::System::await(
-		LIMIT,
+	wait_until(
+		$what,
 		sub {
 			$self->look;
 			$_->{is_closed}
@@ -133,7 +134,8 @@ sub await
 			  or die "$_->{name} has crashed\n"
 			  for $self->workers;
 			!(@left = $complaints->());
-		}) or die "waited in vain until $what: " . join('; ', @left) . "\n";
+		},
+		LIMIT) or die "waited in vain until $what: " . join('; ', @left) . "\n";
 	return $self->report(sprintf('after %.1f s, %s', now() - $began, $what));
 }
 

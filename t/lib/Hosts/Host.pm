@@ -21,9 +21,10 @@ use File::Basename 'dirname';
 use File::Path 'make_path';
 use Hosts::Job;
 use Hosts::Network;
-use Hosts::System qw(await);
+use Hosts::System;
 use Hosts::Wire;
 use Scalar::Util 'weaken';
+use Timeout 'wait_until';
 
 # EXT4_IOC_SHUTDOWN, and its flag to write nothing more, not even the journal
 use constant { SHUTDOWN => 0x8004587d, NO_LOG_FLUSH => 2 };
@@ -226,9 +227,11 @@ sub power_cut
 
 	# The others end with the first process.  Those that nsenter has started need it to reap them.
 	kill('KILL', delete $self->{init}, @stopped);
-	await(60, sub { kill('CONT', @{ $self->{parents} }); !$self->{machine}->is_running })
+	wait_until("the end of $self->{name}",
+		sub { kill('CONT', @{ $self->{parents} }); !$self->{machine}->is_running }, 60)
 	  or croak "$self->{name} does not end";
-	await(60, sub { Hosts::System::must('losetup', '--associated', $self->{disk}) eq '' })
+	wait_until("the release of the disk of $self->{name}",
+		sub { Hosts::System::must('losetup', '--associated', $self->{disk}) eq '' }, 60)
 	  or croak "the disk of $self->{name} is still in use";
 	delete @{$self}{qw(machine frozen stopped parents)};
 	return;

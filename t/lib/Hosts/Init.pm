@@ -11,8 +11,9 @@ use strict;
 use warnings;
 use Cwd 'abs_path';
 use File::Basename 'dirname';
-use Hosts::System qw(await read_file);
+use Hosts::System 'read_file';
 use Test::More;
+use Timeout 'wait_until';
 
 my $script = dirname(abs_path(__FILE__)) . '/systemd';
 my ($hierarchy) = read_file('/proc/mounts') =~ /^\S+ (\S+) cgroup2 rw/m;
@@ -26,7 +27,8 @@ END
 	if ($tester && $$ == $tester)
 	{
 		kill('KILL', $systemd) if $systemd;
-		await(60, sub { system("find '$cgroup' -depth -type d -delete 2>/dev/null"); !-d $cgroup });
+		wait_until('the end of the control group',
+			sub { system("find '$cgroup' -depth -type d -delete 2>/dev/null"); !-d $cgroup }, 60);
 	}
 }
 
@@ -41,7 +43,8 @@ sub start
 	  unless $hierarchy && mkdir($cgroup);
 	$tester = $$;
 	$job = $host->start([ 'bash', $script, $cgroup ], merge => 1);
-	await(120, sub { !$job->is_running || -e $host->path('/run/systemd/private') });
+	wait_until('the start of systemd',
+		sub { !$job->is_running || -e $host->path('/run/systemd/private') });
 	plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output)
 	  unless $job->is_running;
 	($systemd) = read_file("$cgroup/init.scope/cgroup.procs") =~ /(\d+)/;

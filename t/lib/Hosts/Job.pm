@@ -16,9 +16,10 @@ use strict;
 use warnings;
 use Carp;
 use File::Temp 'tempfile';
-use Hosts::System qw(await read_file);
+use Hosts::System 'read_file';
 use List::Util 'first';
 use POSIX ':sys_wait_h';
+use Timeout 'wait_until';
 
 # Start a command outside of the hosts.  It is killed when this process ends.
 #
@@ -83,7 +84,7 @@ sub send_line
 sub hear
 {
 	my ($self, $words, $limit) = @_;
-	await($limit // 120, sub { !$self->is_running || $self->output =~ $words }, "the words $words");
+	wait_until("the words $words", sub { !$self->is_running || $self->output =~ $words }, $limit);
 	return 1 if $self->output =~ $words;
 	print STDERR map { "# $_\n" } "did not hear $words in:", split(/\n/, $self->output);
 	return 0;
@@ -97,10 +98,8 @@ sub query
 	my $from = length($self->output);
 	my $mark = 'end of query ' . ++$self->{queries};
 	$self->send_line("$sql\n;\n\\echo $mark");
-	await(
-		$limit // 120,
-		sub { !$self->is_running || $self->output =~ /^$mark$/m },
-		"the answer to $sql");
+	wait_until("the answer to $sql",
+		sub { !$self->is_running || $self->output =~ /^$mark$/m }, $limit);
 	my ($answer) = substr($self->output, $from) =~ /\A(.*?)\n?^$mark$/ms;
 	return $answer;
 }
@@ -124,8 +123,8 @@ sub pid
 {
 	my ($self) = @_;
 	my $pid;
-	await(
-		60,
+	wait_until(
+		"the process of \"$self->{command}\"",
 		sub {
 			return 1 unless $self->is_running;
 			$pid =
@@ -133,7 +132,8 @@ sub pid
 			  ? $self->{pid}
 			  : first { ((Hosts::System::state_and_parent($_))[1] // 0) == $self->{pid} }
 			  Hosts::System::processes();
-		});
+		},
+		60);
 	return $pid;
 }
 
@@ -156,7 +156,7 @@ sub finish
 	for my $seconds ($limit // 300, 60)
 	{
 		return $self->status
-		  if await($seconds, sub { !$self->is_running }, "the end of \"$self->{command}\"");
+		  if wait_until("the end of \"$self->{command}\"", sub { !$self->is_running }, $seconds);
 		$self->signal('KILL');
 	}
 	croak "\"$self->{command}\" does not end";

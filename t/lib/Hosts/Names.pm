@@ -14,7 +14,8 @@ use strict;
 use warnings;
 use Carp;
 use Hosts::Job;
-use Hosts::System qw(must await write_file);
+use Hosts::System qw(must write_file);
+use Timeout 'wait_until';
 
 sub start_name_server
 {
@@ -62,7 +63,8 @@ sub await_names
 {
 	my ($self) = @_;
 	my $wanted = ++$self->{name_reads};
-	await(60, sub { (() = $self->{name_server}->output =~ /read \S+\/names/g) >= $wanted })
+	wait_until('the reload of the name server',
+		sub { (() = $self->{name_server}->output =~ /read \S+\/names/g) >= $wanted }, 60)
 	  or croak 'the name server does not work: ' . $self->{name_server}->output;
 	return;
 }

@@ -14,9 +14,8 @@ use Carp;
 use Exporter 'import';
 use IO::File;
 use POSIX ();
-use Timeout qw(timed_out happens_within);
 
-our @EXPORT_OK = qw(must await read_file write_file);
+our @EXPORT_OK = qw(must read_file write_file);
 
 use constant {
 	PATH => '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
@@ -39,15 +38,6 @@ sub must
 	  // '';
 	close($pipe) or croak "\"@command\" failed: $output";
 	return $output;
-}
-
-# The result of the test once it is true.  After so many seconds the wait fails, and returns undef.
-sub await
-{
-	my ($limit, $test, $what) = @_;
-	my $result = happens_within($limit, $test);
-	timed_out($what // "the condition of a wait of $limit s") unless $result;
-	return $result;
 }
 
 # The contents of a file, or undef.

@@ -15,7 +15,8 @@ use strict;
 use warnings;
 use Carp;
 use Hosts::Job;
-use Hosts::System qw(must await read_file);
+use Hosts::System qw(must read_file);
+use Timeout 'wait_until';
 
 # Each packet takes so many milliseconds, give or take the jitter, in each direction.
 sub new
@@ -33,14 +34,15 @@ ip link set "far$1" master lan up
 SHELL
 	$self->{switch} =
 	  Hosts::Job->new([ qw(vde_switch --hub --tap), "near$id", '--sock', $socket ], merge => 1);
-	await(60, sub { -S "$socket/ctl" })
+	wait_until('the start of vde_switch', sub { -S "$socket/ctl" }, 60)
 	  or croak 'vde_switch did not start: ' . $self->{switch}->output;
 	$self->{filter} =
 	  Hosts::Job->new([ 'wirefilter', '-v', "$socket:tap://far$id", '-d', "$milliseconds+$jitter" ],
 		merge => 1);
-	await(60,
-		sub { (() = must(qw(bridge link show)) =~ /\b(?:near|far)$id:.* state forwarding/g) == 2 })
-	  or croak 'wirefilter did not start: ' . $self->{filter}->output;
+	wait_until(
+		'the ports of the bridge',
+		sub { (() = must(qw(bridge link show)) =~ /\b(?:near|far)$id:.* state forwarding/g) == 2 },
+		60) or croak 'wirefilter did not start: ' . $self->{filter}->output;
 	return $self;
 }
 

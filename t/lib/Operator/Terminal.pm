@@ -19,8 +19,8 @@ package Operator::Terminal;
 
 use strict;
 use warnings;
-use Hosts::System 'await';
 use Time::HiRes 'time';
+use Timeout 'wait_until';
 
 # Longer than "restart" waits for its turn, in seconds
 use constant LIMIT => 420;
@@ -74,11 +74,12 @@ sub type
 			});
 	}
 	my $began = time();
-	await(
-		LIMIT,
+	wait_until(
+		'the end of the commands',
 		sub {
 			!grep { attend($_, time() - $began) } @calls;
-		}) or $world->violation('ends', 'a command hangs');
+		},
+		LIMIT) or $world->violation('ends', 'a command hangs');
 	for my $call (@calls)
 	{
 		my $job = delete $call->{job};

@@ -16,7 +16,7 @@ use List::Util qw(all any first uniq);
 use Operator::Ledger;
 use Operator::Machine;
 use POSIX 'strftime';
-use Time::HiRes qw(sleep time);
+use Timeout 'happens_within';
 
 # Seconds until an oracle gives up
 use constant PATIENCE => 60;
@@ -170,15 +170,11 @@ sub look
 sub eventually
 {
 	my ($self, $test) = @_;
-	my $began = time();
-	while (1)
-	{
+	my $look_and_test = sub {
 		$self->look;
-		return 1 if $test->();
-		last if time() - $began > PATIENCE;
-		sleep(0.3 + (time() - $began) / 4);
-	}
-	return 0;
+		return $test->();
+	};
+	return happens_within(PATIENCE, $look_and_test, first_pause => 0.3, last_pause => 1.5) ? 1 : 0;
 }
 
 # Do most of its voters pass the test, in its cluster and on its side of the network?
