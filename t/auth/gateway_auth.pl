@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use Digest::SHA qw(hmac_sha256);
 use Elections 'prevent_elections';
 use Etcd qw(etcdctl);
@@ -465,14 +466,11 @@ for my $i (@members)
 # ---------------------------------------------------------------------------
 
 # An authority, and certificates for the member and for users.  They need the true time of day, which etcdctl has.
-sub openssl { my ($command) = @_; system("cd $folder && LD_PRELOAD= openssl $command >/dev/null 2>&1") == 0 or die "openssl $command failed"; return }
-
-openssl('req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=authority -keyout ca.key -out ca.crt');
-append_to_file("$folder/san", 'subjectAltName=IP:127.0.0.1');
-for my $name (qw(server cert alice root stranger))
 {
-	openssl("req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -keyout $name.key -out $name.csr");
-	openssl("x509 -req -days 2 -in $name.csr -CA ca.crt -CAkey ca.key -CAcreateserial -extfile san -out $name.crt");
+	local $ENV{LD_PRELOAD} = '';
+	issue_certificate("$folder/ca", subject => '/CN=authority', days => 2);
+	issue_certificate("$folder/$_", issuer => "$folder/ca", days => 2, config => '/dev/null', extensions => ['subjectAltName=IP:127.0.0.1'])
+	  for qw(server cert alice root stranger);
 }
 my $node = $cluster->node(1);
 $node->append_conf('postgresql.conf', <<"CONF");

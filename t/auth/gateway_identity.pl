@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use Etcd qw(etcdctl);
 use HTTP::Tiny;
 use IPC::Run;
@@ -22,23 +23,20 @@ use Test::More;
 my $folder  = PostgreSQL::Test::Utils::tempdir();
 my $address = '127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port();
 
-sub openssl { system("cd $folder && openssl $_[0] >/dev/null 2>&1") == 0 or die "openssl $_[0] failed"; return }
-
 # The mask selects the type of the strings in the subject.
 sub certificate
 {
 	my ($file, $subject, $mask) = @_;
 	append_to_file("$folder/$file.cnf", "[req]\ndistinguished_name = dn\nstring_mask = " . ($mask // 'utf8only') . "\n[dn]\n");
-	openssl("req -new -config $file.cnf -key key -utf8 -subj $subject -out csr");
-	openssl("x509 -req -days 2 -in csr -CA ca.crt -CAkey ca.key -CAcreateserial -extfile san -out $file.crt");
+	issue_certificate("$folder/$file", subject => $subject, key => "$folder/key", issuer => "$folder/ca", days => 2,
+		config => "$folder/$file.cnf", extensions => ['subjectAltName=IP:127.0.0.1']);
 	return;
 }
 
-append_to_file("$folder/san", 'subjectAltName=IP:127.0.0.1');
 append_to_file("$folder/secret", 'a secret for tokens');
-openssl("ecparam -name prime256v1 -genkey -noout -out $_") for qw(ca.key key);
+system_or_bail(qw(openssl ecparam -name prime256v1 -genkey -noout -out), "$folder/key");
 chmod 0600, "$folder/key";
-openssl('req -x509 -key ca.key -days 2 -subj /CN=authority -out ca.crt');
+issue_certificate("$folder/ca", subject => '/CN=authority', days => 2);
 certificate('root', '/CN=root');
 
 my $cluster = QuorumCluster->new('identity', members => 1, conf => <<"CONF")->start;

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use IPC::Run;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
@@ -21,13 +22,12 @@ my $folder = PostgreSQL::Test::Utils::tempdir();
 
 sub certificate
 {
-	my ($file, $name, @signing) = @_;
-	system_or_bail(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj),
-		"/CN=$name", @signing, '-keyout', "$folder/$file.key", '-out', "$folder/$file.crt");
+	my ($file, $name) = @_;
+	issue_certificate("$folder/$file", subject => "/CN=$name", issuer => "$folder/ca");
 	return "user=$name sslcert=$folder/$file.crt sslkey=$folder/$file.key";
 }
-certificate('ca', 'authority');
-my @signed = ('-CA', "$folder/ca.crt", '-CAkey', "$folder/ca.key");
+
+issue_certificate("$folder/ca", subject => '/CN=authority');
 
 my $cluster = QuorumCluster->new(
 	'withdrawn',
@@ -71,7 +71,7 @@ like(
 	'the members are no client');
 sql(q{SELECT quorum.login_set(name, certificate => true) FROM unnest('{app,locker}'::name[]) name});
 is(problems(), '', 'the member follows');
-my $first = certificate('first', 'app', @signed);
+my $first = certificate('first', 'app');
 is(writes($first), "t\n", 'a client writes');
 
 append_to_file("$data/fault.logins", 'error always');
@@ -86,7 +86,7 @@ unlink("$data/fault.logins") or die "could not end the fault: $!\n";
 sql('SELECT quorum.apply_logins()');
 like(writes($first), qr/connection to server .* is revoked/, 'then the login fails');
 $cluster->wait_until('the next second', sub { time() > $revoked_at });
-my $later = certificate('later', 'app', @signed);
+my $later = certificate('later', 'app');
 is(writes($later), "t\n", 'a later certificate works');
 
 my ($input, $output) =

@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use Etcd qw(etcdctl);
 use File::Temp 'tempdir';
 use HTTP::Tiny;
@@ -276,8 +277,7 @@ is($state, '42501', 'a writer may not import');
 is($state, '42501', 'who may not read files of the server may not name any');
 
 my $folder = tempdir('pgq_import_XXXXXX', TMPDIR => 1, CLEANUP => 1);
-system("cd $folder && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=member -addext subjectAltName=IP:127.0.0.1 -keyout server.key -out server.crt >/dev/null 2>&1 && chmod 600 server.key") == 0
-  or die 'openssl failed';
+issue_certificate("$folder/server", subject => '/CN=member', days => 2, extensions => ['subjectAltName=IP:127.0.0.1']);
 my $gateway_port = PostgreSQL::Test::Cluster::get_free_port();
 my $secure = QuorumCluster->new('secure', members => 1,
 	conf => "pg_quorum.listen_client_urls = 'https://127.0.0.1:$gateway_port'\npg_quorum.cert_file = '$folder/server.crt'\npg_quorum.key_file = '$folder/server.key'")->start;

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use Etcd qw(etcd_tool);
 use EtcdMembers;
 use Grpc qw(b64 key_of);
@@ -37,14 +38,11 @@ sub status { my (@args) = @_; return curl(qw(-o /dev/null -w %{http_code}), @arg
 sub certificate
 {
 	my ($name, $extension, $issuer) = @_;
-	system_or_bail(
-		qw(openssl req -x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj),
-		"/CN=$name",
-		-keyout => "$folder/$name.key",
-		-out => "$folder/$name.crt",
-		-addext => $extension,
-		$issuer ? (-CA => "$folder/$issuer.crt", -CAkey => "$folder/$issuer.key") : ());
-	return;
+	return issue_certificate(
+		"$folder/$name",
+		issuer => $issuer && "$folder/$issuer",
+		config => '/dev/null',
+		extensions => [$extension]);
 }
 
 certificate('root', 'basicConstraints=CA:TRUE');

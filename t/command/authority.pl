@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates qw(certificate_command request_command);
 use Dice 'pick';
 use FaultSeed 'fault_seed';
 use Findings 'causes';
@@ -77,11 +78,17 @@ sub doors
 sub age
 {
 	my ($host, $name, $days) = @_;
-	my $sign =
-	  $name eq 'ca'
-	  ? 'openssl x509 -in ca.crt -signkey ca.key'
-	  : "openssl req -new -key member.key -subj /CN=quorum_peer -addext subjectAltName=IP:${\ $host->address}"
-	  . ' | openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -set_serial 7';
+	my $sign = 'openssl x509 -in ca.crt -signkey ca.key';
+	if ($name eq 'member')
+	{
+		my $request = request_command(
+			'/srv/aged',
+			subject => '/CN=quorum_peer',
+			key => 'member.key',
+			extensions => [ 'subjectAltName=IP:' . $host->address ]);
+		$sign =
+		  "$request && openssl x509 -req -in /srv/aged.csr -copy_extensions copy -CA ca.crt -CAkey ca.key -set_serial 7";
+	}
 	$host->must(
 		"cd ${\ tls($host)} && { $sign -days $days && sed '1,/END/d' $name.crt; } >aged && chown postgres aged && mv aged $name.crt"
 	);
@@ -173,8 +180,12 @@ like(on($n1, etcdctl($n3, '/srv/app', 'app') . ' get linked'),
 	qr/^0: linked/, 'also with the TLS of Go');
 is(doors($_, '/srv/first', 'member'), '', "a member's old files are no login") for $n2, $n3;
 $n1->must(
-	'cd /srv/first && openssl req -x509 -key member.key -subj /O=other/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
-);
+	'cd /srv/first && '
+	  . certificate_command(
+		'member',
+		subject => '/O=other/CN=quorum_peer',
+		key => 'member.key',
+		issuer => 'ca'));
 like(
 	on($n1, psql($n2, '/srv/first', 'member') . ' -c SELECT'),
 	qr/has been replaced/,
@@ -340,11 +351,17 @@ for my $case ($ENV{PGQ_SOAK} ? @obstacles : pick(@obstacles))
 }
 
 $n3->pg_quorum('stop');
-$n3->must('cd '
-	  . tls($n3)
-	  . ' && openssl req -x509 -days 3 -key ca.key -subj /CN=company -out ca.crt'
-	  . ' && openssl req -x509 -days 3 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
-);
+$n3->must(
+	join(
+		' && ',
+		'cd ' . tls($n3),
+		certificate_command('ca', subject => '/CN=company', key => 'ca.key', days => 3),
+		certificate_command(
+			'member',
+			subject => '/CN=quorum_peer',
+			key => 'member.key',
+			issuer => 'ca',
+			days => 3)));
 $before = file($n3, 'member.crt');
 $n3->pg_quorum('start');
 is(file($n3, 'member.crt'), $before, "an operator's certificate stays");

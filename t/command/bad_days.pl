@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'certificate_command';
 use Findings 'causes';
 use Hosts;
 use HostServers qw(be_patient pg_ctl prevent_elections);
@@ -158,9 +159,14 @@ if ($ENV{PGQ_SOAK})
 }
 
 $n3->must(
-	'cd /etc/pg_quorum/n3/tls && openssl req -x509 -days 3 -key member.key -subj /O=operator/CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt'
-	  . ' -addext subjectAltName=IP:'
-	  . $n3->address);
+	'cd /etc/pg_quorum/n3/tls && '
+	  . certificate_command(
+		'member',
+		subject => '/O=operator/CN=quorum_peer',
+		key => 'member.key',
+		issuer => 'ca',
+		days => 3,
+		extensions => [ 'subjectAltName=IP:' . $n3->address ]));
 bad_day('an expiring certificate', $n3, 'certificate', 1);
 
 $n1->sql("SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");

@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use IO::Socket::INET;
 use IPC::Run;
 use JSON::PP;
@@ -147,8 +148,8 @@ for ([ 'a damaged token', qr/not valid/, substr($token, 1) ],
 {
 	my $authority = slurp_file("$folder/home/n1/tls/ca.crt");
 	mkdir("$folder/between");
-	IPC::Run::run([ qw(openssl req -x509 -newkey ed25519 -nodes -subj /CN=stranger -keyout), "$folder/between/key" ], '>', \my $stranger, '2>', \my $ignored)
-	  or die 'openssl failed';
+	issue_certificate("$folder/between/stranger", key_type => 'ed25519');
+	my $stranger = slurp_file("$folder/between/stranger.crt");
 	append_to_file("$folder/between/openssl", "#!/bin/sh\necho '" . $authority =~ s/\n\z/ \n/r . "$stranger'\n");
 	chmod(0755, "$folder/between/openssl");
 	unlink("$folder/home/n2/tls/ca.crt");

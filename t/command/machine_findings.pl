@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'certificate_command';
 use Findings 'causes';
 use Hosts;
 use HostServers 'pg_ctl';
@@ -70,14 +71,13 @@ restart_with('SET max_worker_processes = 0');
 causes('starting', \&server);
 
 my $tls = 'cd /etc/pg_quorum/n1/tls';
-my $certify =
-  "$tls && openssl req -x509 -key member.key -subj /CN=quorum_peer -CA ca.crt -CAkey ca.key -out member.crt";
-$host->must("$certify -days 3");
+my @member = ('member', subject => '/CN=quorum_peer', key => 'member.key', issuer => 'ca');
+$host->must("$tls && " . certificate_command(@member, days => 3));
 causes('certificate', \&server);
 $host->must(
 	"$tls && cp ca.crt /srv && openssl x509 -days 3 -in /srv/ca.crt -signkey ca.key -out ca.crt");
 causes('authority', \&server);
-$host->must("$tls && cp /srv/ca.crt . && $certify -days 3000");
+$host->must("$tls && cp /srv/ca.crt . && " . certificate_command(@member, days => 3000));
 restart_with('RESET max_worker_processes');
 like(
 	causes('invalid-certificate', \&doctor)->{text},

@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Carp;
+use Certificates 'issue_certificate';
 use Gateway 'reload_gateway';
 use HTTP::Tiny;
 use IPC::Run;
@@ -40,18 +41,11 @@ sub openssl
 sub certificate
 {
 	my ($name, $issuer, $extension) = @_;
-	my $out = openssl(
-		qw(req -x509 -config ca.cnf -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj),
-		"/CN=$name",
-		'-keyout',
-		"$name.key",
-		'-out',
-		"$name.crt",
-		'-addext',
-		$extension,
-		$issuer ? ('-CA', "$issuer.crt", '-CAkey', "$issuer.key") : ());
-	-s "$folder/$name.crt" or croak $out;
-	return;
+	return issue_certificate(
+		"$folder/$name",
+		issuer => $issuer && "$folder/$issuer",
+		config => '/dev/null',
+		extensions => [$extension]);
 }
 
 # Replace a file at once by the contents of others.
@@ -75,7 +69,7 @@ sub revocation_list
 }
 
 append_to_file("$folder/ca.cnf",
-	"[req]\ndistinguished_name = ours\n[ca]\ndefault_ca = ours\n[ours]\ndatabase = index.txt\ndefault_md = sha256\ndefault_crl_days = 9\n"
+	"[ca]\ndefault_ca = ours\n[ours]\ndatabase = index.txt\ndefault_md = sha256\ndefault_crl_days = 9\n"
 );
 certificate('root', undef, 'basicConstraints=CA:TRUE');
 certificate($_, 'root', 'basicConstraints=CA:TRUE') for qw(ours theirs);

@@ -9,6 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use IO::Socket::UNIX;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -22,15 +23,7 @@ my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my ($client, $http, $metrics) = map { PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3;
 my $range = '/etcdserverpb.KV/Range';
 
-run_command(
-	[
-		qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost),
-		'-keyout',
-		"$folder/key",
-		'-out',
-		"$folder/crt"
-	]);
-chmod 0600, "$folder/key";
+issue_certificate("$folder/localhost");
 
 # A socket that a crash has left behind, one that is in use, and a file that is none
 IO::Socket::UNIX->new(Local => "$folder/plain", Listen => 1) or BAIL_OUT("no socket: $!");
@@ -43,8 +36,8 @@ pg_quorum.request_timeout = '120s'
 pg_quorum.listen_client_urls = 'http://127.0.0.1:$client,unix://$folder/plain,unixs://$folder/tls,unix://$folder/file,unix://pg_tblspc,unix://$folder/taken'
 pg_quorum.listen_metrics_urls = 'http://0.0.0.0:$metrics'
 pg_quorum.host_whitelist = 'x,localhost'
-pg_quorum.cert_file = '$folder/crt'
-pg_quorum.key_file = '$folder/key'
+pg_quorum.cert_file = '$folder/localhost.crt'
+pg_quorum.key_file = '$folder/localhost.key'
 END
 my $node = $cluster->node(1);
 
@@ -145,7 +138,7 @@ like(curl('--unix-socket', "$folder/plain", 'http://localhost/v3/kv/range', @rea
 like(
 	curl(
 		'--unix-socket', "$folder/tls",
-		'--cacert', "$folder/crt",
+		'--cacert', "$folder/localhost.crt",
 		'https://localhost/v3/kv/range', @read),
 	qr/c2VjcmV0/,
 	'one with TLS');

@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates qw(issue_certificate request_certificate);
 use Gateway 'reload_gateway';
 use IPC::Run;
 use POSIX qw(strftime);
@@ -44,14 +45,11 @@ sub openssl
 sub certificate
 {
 	my ($file, $name, $kind) = @_;
-	openssl('', qw(req -newkey), $kind // qw(ec -pkeyopt ec_paramgen_curve:prime256v1), qw(-nodes -keyout), "$folder/$file.key", '-out', "$folder/$file.csr", '-subj', "/CN=$name");
-	openssl('', qw(x509 -req -days 10 -CAcreateserial -in), "$folder/$file.csr", '-CA', "$folder/ca.crt", '-CAkey', "$folder/ca.key",
-		'-out', "$folder/$file.crt");
-	chmod 0600, "$folder/$file.key";
+	issue_certificate("$folder/$file", subject => "/CN=$name", key_type => $kind, issuer => "$folder/ca", days => 10, config => '/dev/null');
 	return;
 }
 
-openssl('', qw(req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 10 -subj /CN=ca -keyout), "$folder/ca.key", '-out', "$folder/ca.crt");
+issue_certificate("$folder/ca", days => 10);
 certificate('first', 'first', 'rsa:2048');
 certificate('second', 'second');
 certificate('client', 'somebody');
@@ -191,7 +189,7 @@ PostgreSQL::Test::Utils::append_to_file("$folder/serial", "1000\n");
 sub issue
 {
 	my ($name, @args) = @_;
-	openssl('', qw(req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout), "$folder/$name.key", '-out', "$folder/$name.csr", '-subj', "/CN=$name");
+	request_certificate("$folder/$name");
 	my ($out, $err) = openssl('', 'ca', '-batch', '-notext', '-config', "$folder/ca.cnf", '-in', "$folder/$name.csr", '-out', "$folder/$name.crt", @args);
 	-s "$folder/$name.crt" or die "no certificate: $err";
 	chmod 0600, "$folder/$name.key";
@@ -221,7 +219,7 @@ ok($cluster->wait_until('the status', sub { reason() !~ /certificate/ }), 'and t
 reload(trusted_ca_file => "$folder/ca.crt", client_cert_auth => 'on');
 unlike(ask(), qr/200 OK/, 'who shows no certificate is not served');
 like(ask('-cert', "$folder/client.crt", '-key', "$folder/client.key"), qr/200 OK/, 'who shows one is');
-openssl('', qw(req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 10 -subj /CN=root -keyout), "$folder/self.key", '-out', "$folder/self.crt");
+issue_certificate("$folder/self", subject => '/CN=root', days => 10);
 unlike(ask('-cert', "$folder/self.crt", '-key', "$folder/self.key"), qr/200 OK/, 'but for one that somebody else has signed');
 
 # revoked certificates

@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'certificate_command';
 use Etcd;
 use Hosts;
 use Launched;
@@ -21,15 +22,19 @@ my @hosts = map { $bed->add("n$_", family => 4) } 1 .. 3;
 my ($n1, $n2, $n3) = @hosts;
 my @etcd = (command => [ Etcd::etcd_tool('etcd') // 'etcd' ], env => { GOMAXPROCS => 1 });
 
-$n1->must(<<'SH');
-set -e
-cd /srv
-make() { name=$1; shift; openssl req -x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout $name.key -out $name.crt "$@" 2>&1; }
-make ca -subj /CN=ca -addext basicConstraints=critical,CA:true
-make other -subj /CN=other -addext basicConstraints=critical,CA:true
-make named -subj /CN=root -CA ca.crt -CAkey ca.key
-make host -subj /O=hosts -CA ca.crt -CAkey ca.key -addext subjectAltName=DNS:test,DNS:n1.test,DNS:n2.test,DNS:n3.test
-SH
+my @authority = (config => '/dev/null', extensions => ['basicConstraints=critical,CA:true']);
+my @signed = (config => '/dev/null', issuer => '/srv/ca');
+$n1->must(
+	join(
+		' && ',
+		certificate_command('/srv/ca', @authority),
+		certificate_command('/srv/other', @authority),
+		certificate_command('/srv/named', @signed, subject => '/CN=root'),
+		certificate_command(
+			'/srv/host', @signed,
+			subject => '/O=hosts',
+			extensions => ['subjectAltName=DNS:test,DNS:n1.test,DNS:n2.test,DNS:n3.test'])));
+
 for my $file (map { "/srv/$_" } qw(ca.crt host.crt host.key))
 {
 	$_->write_file($file, $n1->read_file($file)) for $n2, $n3;

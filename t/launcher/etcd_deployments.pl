@@ -12,6 +12,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Certificates 'certificate_command';
 use IO::Select;
 use IO::Socket::UNIX;
 use JSON::PP;
@@ -209,21 +210,37 @@ sub make_certificates
 	$host->must("rm -r /var/lib/etcd && install -d -m 700 /var/lib/etcd && mkdir -p $pki");
 	$host->write_file("$pki/$_", $hosts[0]->read_file("$pki/$_"))
 	  for $host == $hosts[0] ? () : qw(ca.crt ca.key server.key peer.key healthcheck-client.key);
-	$host->must("cd $pki\n" . <<'SH', env => { NAME => $host->name, ADDRESS => $host->address });
-set -e
-make() {
-	file=$1 name=$2; shift 2
-	[ -e $file.key ] || openssl genrsa -out $file.key 2048
-	openssl req -x509 -config /dev/null -subj /CN=$name -key $file.key -out $file.crt "$@" 2>&1
-}
-sign() { make "$@" -CA ca.crt -CAkey ca.key -addext basicConstraints=critical,CA:false -addext keyUsage=critical,digitalSignature,keyEncipherment; }
-[ -e ca.crt ] || make ca etcd-ca -addext basicConstraints=critical,CA:true -addext keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign
-for file in server peer; do
-	sign $file $NAME -addext extendedKeyUsage=serverAuth,clientAuth -addext subjectAltName=DNS:localhost,DNS:$NAME,IP:$ADDRESS,IP:127.0.0.1,IP:::1
-done
-sign healthcheck-client kube-etcd-healthcheck-client -addext extendedKeyUsage=clientAuth
-chmod 600 *.key
-SH
+
+	my $usage = 'keyUsage=critical,digitalSignature,keyEncipherment';
+	if ($host == $hosts[0])
+	{
+		$host->must("openssl genrsa -out $pki/$_.key 2048")
+		  for qw(ca server peer healthcheck-client);
+		$host->must(
+			certificate_command(
+				"$pki/ca",
+				subject => '/CN=etcd-ca',
+				key => "$pki/ca.key",
+				config => '/dev/null',
+				extensions => [ 'basicConstraints=critical,CA:true', "$usage,keyCertSign" ]));
+	}
+	my $sign = sub {
+		my ($file, $name, @extensions) = @_;
+		$host->must(
+			certificate_command(
+				"$pki/$file",
+				subject => "/CN=$name",
+				key => "$pki/$file.key",
+				issuer => "$pki/ca",
+				config => '/dev/null',
+				extensions => [ @extensions, 'basicConstraints=critical,CA:false', $usage ]));
+	};
+	my $names =
+	  sprintf('DNS:localhost,DNS:%s,IP:%s,IP:127.0.0.1,IP:::1', $host->name, $host->address);
+	$sign->($_, $host->name, 'extendedKeyUsage=serverAuth,clientAuth', "subjectAltName=$names")
+	  for qw(server peer);
+	$sign->('healthcheck-client', 'kube-etcd-healthcheck-client', 'extendedKeyUsage=clientAuth');
+	$host->must("chmod 600 $pki/*.key");
 	return;
 }
 

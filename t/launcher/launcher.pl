@@ -12,6 +12,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Certificates 'certificate_command';
 use IO::Socket::IP;
 use IO::Socket::UNIX;
 use Launched;
@@ -159,11 +160,11 @@ $host->must('mv /srv/root/default.etcd /srv/root/moved');
 	is_deeply([ servers() ], [], 'after its server');
 }
 
+$host->must('umask 077 && '
+	  . certificate_command("/srv/root/$_", extensions => ['subjectAltName=IP:127.0.0.1']))
+  for qw(one two);
 $host->must(<<'SH');
 cd /srv/root && umask 077
-for name in one two; do
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -addext subjectAltName=IP:127.0.0.1 -keyout $name.key -out $name.crt 2>/dev/null
-done
 openssl pkey -in one.key -aes128 -passout pass:secret -out locked.key
 cp one.crt server.crt && cp one.key server.key
 SH

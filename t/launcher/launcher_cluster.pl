@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Certificates 'certificate_command';
 use JSON::PP;
 use Launched;
 use List::Util 'first';
@@ -211,14 +212,17 @@ like($bed->wait_until('a handshake', sub { certificate_of($hosts[1]) }),
 $_->stop for @members;
 
 # Only root can read the files, and the authority is an intermediate one.
-$hosts[0]->must(<<'SH', env => { ADDRESSES => join(' ', map { $_->address } @pair) });
-mkdir -m 700 /srv/pki && cd /srv/pki && umask 077
-make() { name=$1; shift; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -keyout $name.key -out $name.crt "$@" 2>&1; }
-make root && make ca -CA root.crt -CAkey root.key || exit 1
-for name in $ADDRESSES renewed; do
-	make $name -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:false -addext subjectAltName=IP:${name/renewed/${ADDRESSES%% *}} || exit 1
-done
-SH
+my %address_of = (renewed => $pair[0]->address, map { ($_->address => $_->address) } @pair);
+my @commands = (certificate_command('root'), certificate_command('ca', issuer => 'root'));
+for my $name (sort keys %address_of)
+{
+	push @commands,
+	  certificate_command(
+		$name,
+		issuer => 'ca',
+		extensions => [ 'basicConstraints=CA:false', "subjectAltName=IP:$address_of{$name}" ]);
+}
+$hosts[0]->must(join(' && ', 'mkdir -m 700 /srv/pki', 'cd /srv/pki', 'umask 077', @commands));
 $hosts[1]->must('mkdir -m 700 /srv/pki');
 $hosts[1]->write_file("/srv/pki/$_", $hosts[0]->read_file("/srv/pki/$_"))
   for 'ca.crt', map { $hosts[1]->address . ".$_" } qw(crt key);

@@ -14,6 +14,7 @@ package EtcdCheck;
 use strict;
 use warnings;
 use Carp;
+use Certificates 'issue_certificate';
 use Dice;
 use EtcdMembers;
 use EtcdWal;
@@ -67,18 +68,12 @@ sub v2_write { my ($path) = @_; return v2_call($dice->one_of(qw(PUT PUT POST)), 
 
 sub certificate
 {
-	my ($name, $key) = @_;
-	IPC::Run::run(
-		[
-			qw(openssl req -x509 -nodes -subj /O=etcd -addext subjectAltName=IP:127.0.0.1 -newkey),
-			$key // qw(ec -pkeyopt ec_paramgen_curve:P-256),
-			'-keyout',
-			"$folder/$name.key",
-			'-out',
-			"$folder/$name.crt"
-		],
-		'2>',
-		\my $errors) or croak 'openssl has failed';
+	my ($name, $key_type) = @_;
+	issue_certificate(
+		"$folder/$name",
+		subject => '/O=etcd',
+		key_type => $key_type,
+		extensions => ['subjectAltName=IP:127.0.0.1']);
 	return ("$folder/$name.crt", "$folder/$name.key");
 }
 

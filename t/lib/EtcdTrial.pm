@@ -16,6 +16,7 @@ package EtcdTrial;
 use strict;
 use warnings;
 use Carp;
+use Certificates 'certificate_command';
 use EtcdDraw;
 use File::Basename 'dirname';
 use Hosts::System qw(must read_file write_file);
@@ -40,11 +41,20 @@ printf '127.0.0.1 localhost\n::1 localhost\n10.77.0.1 member\n' >hosts
 echo 'nameserver 127.0.0.1' >resolv.conf
 mount --bind hosts /etc/hosts
 [ ! -e /etc/resolv.conf ] || mount --bind resolv.conf /etc/resolv.conf
-cd tls
-new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
-$new -subj /CN=ca -keyout ca.key -out ca.crt
-$new -subj /CN=member -keyout member.key -out member.crt -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE \
-	-addext subjectAltName=DNS:member,DNS:localhost,IP:127.0.0.1,IP:::1,IP:10.77.0.1
+SH
+
+my $CERTIFICATES = join(
+	"\n",
+	'cd /run/tls',
+	certificate_command('ca'),
+	certificate_command(
+		'member',
+		issuer => 'ca',
+		extensions => [
+			'basicConstraints=CA:FALSE',
+			'subjectAltName=DNS:member,DNS:localhost,IP:127.0.0.1,IP:::1,IP:10.77.0.1'
+		]),
+	<<'SH');
 printf '[ca]\ndatabase = index\ncrlnumber = number\n' >ca.cnf
 : >index
 echo 01 >number
@@ -77,7 +87,7 @@ sub prepare
 {
 	(%command) = @_;
 	Hosts::System::leave_machine();
-	must('sh', '-ec', $FILES, $uid);
+	must('sh', '-ec', $FILES . $CERTIFICATES, $uid);
 	write_file('/run/members', pack('x N/a', ''));
 	write_file('/run/put', pack('x N/a', field(1, 'k') . field(2, 'kept') . varint_field(4, 1)));
 	isolate();

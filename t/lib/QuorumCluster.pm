@@ -40,6 +40,7 @@ package QuorumCluster;
 use strict;
 use warnings;
 use Carp;
+use Certificates 'issue_certificate';
 use Cwd 'abs_path';
 use File::Basename 'dirname';
 use IO::Socket::INET;
@@ -157,13 +158,9 @@ sub tls_folder
 	return $folder if -d $folder;
 	mkdir($folder) or croak "could not create $folder: $!";
 
-	my @make = qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650);
-	system_or_bail(@make, '-subj', '/CN=authority', '-keyout', "$folder/ca.key", '-out', "$folder/ca.crt");
-	system_or_bail(
-		@make, '-subj', '/CN=quorum_peer', '-CA', "$folder/ca.crt", '-CAkey', "$folder/ca.key",
-		'-addext', 'basicConstraints=CA:FALSE',
-		'-addext', "subjectAltName=IP:127.0.0.1,DNS:localhost,DNS:$self->{host}",
-		'-keyout', "$folder/member.key", '-out', "$folder/member.crt");
+	issue_certificate("$folder/ca", subject => '/CN=authority', days => 3650);
+	issue_certificate("$folder/member", subject => '/CN=quorum_peer', issuer => "$folder/ca", days => 3650,
+		extensions => [ 'basicConstraints=CA:FALSE', "subjectAltName=IP:127.0.0.1,DNS:localhost,DNS:$self->{host}" ]);
 	return $folder;
 }
 
@@ -259,14 +256,8 @@ sub await_gateways
 sub make_certificate
 {
 	my ($folder, $name) = @_;
-	my ($out, $err) = ('', '');
-	IPC::Run::run(
-		[
-			qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj), "/CN=$name",
-			'-addext', 'subjectAltName=IP:127.0.0.1', '-addext', 'basicConstraints=critical,CA:FALSE', '-keyout', "$folder/key.pem", '-out', "$folder/cert.pem" ],
-		'<', \undef, '>', \$out, '2>', \$err)
-	  or croak "no certificate: $err";
-	chmod(0600, "$folder/key.pem");
+	issue_certificate("$folder/$name", out => "$folder/cert.pem", keyout => "$folder/key.pem", days => 2,
+		extensions => [ 'subjectAltName=IP:127.0.0.1', 'basicConstraints=critical,CA:FALSE' ]);
 	return;
 }
 

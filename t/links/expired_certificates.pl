@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates qw(issue_certificate request_certificate);
 use HTTP::Tiny;
 use POSIX qw(strftime);
 use PostgreSQL::Test::Cluster;
@@ -24,11 +25,9 @@ Psql::keep_all_sessions();
 
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my @all = (1 .. 3);
-my @key = qw(-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes);
 
-system_or_bail(qw(openssl req -x509 -days 2 -subj /CN=ca), @key, '-keyout', "$folder/ca.key", '-out', "$folder/ca.crt");
-system_or_bail(qw(openssl req -subj /CN=quorum_peer), @key, '-keyout', "$folder/member.key", '-out', "$folder/request");
-chmod(0600, "$folder/member.key");
+issue_certificate("$folder/ca", days => 2);
+request_certificate("$folder/member", subject => '/CN=quorum_peer');
 append_to_file("$folder/index", '');
 append_to_file("$folder/serial", "1000\n");
 append_to_file("$folder/ca.cnf", <<"END");
@@ -58,7 +57,7 @@ sub issue
 {
 	my ($i, $seconds, @uses) = @_;
 	system_or_bail(qw(openssl ca -batch -notext -startdate 20200101000000Z -config), "$folder/ca.cnf",
-		'-enddate', strftime('%Y%m%d%H%M%SZ', gmtime(time() + $seconds)), '-in', "$folder/request", '-out', "$folder/leaf.crt");
+		'-enddate', strftime('%Y%m%d%H%M%SZ', gmtime(time() + $seconds)), '-in', "$folder/member.csr", '-out', "$folder/leaf.crt");
 	for my $use (@uses)
 	{
 		append_to_file("$folder/new.crt", slurp_file("$folder/leaf.crt") . slurp_file("$folder/ca.crt"));
@@ -68,9 +67,9 @@ sub issue
 }
 
 # The same authority, with a certificate that has expired
-system_or_bail(qw(openssl req -new -subj /CN=ca -key), "$folder/ca.key", '-out', "$folder/ca.request");
+request_certificate("$folder/ca", key => "$folder/ca.key");
 system_or_bail(qw(openssl ca -batch -notext -selfsign -extensions authority -startdate 20200101000000Z -enddate 20210101000000Z),
-	'-config', "$folder/ca.cnf", '-in', "$folder/ca.request", '-out', "$folder/expired.crt");
+	'-config', "$folder/ca.cnf", '-in', "$folder/ca.csr", '-out', "$folder/expired.crt");
 
 # Let a member trust these authorities for servers, or for clients.
 sub trust

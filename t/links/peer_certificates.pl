@@ -10,6 +10,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -31,16 +32,11 @@ sub openssl
 sub issue
 {
 	my ($name, $issuer, @extensions) = @_;
-	openssl(
-		qw(req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj),
-		"/CN=$name",
-		($issuer ? ('-CA', "$tls/$issuer.crt", '-CAkey', "$tls/$issuer.key") : ()),
-		(map { ('-addext', $_) } @extensions),
-		'-keyout',
-		"$tls/$name.key",
-		'-out',
-		"$tls/$name.crt");
-	return;
+	return issue_certificate(
+		"$tls/$name",
+		issuer => $issuer && "$tls/$issuer",
+		days => 2,
+		extensions => \@extensions);
 }
 
 issue('root');

@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Certificates 'certificate_command';
 use Test::More;
 use Time::HiRes 'time';
 
@@ -143,10 +144,8 @@ $bed->answer_names;
 
 $one->set_clock(-86400);
 cmp_ok(abs($one->must('date +%s') + 86400 - time()), '<', 600, 'a clock that is behind');
-$one->must(
-	'openssl req -x509 -newkey ed25519 -nodes -subj /CN=one -days 2 -keyout /srv/key -out /srv/crt'
-);
-is(($two->run([qw(openssl x509 -checkend 90000)], stdin => $one->read_file('/srv/crt')))[0],
+$one->must(certificate_command('/srv/one', key_type => 'ed25519', days => 2));
+is(($two->run([qw(openssl x509 -checkend 90000)], stdin => $one->read_file('/srv/one.crt')))[0],
 	1, 'also for openssl');
 $one->set_clock(0);
 
