@@ -18,6 +18,7 @@ package Etcd;
 use strict;
 use warnings;
 use Carp;
+use EtcdProcess qw(member_flags restore_flags start_process stop_processes);
 use Exporter 'import';
 use File::Path 'rmtree';
 use File::Temp 'tempdir';
@@ -34,7 +35,8 @@ $ENV{ETCDCTL_API} = 3;
 use constant PATIENCE => qw(--dial-timeout=120s --command-timeout=120s);
 
 # Further threads of Go spin, and a short run is not worth a garbage collection.
-sub spare_processor { @ENV{qw(GOMAXPROCS GOGC)} = (1, 800); return }
+my %spare_processor = (GOMAXPROCS => 1, GOGC => 800);
+sub spare_processor { @ENV{ keys %spare_processor } = values %spare_processor; return }
 
 # The proxy of a machine is not for its own loopback.
 delete $ENV{$_} for qw(http_proxy https_proxy HTTP_PROXY HTTPS_PROXY all_proxy ALL_PROXY);
@@ -66,13 +68,21 @@ sub restore
 {
 	my ($self, $file, $program) = @_;
 	my $output = '';
-	IPC::Run::run([ $program, 'snapshot', 'restore', $file, '--name', 'n1', '--data-dir', $self->data_folder(1),
-			'--initial-cluster', 'n1=' . $self->peer_url(1), '--initial-advertise-peer-urls', $self->peer_url(1) ],
+	IPC::Run::run([ $program, 'snapshot', 'restore', $file, restore_flags($self->member(1)) ],
 		'<', \undef, '>&', \$output) or croak "$program could not restore \"$file\": $output";
 	return;
 }
 
+# What EtcdProcess.pm needs to know of a member
+sub member
+{
+	my ($self, $i) = @_;
+	return (name => "n$i", data_dir => $self->data_folder($i), client_url => 'http://' . $self->endpoint($i), peer_url => $self->peer_url($i),
+		cluster => [ map { ("n$_" => $self->peer_url($_)) } 1 .. $self->{members} ]);
+}
+
 sub data_folder { return "$_[0]{folder}/n$_[1]" }
+sub log_file    { return "$_[0]{folder}/n$_[1].log" }
 
 sub endpoint  { return '127.0.0.1:' . $_[0]{client}[ $_[1] - 1 ] }
 sub peer_url  { return 'http://127.0.0.1:' . $_[0]{peer}[ $_[1] - 1 ] }
@@ -83,7 +93,7 @@ sub start
 	my ($self) = @_;
 	$self->start_member($_) for 1 .. $self->{members};
 	happens_within(120, sub { etcdctl($self->endpoints, qw(endpoint health))->{code} == 0 }, first_pause => 0.2)
-	  or croak 'etcd did not start: ' . join('', map { $$_ } @{ $self->{logs} });
+	  or croak 'etcd did not start: ' . join('', map { PostgreSQL::Test::Utils::slurp_file($self->log_file($_)) } 1 .. $self->{members});
 	return $self;
 }
 
@@ -91,19 +101,8 @@ sub start
 sub start_member
 {
 	my ($self, $i) = @_;
-	my $cluster = join(',', map { "n$_=" . $self->peer_url($_) } 1 .. $self->{members});
-	my $client = 'http://' . $self->endpoint($i);
-	my $peer   = $self->peer_url($i);
-	my $log    = '';
-	push @{ $self->{logs} }, \$log;
-	$self->{runs}[ $i - 1 ] = IPC::Run::start(
-		[
-			$self->{program}, '--name', "n$i", '--data-dir', $self->data_folder($i),
-			'--listen-client-urls', $client, '--advertise-client-urls', $client,
-			'--listen-peer-urls', $peer, '--initial-advertise-peer-urls', $peer,
-			'--initial-cluster', $cluster, '--initial-cluster-state', 'new', '--bcrypt-cost', '4',
-			'--logger', 'zap', '--log-level', 'error', @{ $self->{extra} } ],
-		'<', \undef, '>&', "$self->{folder}/n$i.log", init => \&spare_processor);
+	my @flags = (member_flags($self->member($i)), qw(--bcrypt-cost 4 --logger zap --log-level error), @{ $self->{extra} });
+	$self->{runs}[ $i - 1 ] = start_process([ $self->{program}, @flags ], $self->log_file($i), %spare_processor);
 	return;
 }
 
@@ -113,8 +112,7 @@ sub stop_member
 	my ($self, $i) = @_;
 	my $run = $self->{runs}[ $i - 1 ] // return;
 	$self->{runs}[ $i - 1 ] = undef;
-	$run->signal('TERM');
-	$run->finish;
+	stop_processes('TERM', $run);
 	return;
 }
 

@@ -18,11 +18,11 @@ use strict;
 use warnings;
 use Carp;
 use Etcd;
+use EtcdProcess qw(member_flags start_process stop_processes);
 use EtcdWal qw(etcd_call);
 use File::Path 'rmtree';
 use File::Temp 'tempdir';
 use FindBin;
-use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Timeout 'happens_within';
@@ -103,28 +103,24 @@ sub log_of { my ($self, $member) = @_; return slurp_file(log_file($member), $mem
 sub flags_of
 {
 	my ($self, $member) = @_;
-	return (
-		'--name',
-		$member->{name},
-		'--data-dir',
-		$member->{dir},
-		(map { ("--$_-client-urls", $member->{client}) } qw(listen advertise)),
-		(map { ("--$_-peer-urls", $member->{peer}) } qw(listen initial-advertise)),
-		'--initial-cluster',
-		join(',', map { "$_->{name}=$_->{peer}" } $self->members),
-		'--initial-cluster-state',
-		$member->{state});
+	return member_flags(
+		name => $member->{name},
+		data_dir => $member->{dir},
+		client_url => $member->{client},
+		peer_url => $member->{peer},
+		state => $member->{state},
+		cluster => [ map { ($_->{name} => $_->{peer}) } $self->members ]);
 }
 
 sub start
 {
 	my ($self, $member, @flags) = @_;
-	local $ENV{PG_QUORUM_BIN} = $self->{bin} //=
+	$self->{bin} //=
 	  (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir' ]))[0];
 	delete $self->{logins};
 	$member->{logged} = -s log_file($member) || 0;
-	$member->{run} = IPC::Run::start([ @{ $self->{command} }, $self->flags_of($member), @flags ],
-		'<', '/dev/null', '>>', log_file($member), '2>&1');
+	my @command = (@{ $self->{command} }, $self->flags_of($member), @flags);
+	$member->{run} = start_process(\@command, log_file($member), PG_QUORUM_BIN => $self->{bin});
 	return;
 }
 
@@ -133,8 +129,7 @@ sub stop
 {
 	my ($self, $signal, @members) = @_;
 	my @runs = map { delete $_->{run} // () } @members;
-	$_->signal($signal) for @runs;
-	$_->finish for @runs;
+	stop_processes($signal, @runs);
 	return;
 }
 

@@ -18,6 +18,7 @@ use strict;
 use warnings;
 use parent 'Hosts::Job';
 use Carp;
+use EtcdProcess 'member_flags';
 use Hosts::Member;
 use Timeout 'wait_until';
 
@@ -31,16 +32,14 @@ sub cluster_flags
 	my ($host, $hosts, %scheme) = @_;
 	my $peer_url = sub { ($scheme{peer} // 'http') . '://' . $_[0]->address . ':2380' };
 	my $client_url = ($scheme{client} // 'http') . '://' . $host->address . ':2379';
-	return (
-		'--name' => $host->name,
-		'--data-dir' => DATA_DIR,
-		'--initial-advertise-peer-urls' => $peer_url->($host),
-		'--listen-peer-urls' => $peer_url->($host),
-		'--listen-client-urls' => "$client_url,http://127.0.0.1:2379",
-		'--advertise-client-urls' => $client_url,
-		'--initial-cluster-token' => 'etcd-cluster-1',
-		'--initial-cluster' => join(',', map { $_->name . '=' . $peer_url->($_) } @$hosts),
-		'--initial-cluster-state' => 'new');
+	my @flags = member_flags(
+		name => $host->name,
+		data_dir => DATA_DIR,
+		client_url => $client_url,
+		listen_client_urls => "$client_url,http://127.0.0.1:2379",
+		peer_url => $peer_url->($host),
+		cluster => [ map { ($_->name => $peer_url->($_)) } @$hosts ]);
+	return (@flags, '--initial-cluster-token' => 'etcd-cluster-1');
 }
 
 # Start it, and return at once.

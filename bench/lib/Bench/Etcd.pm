@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use parent 'Bench::Cluster';
 use Bench::Common qw(spawn stop_child capture last_line wait_until);
+use EtcdProcess 'member_flags';
 use HTTP::Tiny;
 use POSIX ':sys_wait_h';
 use Time::HiRes qw(sleep);
@@ -44,7 +45,7 @@ sub peer_port   { return $_[0]{port} + 2 * ($_[1] - 1) + 1 }
 sub start
 {
 	my ($self) = @_;
-	my $cluster = join(',', map { "m$_=https://127.0.0.1:" . $self->peer_port($_) } 1 .. 3);
+	my @cluster = map { ("m$_" => "https://127.0.0.1:" . $self->peer_port($_)) } 1 .. 3;
 	for my $i (1 .. 3)
 	{
 		my $client = "http://127.0.0.1:" . $self->client_port($i);
@@ -52,13 +53,7 @@ sub start
 		push @{ $self->{pids} },
 		  spawn(
 			"$self->{dir}/m$i.log", $self->{program},
-			'--name', "m$i",
-			'--data-dir', "$self->{dir}/m$i",
-			'--listen-client-urls', $client,
-			'--advertise-client-urls', $client,
-			'--listen-peer-urls', $peer,
-			'--initial-advertise-peer-urls', $peer,
-			'--initial-cluster', $cluster,
+			member_flags(name => "m$i", data_dir => "$self->{dir}/m$i", client_url => $client, peer_url => $peer, cluster => \@cluster),
 			'--peer-auto-tls',
 			($self->{quota} ? ('--quota-backend-bytes', $self->{quota}) : ()),
 			'--logger', 'zap', '--log-level', 'error');

@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use Bench::Common qw(capture wait_until);
 use Cwd 'abs_path';
+use EtcdProcess 'member_flags';
 use File::Basename 'dirname';
 use JSON::PP;
 use List::Util qw(first uniq);
@@ -48,22 +49,23 @@ sub start_etcd
 	  or die "$program is not an etcd\n";
 	my @hosts = map { $bed->add("e$_") } 1 .. 3;
 	my %url = map { ($_->name => 'https://' . $_->address . ':2380') } @hosts;
-	my @servers = map {
-		$_->start(
+	my @cluster = map { ($_ => $url{$_}) } sort keys %url;
+	my @servers;
+	for my $host (@hosts)
+	{
+		my @member = member_flags(
+			name => $host->name,
+			data_dir => '/srv/etcd',
+			client_url => 'http://' . ENDPOINT,
+			peer_url => $url{ $host->name },
+			cluster => \@cluster);
+		push @servers,
+		  $host->start(
 			[
-				$program, '--name',
-				$_->name, '--data-dir',
-				'/srv/etcd', '--peer-auto-tls',
-				'--listen-client-urls', 'http://' . ENDPOINT,
-				'--advertise-client-urls', 'http://' . ENDPOINT,
-				'--listen-peer-urls', $url{ $_->name },
-				'--initial-advertise-peer-urls', $url{ $_->name },
-				'--initial-cluster', join(',', map { "$_=$url{$_}" } sort keys %url),
-				'--logger', 'zap',
-				'--log-outputs', '/var/log/etcd.log',
-				@flags
-			])
-	} @hosts;
+				$program, @member,
+				qw(--peer-auto-tls --logger zap --log-outputs /var/log/etcd.log), @flags
+			]);
+	}
 	return bless { name => "etcd $version", hosts => \@hosts, servers => \@servers }, $class;
 }
 
