@@ -1,225 +1,92 @@
+// Calls: requests without items, that is, transactions and Once.  This file repeats a call after a failure as far
+// as that is safe, and lets its caller cancel it.
+
 package pgquorum
 
 import (
 	"context"
-	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"sync/atomic"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
-// A large request gets the time that it needs at 1 Mbit/s.
-const timeForByte = 8 * time.Microsecond
+// The response timeout of a call begins with the first of these.  It doubles whenever it has passed.
+const (
+	minCallTimeout = 5 * time.Second
+	maxCallTimeout = time.Minute
+)
 
-// A source lends connections for one statement each.
-type source interface {
-	// lend may complete the request.  If it fails, it still returns the member, and may avoid it from then on.
-	lend(ctx context.Context, r *request, limit time.Duration) (loan, error)
-	// avoid makes the next statement go elsewhere.
-	avoid(*member)
-	members() []*member
-	// Until spread, members are tried in the given order, so that all clients get the same keyspace.
-	spread()
-	// close ends idle connections.  Later ones last for one statement.
-	close()
-}
+// An effect says what a call does to the store, and so whether it may be repeated.  A greater one is less safe.
+type effect int
 
-type loan struct {
-	member *member
-	conn   *pgx.Conn
-	// direct is true if the session is known to be the client's own, so that it can keep a prepared statement.
-	direct bool
-	// giveBack gets nil if the connection is not to be used again.
-	giveBack func(*response)
-}
+const (
+	readOnly        effect = iota
+	idempotentWrite        // a repetition changes nothing, and has the same result
+	atMostOnceWrite        // a repetition could undo a later write
+)
 
-// socketOf returns what to close to end a statement at once, whatever the connection does when a context ends.
-func socketOf(conn *pgx.Conn) net.Conn {
-	socket := conn.PgConn().Conn()
-	if secured, ok := socket.(*tls.Conn); ok {
-		return secured.NetConn()
-	}
-	return socket
-}
-
-func disconnect(conn *pgx.Conn) {
-	defer time.AfterFunc(grace, func() { _ = socketOf(conn).Close() }).Stop()
-	_ = conn.Close(context.Background())
-}
-
-// exchange tries a request once.  Only the limit ends it, because others need the connection afterwards.
-// At the last moment it asks whether the request is still wanted.
-func (c *Client) exchange(ctx context.Context, r request, limit time.Duration, wanted func() bool) (*response, *Error) {
-	if !r.urgent {
-		select {
-		case c.turns <- struct{}{}:
-			defer func() { <-c.turns }()
-		case <-ctx.Done():
-			return nil, &Error{Err: context.Cause(ctx)}
-		case <-time.After(limit):
-			return nil, &Error{Err: fmt.Errorf("timeout: other calls have used all connections for %v", limit)}
-		}
-	}
-	ctx = context.WithoutCancel(ctx)
-	if failure := c.awaitKeyspace(ctx, limit); failure != nil {
-		return nil, failure
-	}
-	return c.run(ctx, r, limit, wanted)
-}
-
-// run borrows a connection, and sends the request on it.
-func (c *Client) run(ctx context.Context, r request, limit time.Duration, wanted func() bool) (*response, *Error) {
-	login, cancel := context.WithTimeout(ctx, max(limit, reply))
+// call sends a request until it gets a response, the failure is final, ctx ends or the client is closed.
+// An atMostOnceWrite is not repeated if it may have been executed.  Each error is an *Error.
+// The caller must not hold the client's mutex.
+func (c *Client) call(ctx context.Context, r request, kind effect) (*response, error) {
+	ctx, cancel := mergeCancel(ctx, c.lifetime)
 	defer cancel()
-	lent, err := c.source.lend(login, &r, limit)
-	if err != nil {
-		c.noteFailure(lent.member, err)
-		failure := &Error{SQLState: loginState(err), Err: err}
-		if refusalStates.MatchString(failure.SQLState) {
-			failure.refusedBy = lent.member
-		} else if errors.Is(err, context.DeadlineExceeded) {
-			// not wrapped, which would blame the caller's context
-			failure.Err, failure.silent = fmt.Errorf("timeout: no connection: %v", err), true
+
+	var retries retryState
+	timeout := minCallTimeout
+	giveUpAt := time.Now().Add(c.Timeout)
+	for {
+		resp, failure := c.cancellableExchange(ctx, r, timeout)
+		if failure == nil {
+			return resp, nil
 		}
-		return nil, failure
+
+		failure.MaybeExecuted = kind != readOnly && (failure.MaybeExecuted || retries.maybeExecuted)
+		cancelled := ctx.Err() != nil && errors.Is(failure, context.Cause(ctx))
+		unsafeToRepeat := kind == atMostOnceWrite && failure.MaybeExecuted
+		if cancelled || unsafeToRepeat {
+			return nil, failure
+		}
+		if final := retries.recordFailure(*failure, giveUpAt, c.source.members()); final != nil {
+			return nil, final
+		}
+
+		if failure.timedOut {
+			// The link may be too slow for the response.
+			longer := min(2*timeout, time.Until(giveUpAt), maxCallTimeout)
+			timeout = max(minCallTimeout, longer)
+		}
+		c.Logger.Warn("trying again", "error", failure)
+		if !sleep(ctx, backoff(retries.failures)) {
+			failure.Err = fmt.Errorf("%w, after: %w", context.Cause(ctx), failure.Err)
+			return nil, failure
+		}
 	}
-	if !wanted() {
-		lent.giveBack(&response{})
-		return nil, &Error{Err: context.Canceled}
-	}
-	c.keyspace.bind(&r, lent.member)
-	result, failure := query(ctx, lent, r, limit)
-	switch {
-	case failure == nil:
-		c.keyspace.answered(&r, result)
-		lent.giveBack(result)
-	case failure.refusedBy != nil || transientStates.MatchString(failure.SQLState):
-		c.noteFailure(lent.member, failure)
-		c.source.avoid(lent.member)
-		lent.giveBack(nil)
-	default:
-		lent.giveBack(&response{})
-	}
-	return result, failure
 }
 
-func query(ctx context.Context, lent loan, r request, limit time.Duration) (*response, *Error) {
-	text, _ := json.Marshal(r) // cannot fail for these types
-	limit += time.Duration(len(text)) * timeForByte
-	result := &response{from: lent.member, sent: time.Now()}
-	socket := socketOf(lent.conn)
-	timer := time.AfterFunc(limit, func() { _ = socket.Close() })
-	if r.Items != nil { // they can be sent again, so giving up early does no harm
-		defer time.AfterFunc(silence/2, func() {
-			if unacknowledged(socket) && timer.Stop() {
-				_ = socket.Close()
-			}
-		}).Stop()
-	}
-	found, err := send(ctx, lent, string(text), r.prefix, r.Txn != nil)
-	if !timer.Stop() {
-		return nil, &Error{MaybeExecuted: true, Err: fmt.Errorf("timeout: no reply in %v", time.Since(result.sent).Round(time.Millisecond)), silent: true}
-	}
-	if err == nil {
-		err = found.check(r.prefix)
-	}
-	if err == nil {
-		if err = json.Unmarshal(found.answer, result); err == nil {
-			result.prefix = found.prefix
-			lent.member.lacksPoll.Store(result.Fallback)
-			return result, nil
-		}
-	}
-	state := sqlState(err)
-	failure := &Error{MaybeExecuted: unknownStates.MatchString(state) && !unreadStates.MatchString(state), SQLState: state, Err: err}
-	if missingStates.MatchString(state) {
-		failure.Err = fmt.Errorf("the database needs version 1.2 of the extension pg_quorum: %w", err)
-		failure.refusedBy = lent.member
-	} else if isOtherPrefix(err) {
-		failure.refusedBy = lent.member
-	} else if !transientStates.MatchString(state) && r.Items != nil || lent.member.learned() && refusalStates.MatchString(state) {
-		// Items have errors of their own, so the cause is the member.
-		failure.refusedBy = lent.member
-	}
-	return nil, failure
-}
+// cancellableExchange tries a request once, and returns at once when ctx ends.  A statement that was sent by then
+// runs on in the background, because others need its connection afterwards.
+func (c *Client) cancellableExchange(ctx context.Context, r request, timeout time.Duration) (*response, *Error) {
+	// Sending and cancelling race for this flag.  If the cancellation sets it first, the request is never sent.
+	var decided atomic.Bool
+	confirmSend := func() bool { return decided.CompareAndSwap(false, true) }
 
-// send keeps the values of a txn out of a statement's text, which the server may log.
-func send(ctx context.Context, lent loan, request string, prefix *string, isTxn bool) (found row, _ error) {
-	if isTxn || !lent.member.lacksPoll.Load() {
-		mode := pgx.QueryExecModeExec
-		if lent.direct {
-			mode = pgx.QueryExecModeCacheStatement
-		}
-		// No codec changes a raw value.  rows.Err() has the error of Query too.
-		rows, _ := lent.conn.Query(ctx, pollSQL, mode, request, prefix)
-		for rows.Next() {
-			found = rowOf(rows.RawValues())
-		}
-		if isTxn || !fallbackStates.MatchString(sqlState(rows.Err())) {
-			return found, rows.Err()
-		}
-	}
-	return fallBack(ctx, lent.conn, request, prefix)
-}
-
-// attempt is an exchange that the caller can abandon.
-func (c *Client) attempt(ctx context.Context, r request, limit time.Duration) (*response, *Error) {
-	var result *response
+	var resp *response
 	var failure *Error
-	var decided atomic.Bool // to send the request, or never to send it
 	done := make(chan struct{})
 	if ctx.Err() == nil {
 		go func() {
 			defer close(done)
-			result, failure = c.exchange(ctx, r, limit, func() bool { return !decided.Swap(true) })
+			resp, failure = c.exchange(ctx, r, timeout, confirmSend)
 		}()
 	}
+
 	select {
 	case <-done:
-		return result, failure
+		return resp, failure
 	case <-ctx.Done():
-		return nil, &Error{MaybeExecuted: decided.Swap(true), Err: context.Cause(ctx)}
-	}
-}
-
-type effect int
-
-const (
-	reads effect = iota
-	writesRepeatably
-	writes // a repetition could undo a later write
-)
-
-// call repeats a request after transient errors, as far as its effect allows.
-func (c *Client) call(ctx context.Context, r request, kind effect) (*response, error) {
-	ctx, cancel := within(ctx, c.life)
-	defer cancel()
-	var tried attempts
-	for limit, until := reply, time.Now().Add(c.Timeout); ; {
-		result, failure := c.attempt(ctx, r, limit)
-		if failure == nil {
-			return result, nil
-		}
-		failure.MaybeExecuted = kind != reads && (failure.MaybeExecuted || tried.maybeExecuted)
-		if ctx.Err() != nil && errors.Is(failure, context.Cause(ctx)) || kind == writes && failure.MaybeExecuted {
-			return nil, failure
-		}
-		if err := tried.add(*failure, until, c.source.members()); err != nil {
-			return nil, err
-		}
-		if failure.silent { // the link may be too slow for the answer
-			limit = max(reply, min(2*limit, time.Until(until), longestLoad))
-		}
-		c.Logger.Warn("trying again", "error", failure)
-		if !sleep(ctx, backoff(tried.failures)) {
-			failure.Err = fmt.Errorf("%w, after: %w", context.Cause(ctx), failure.Err)
-			return nil, failure
-		}
+		wasSent := decided.Swap(true)
+		return nil, &Error{MaybeExecuted: wasSent, Err: context.Cause(ctx)}
 	}
 }

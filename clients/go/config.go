@@ -1,3 +1,8 @@
+// Configurations: local copies of the keys below a prefix, which follow the store.
+//
+// The server sends all keys at first, and then their changes.  Either can take several pages, and the application
+// sees them only after the last page, so that each snapshot is the state at one revision.
+
 package pgquorum
 
 import (
@@ -20,66 +25,73 @@ type Snapshot struct {
 
 // A Config follows the keys below a prefix.  It is safe for concurrent use.
 type Config struct {
-	follower
-	values   map[string]string
-	revision int64
-	snapshot func() *Snapshot // copies the values at its first call
+	watcher
 
-	// These need the client's mutex.
-	loading      map[string]string // replaces the values when it is complete
-	pending      []wireEvent       // changes them when it is complete
-	confirmation *entry
+	// These need stateMutex.
+	values   map[string]string // is changed in place, so that a change costs the same for any number of keys
+	revision int64
+	snapshot func() *Snapshot // copies the values at its first call; is replaced at each change
+
+	// These need the client's mutex.  The first two collect the pages before the last one.
+	reloaded      map[string]string // will replace the values; nil unless the server is sending all keys
+	pendingEvents []wireEvent       // will change the values
+	confirmation  *item             // a leased key with the revision as its value; nil without Confirm
 }
 
-// Config reads the keys below a prefix, and follows them until Close.  ctx limits only the first read.
+// Config reads the keys below a prefix, and follows them until Close.  ctx limits only the first read, whose
+// failure is an [*Error].  Later failures are logged.
 func (c *Client) Config(ctx context.Context, prefix string, opts ...Option) (*Config, error) {
-	f := &Config{}
-	if topic := collect(opts).topic; topic != "" {
-		f.confirmation = leasedKey(topic+"/"+c.Name, "", options{ttl: confirmationTTL})
+	cfg := &Config{}
+	if topic := applyOptions(opts).topic; topic != "" {
+		cfg.confirmation = newLeasedKey(topic+"/"+c.Name, "", confirmationTTL, renewAutomatically)
 	}
-	what := item{Watch: &watchItem{Key: []byte(prefix), Prefix: true, Latest: true}}
-	if err := f.follow(ctx, c, what, f.update, f.entry.tryAgain); err != nil {
+	what := itemRequest{Watch: &watchRequest{Key: []byte(prefix), Prefix: true, Latest: true}}
+	if err := cfg.start(ctx, c, what, cfg.applyAnswer, cfg.item.retryLater); err != nil {
 		return nil, err
 	}
-	if f.confirmation != nil {
-		if err := c.start(ctx, f.confirmation, c.Timeout); err != nil {
-			f.stop("configuration")
+	// The confirmation starts only now, when the first snapshot has given it a value.
+	if cfg.confirmation != nil {
+		if err := c.startItem(ctx, cfg.confirmation, c.Timeout); err != nil {
+			cfg.stop("configuration")
 			return nil, err
 		}
 	}
-	return f, nil
+	return cfg, nil
 }
 
 // Get returns the value of a key, or "" if there is none.
-func (f *Config) Get(key string) string {
-	f.mutex.RLock()
-	defer f.mutex.RUnlock()
-	return f.values[key]
+func (cfg *Config) Get(key string) string {
+	cfg.stateMutex.RLock()
+	defer cfg.stateMutex.RUnlock()
+	return cfg.values[key]
 }
 
 // Values returns all values, sorted.
-func (f *Config) Values() []string { return slices.Sorted(maps.Values(f.Snapshot().Values)) }
+func (cfg *Config) Values() []string {
+	return slices.Sorted(maps.Values(cfg.Snapshot().Values))
+}
 
 // Snapshot returns all keys at one revision, for a decision that depends on several.  The first call after
 // a change copies them.
-func (f *Config) Snapshot() *Snapshot {
-	f.mutex.RLock()
-	defer f.mutex.RUnlock()
-	return f.snapshot()
+func (cfg *Config) Snapshot() *Snapshot {
+	cfg.stateMutex.RLock()
+	defer cfg.stateMutex.RUnlock()
+	return cfg.snapshot()
 }
 
 // Revision is that of the current snapshot.
-func (f *Config) Revision() int64 {
-	f.mutex.RLock()
-	defer f.mutex.RUnlock()
-	return f.revision
+func (cfg *Config) Revision() int64 {
+	cfg.stateMutex.RLock()
+	defer cfg.stateMutex.RUnlock()
+	return cfg.revision
 }
 
-// Changed waits until the keys or values differ from those of a snapshot, and returns the new one.
-func (f *Config) Changed(ctx context.Context, seen *Snapshot) (*Snapshot, error) {
+// Changed waits until the keys or values differ from those of a snapshot, and returns the new one.  It fails with
+// the cause of ctx, or with [ErrClosed].
+func (cfg *Config) Changed(ctx context.Context, seen *Snapshot) (*Snapshot, error) {
 	var current *Snapshot
-	err := f.await(ctx, func() bool {
-		current = f.Snapshot()
+	err := cfg.waitUntil(ctx, func() bool {
+		current = cfg.Snapshot()
 		return current != seen && !maps.Equal(current.Values, seen.Values)
 	})
 	if err != nil {
@@ -89,50 +101,71 @@ func (f *Config) Changed(ctx context.Context, seen *Snapshot) (*Snapshot, error)
 }
 
 // ChangedSince waits until [Config.Revision] differs from this one, and returns it.  Unlike Changed, it
-// costs the same for any number of keys.
-func (f *Config) ChangedSince(ctx context.Context, seen int64) (revision int64, err error) {
-	err = f.await(ctx, func() bool { revision = f.Revision(); return revision != seen })
+// costs the same for any number of keys.  It fails as Changed does.
+func (cfg *Config) ChangedSince(ctx context.Context, seen int64) (revision int64, err error) {
+	err = cfg.waitUntil(ctx, func() bool {
+		revision = cfg.Revision()
+		return revision != seen
+	})
 	return revision, err
 }
 
 // Close stops following, and removes the confirmation.  The keys stay, and their age grows.
-func (f *Config) Close() {
-	f.stop("configuration")
-	if f.confirmation != nil {
-		f.confirmation.close(reply)
+func (cfg *Config) Close() {
+	cfg.stop("configuration")
+	if cfg.confirmation != nil {
+		cfg.confirmation.leaveAndWait(closeTimeout)
 	}
 }
 
-func (f *Config) update(a *answer) bool {
+// applyAnswer collects a page, and publishes a new state after the last one.  It is called with the client's mutex
+// and stateMutex.
+func (cfg *Config) applyAnswer(a *answer) (changed bool) {
 	if a.Reset {
-		f.loading, f.pending = map[string]string{}, nil
+		cfg.reloaded = map[string]string{}
+		cfg.pendingEvents = nil
 	}
-	if f.loading != nil {
-		f.apply(f.loading, a.Events)
+	if cfg.reloaded != nil {
+		cfg.applyEvents(cfg.reloaded, a.Events)
 	} else {
-		f.pending = append(f.pending, a.Events...)
+		cfg.pendingEvents = append(cfg.pendingEvents, a.Events...)
 	}
-	if a.More || f.loading == nil && len(f.pending) == 0 {
+
+	hasChanges := cfg.reloaded != nil || len(cfg.pendingEvents) > 0
+	if a.More || !hasChanges {
 		return false
 	}
-	if f.loading != nil {
-		f.values = f.loading
-	}
-	f.apply(f.values, f.pending)
-	f.loading, f.pending, f.revision = nil, nil, a.Revision
-	f.snapshot = sync.OnceValue(func() *Snapshot { return &Snapshot{maps.Clone(f.values), f.revision} })
-	if f.confirmation != nil {
-		f.confirmation.Value = strconv.AppendInt(nil, f.revision, 10)
-		f.confirmation.sendAt(time.Now())
-	}
-	f.entry.begin()
+	cfg.publish(a.Revision)
+	cfg.item.markStarted()
 	return true
 }
 
-func (f *Config) apply(values map[string]string, events []wireEvent) {
+// publish makes the collected pages the current state, and confirms its revision.
+func (cfg *Config) publish(revision int64) {
+	if cfg.reloaded != nil {
+		cfg.values = cfg.reloaded
+	}
+	cfg.applyEvents(cfg.values, cfg.pendingEvents)
+	cfg.reloaded = nil
+	cfg.pendingEvents = nil
+	cfg.revision = revision
+	cfg.snapshot = sync.OnceValue(func() *Snapshot {
+		return &Snapshot{Values: maps.Clone(cfg.values), Revision: cfg.revision}
+	})
+
+	if cfg.confirmation != nil {
+		cfg.confirmation.Value = strconv.AppendInt(nil, revision, 10)
+		cfg.confirmation.sendBy(time.Now())
+	}
+}
+
+// applyEvents changes a map, whose keys lack the prefix.  A key or value that is not UTF-8 counts as absent.
+func (cfg *Config) applyEvents(values map[string]string, events []wireEvent) {
+	prefixLength := len(cfg.item.Watch.Key)
 	for _, event := range events {
-		name := string(event.KV.Key[len(f.entry.Watch.Key):])
-		if event.Type != EventDelete && utf8.ValidString(name) && utf8.Valid(event.KV.Value) {
+		name := string(event.KV.Key[prefixLength:])
+		isText := utf8.ValidString(name) && utf8.Valid(event.KV.Value)
+		if event.Type != EventDelete && isText {
 			values[name] = string(event.KV.Value)
 		} else {
 			delete(values, name)

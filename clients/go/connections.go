@@ -1,3 +1,8 @@
+// The source of a client that was given members: it opens, reuses and closes its own connections.
+//
+// New connections go to the current member.  The source switches to another when that one fails or is nearly full.
+// An idle connection has a goroutine that reads its notifications, and closes it when it has been idle for too long.
+
 package pgquorum
 
 import (
@@ -16,34 +21,46 @@ import (
 )
 
 const (
-	idleTime   = 10 * time.Second
-	shareTime  = 50 * time.Millisecond // for which a statement waits for another's connection, to save a login
-	learnEvery = 30 * time.Second
+	idleTimeout = 10 * time.Second
+	// reuseTimeout is how long a statement waits for a busy connection, to save a login.
+	reuseTimeout = 50 * time.Millisecond
+	// memberListInterval is how often the client asks for the list of members.
+	memberListInterval = 30 * time.Second
+	// avoidInterval is for how long after a failure a member is no alternative to one that is nearly full.
+	avoidInterval = 30 * time.Second
 )
 
-// A memberSource lends the client's own connections, all to one member.  It prefers the oldest, so that
-// the others become idle.
+// A memberSource implements source with connections of its own.
 type memberSource struct {
-	notify func(*response)
+	// onNotification takes the client's mutex, so it is never called with the mutex below.
+	onNotification func(*response)
 
-	mutex    sync.Mutex
-	list     []*member // replaced, and never changed
-	current  *member
-	idle     []*connection
-	lent     int
-	freed    chan struct{} // closed and replaced when a connection comes back
-	told     time.Time     // when a member last named the others
-	closed   bool
-	isSpread bool
+	mutex        sync.Mutex // for all below
+	list         []*member  // is replaced and never changed, so that members can return it
+	current      *member
+	idle         []*connection
+	borrowed     int           // how many connections are in use
+	returned     chan struct{} // is closed and replaced whenever a borrower is done
+	memberListAt time.Time     // when a response last had the list of members
+	randomized   bool
+	closed       bool
 }
 
+// A connection belongs to its borrower, or while it is idle to the goroutine that reads its notifications.
 type connection struct {
 	*pgx.Conn
 	member     *member
-	opened     time.Time
-	subscribed bool
-	// stopReading ends the wait for notifications, and returns whether the connection still works.
+	openedAt   time.Time
+	subscribed bool // the server sends notifications on it
+	// stopReading takes an idle connection from its goroutine, and returns whether it still works.  It waits for
+	// that goroutine, which needs the source's mutex and the client's.
 	stopReading func() bool
+}
+
+// newMemberSource returns a source for one or more members.  onNotification gets the server's notifications, and one
+// with Poll when a subscribed connection is closed.
+func newMemberSource(given []*member, onNotification func(*response)) *memberSource {
+	return &memberSource{onNotification: onNotification, list: given, current: given[0], returned: make(chan struct{})}
 }
 
 func (s *memberSource) members() []*member {
@@ -52,209 +69,314 @@ func (s *memberSource) members() []*member {
 	return s.list
 }
 
-// reuse returns the current member, and a connection to it if there is one.
-func (s *memberSource) reuse() (*member, *connection) {
+func (s *memberSource) borrow(ctx context.Context, r *request, timeout time.Duration) (borrowedConn, error) {
+	m, conn := s.takeWorkingConnection()
+	if conn == nil {
+		var err error
+		conn, err = s.open(ctx, m, timeout)
+		if err != nil {
+			return borrowedConn{member: m}, err
+		}
+	}
+
+	r.Members = r.subscribe && s.memberListIsStale()
+	// With the pid, a poll's items replace the subscription.  So a poll with only some of them must not have it.
+	if r.subscribe || !r.hasItemList() {
+		r.PID = conn.PgConn().PID()
+	}
+	return borrowedConn{
+		member:  m,
+		conn:    conn.Conn,
+		direct:  conn.subscribed,
+		release: func(resp *response) { s.release(conn, resp) },
+		discard: func() { s.discard(conn) },
+	}, nil
+}
+
+func (s *memberSource) memberListIsStale() bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	for until := time.Now().Add(shareTime); len(s.idle) == 0 && s.lent > 0 && time.Now().Before(until); s.mutex.Lock() {
-		freed := s.freed
+	return time.Since(s.memberListAt) > memberListInterval
+}
+
+// takeWorkingConnection returns the current member, and borrows an idle connection to it.  That is nil if none works.
+func (s *memberSource) takeWorkingConnection() (*member, *connection) {
+	for {
+		m, conn := s.takeIdleConnection()
+		if conn == nil {
+			return m, nil
+		}
+		works := conn.stopReading()
+		if works {
+			return m, conn
+		}
+		s.discard(conn)
+	}
+}
+
+// takeIdleConnection is like takeWorkingConnection, but the connection's goroutine still reads.  If all connections
+// are busy, it waits briefly for one.
+func (s *memberSource) takeIdleConnection() (*member, *connection) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	giveUpAt := time.Now().Add(reuseTimeout)
+	for len(s.idle) == 0 && s.borrowed > 0 && time.Now().Before(giveUpAt) {
+		returned := s.returned
 		s.mutex.Unlock()
 		select {
-		case <-freed:
-		case <-time.After(time.Until(until)):
+		case <-returned:
+		case <-time.After(time.Until(giveUpAt)):
 		}
+		s.mutex.Lock()
 	}
 	if len(s.idle) == 0 {
 		return s.current, nil
 	}
-	conn := slices.MinFunc(s.idle, func(a, b *connection) int { return a.opened.Compare(b.opened) })
-	s.take(conn)
-	s.lent++
-	return s.current, conn
+
+	// All statements prefer the oldest connection, so that the others stay idle and are closed.
+	oldest := slices.MinFunc(s.idle, func(a, b *connection) int { return a.openedAt.Compare(b.openedAt) })
+	s.removeFromIdle(oldest)
+	s.borrowed++
+	return s.current, oldest
 }
 
-func (s *memberSource) lend(ctx context.Context, r *request, limit time.Duration) (_ loan, err error) {
-	m, conn := s.reuse()
-	for ; conn != nil && !conn.stopReading(); m, conn = s.reuse() {
-		s.giveBack(conn, nil)
-	}
-	fresh := conn == nil
-	if fresh {
-		conn, err = s.connect(ctx, m, limit)
-	}
-	s.mutex.Lock()
-	if fresh && err == nil {
-		s.lent++
-	}
-	connected := s.lent+len(s.idle) > 0
-	r.Members = r.subscribe && time.Since(s.told) > learnEvery
-	s.mutex.Unlock()
+// open borrows a new connection.  If the login fails, it returns the error of pgx, and usually avoids the member.
+func (s *memberSource) open(ctx context.Context, m *member, timeout time.Duration) (*connection, error) {
+	conn, err := s.login(ctx, m, timeout)
 	if err != nil {
-		if !connected || loginState(err) != "53300" { // a connection to a full member is worth keeping
+		// If the member is full, the connections that the client has there are worth keeping.
+		staysWithMember := loginSQLState(err) == tooManyConnections && s.connectionCount() > 0
+		if !staysWithMember {
 			s.avoid(m)
 		}
-		return loan{member: m}, err
+		return nil, err
 	}
-	if r.subscribe || r.Items == nil {
-		r.PID = conn.PgConn().PID()
-	}
-	return loan{m, conn.Conn, conn.subscribed, func(result *response) { s.giveBack(conn, result) }}, nil
-}
 
-func (s *memberSource) giveBack(conn *connection, result *response) {
-	if result == nil || !s.keep(conn, result) {
-		s.drop(conn)
-	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	close(s.freed)
-	s.lent, s.freed = s.lent-1, make(chan struct{})
+	s.borrowed++
+	return &connection{Conn: conn, member: m, openedAt: time.Now()}, nil
 }
 
-func (s *memberSource) connect(ctx context.Context, m *member, limit time.Duration) (*connection, error) {
-	var over atomic.Bool
-	defer over.Store(true)
-	config, unreachable := *m.config, map[string]error{}
-	config.StatementCacheCapacity, config.DescriptionCacheCapacity = 1, 0
+// login connects to a member.  ctx limits the whole login, and a part of the response timeout limits TCP's handshake.
+func (s *memberSource) login(ctx context.Context, m *member, timeout time.Duration) (*pgx.Conn, error) {
+	config := *m.config
+	config.StatementCacheCapacity = 1 // for the only statement that the client sends
+	config.DescriptionCacheCapacity = 0
+	config.OnNotification = s.handleNotification
+
+	var loginIsOver atomic.Bool
+	defer loginIsOver.Store(true)
+	// A busy server needs time for a login, but its machine answers the first or second SYN.
+	dialTimeout := max(timeout, pollTimeout) * 3 / 5
+	dialErrors := map[string]error{}
 	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if over.Load() { // pgx would follow each failure with a request to cancel
+		// After each failure of the connection, pgx would dial again to send a request to cancel.
+		if loginIsOver.Load() {
 			return nil, net.ErrClosed
 		}
-		// A busy server needs time for a login, but its machine answers the first or second SYN.
-		if unreachable[address] != nil { // sslmode=prefer would wait for it again
-			return nil, unreachable[address]
+		// With sslmode=prefer, pgx would wait for a dead machine a second time, without TLS.
+		if err := dialErrors[address]; err != nil {
+			return nil, err
 		}
-		ctx, cancel := context.WithTimeout(ctx, max(limit, silence)*3/5)
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		defer cancel()
 		socket, err := m.config.DialFunc(ctx, network, address)
-		unreachable[address] = err
+		dialErrors[address] = err
 		return socket, err
 	}
-	config.OnNotification = func(_ *pgconn.PgConn, n *pgconn.Notification) {
-		var news response
-		// Any role can use NOTIFY, but that has a sender.
-		if n.Channel == pollChannel && n.PID == 0 && json.Unmarshal([]byte(n.Payload), &news) == nil {
-			s.notify(&news)
-		}
-	}
-	conn, err := pgx.ConnectConfig(ctx, &config)
-	return &connection{Conn: conn, member: m, opened: time.Now()}, err
+	return pgx.ConnectConfig(ctx, &config)
 }
 
-// keep makes a connection idle, unless it is no longer wanted.
-func (s *memberSource) keep(conn *connection, result *response) bool {
-	s.mutex.Lock()
-	alone := s.lent+len(s.idle) == 1
-	s.mutex.Unlock()
-	if result.HangUp && alone {
-		s.moveOn(conn.member, func(m *member) bool { return time.Since(m.failed) > learnEvery })
+// handleNotification is called by pgx, in the goroutine that reads from the connection.
+func (s *memberSource) handleNotification(_ *pgconn.PgConn, n *pgconn.Notification) {
+	// Any role can NOTIFY the channel, but only the extension can do so without a sender's pid.
+	if n.Channel != pollChannel || n.PID != 0 {
+		return
 	}
-	conn.subscribed = (conn.subscribed || result.Subscribed) && !result.HangUp
+	var notification response
+	if err := json.Unmarshal([]byte(n.Payload), &notification); err == nil {
+		s.onNotification(&notification)
+	}
+}
+
+func (s *memberSource) connectionCount() int {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	if len(result.Members) > 0 && s.isSpread {
-		s.told = time.Now()
-		go s.learn(result)
+	return s.borrowed + len(s.idle)
+}
+
+// release takes back a connection that works, and obeys what the response says about it and about the members.
+func (s *memberSource) release(conn *connection, resp *response) {
+	if resp.HangUp && s.connectionCount() == 1 {
+		// The member is nearly full, and the client has nothing else there.
+		s.switchMember(conn.member, func(m *member) bool { return time.Since(m.failedAt) > avoidInterval })
 	}
-	if s.closed || result.HangUp || conn.member != s.current {
-		return false
+	conn.subscribed = (conn.subscribed || resp.Subscribed) && !resp.HangUp
+
+	s.mutex.Lock()
+	if len(resp.Members) > 0 && s.randomized {
+		s.memberListAt = time.Now()
+		go s.learnMembers(resp) // resolves names, which can be slow
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), idleTime)
+	keep := !s.closed && !resp.HangUp && conn.member == s.current
+	if keep {
+		s.makeIdle(conn)
+	}
+	s.mutex.Unlock()
+
+	if !keep {
+		s.closeConnection(conn)
+	}
+	s.endBorrowing()
+}
+
+// discard takes back a connection that must not be used again.
+func (s *memberSource) discard(conn *connection) {
+	s.closeConnection(conn)
+	s.endBorrowing()
+}
+
+// endBorrowing wakes the statements that wait for a connection.
+func (s *memberSource) endBorrowing() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	assert(s.borrowed > 0, "only a borrowed connection is given back")
+	s.borrowed--
+	close(s.returned)
+	s.returned = make(chan struct{})
+}
+
+// makeIdle offers a connection for reuse, and starts its goroutine.  It needs the mutex.
+func (s *memberSource) makeIdle(conn *connection) {
+	ctx, cancel := context.WithTimeout(context.Background(), idleTimeout)
 	works := make(chan bool, 1)
-	conn.stopReading = func() bool { cancel(); return <-works }
+	conn.stopReading = func() bool {
+		cancel()
+		return <-works
+	}
 	s.idle = append(s.idle, conn)
 	go func() {
 		defer cancel()
-		var err error
-		for err == nil {
-			err = conn.PgConn().WaitForNotification(ctx)
-		}
-		s.mutex.Lock()
-		unused := s.take(conn)
-		s.mutex.Unlock()
-		works <- errors.Is(err, ctx.Err())
-		if unused {
-			// A new connection at once would only meet idle_session_timeout again.
-			conn.subscribed = conn.subscribed && sqlState(err) != "57P05"
-			s.drop(conn)
-		}
+		s.readWhileIdle(ctx, conn, works)
 	}()
+}
+
+// readWhileIdle reads notifications until ctx ends or the connection fails, and sends to works which of the two it
+// was.  Then it closes the connection, unless somebody has taken that from the idle ones.
+func (s *memberSource) readWhileIdle(ctx context.Context, conn *connection, works chan<- bool) {
+	var err error
+	for err == nil {
+		err = conn.PgConn().WaitForNotification(ctx)
+	}
+
+	s.mutex.Lock()
+	wasIdle := s.removeFromIdle(conn)
+	s.mutex.Unlock()
+	works <- errors.Is(err, ctx.Err())
+	if !wasIdle {
+		return
+	}
+	if sqlState(err) == idleSessionTimeout {
+		// Do not ask for a poll at once.  Its new connection would only meet idle_session_timeout again.
+		conn.subscribed = false
+	}
+	s.closeConnection(conn)
+}
+
+// removeFromIdle returns whether the connection was idle.  It needs the mutex.
+func (s *memberSource) removeFromIdle(conn *connection) bool {
+	index := slices.Index(s.idle, conn)
+	if index < 0 {
+		return false
+	}
+	s.idle = slices.Delete(s.idle, index, index+1)
 	return true
 }
 
-// take needs the mutex, and returns whether the connection was idle.
-func (s *memberSource) take(conn *connection) bool {
-	before := len(s.idle)
-	s.idle = slices.DeleteFunc(s.idle, func(other *connection) bool { return other == conn })
-	return len(s.idle) < before
-}
-
-func (s *memberSource) drop(conn *connection) {
+// closeConnection asks for a poll if the subscription ends with the connection.  The caller holds no mutex.
+func (s *memberSource) closeConnection(conn *connection) {
 	disconnect(conn.Conn)
 	if conn.subscribed {
-		s.notify(&response{Poll: true})
+		s.onNotification(&response{Poll: true})
 	}
 }
 
-// change calls f with the mutex, and then drops the idle connections if it has returned true.
-func (s *memberSource) change(f func() bool) {
-	var idle []*connection
+// update calls change with the mutex.  If that returns true, it then closes the connections that were idle.
+func (s *memberSource) update(change func() (closeIdle bool)) {
+	var toClose []*connection
 	s.mutex.Lock()
-	if f() {
-		idle, s.idle = s.idle, nil
+	closeIdle := change()
+	if closeIdle {
+		toClose = s.idle
+		s.idle = nil
 	}
 	s.mutex.Unlock()
-	for _, conn := range idle {
+
+	for _, conn := range toClose {
 		conn.stopReading()
-		s.drop(conn)
+		s.closeConnection(conn)
 	}
 }
 
-func (s *memberSource) close() { s.change(func() bool { s.closed = true; return true }) }
-
-func (s *memberSource) avoid(m *member) {
-	s.change(func() bool { m.failed = time.Now(); return false })
-	s.moveOn(m, func(*member) bool { return true })
-}
-
-// spread gives the client an order of its own, so that those of a dead member spread over the others too.
-func (s *memberSource) spread() {
-	s.change(func() bool {
-		before := s.current
-		list := slices.Clone(s.list)
-		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-		s.list, s.isSpread = list, true
-		if i := slices.IndexFunc(list, func(m *member) bool { return m.failed.IsZero() }); i >= 0 {
-			s.current = list[i]
-		}
-		return s.current != before
+func (s *memberSource) close() {
+	s.update(func() (closeIdle bool) {
+		s.closed = true
+		return true
 	})
 }
 
-// moveOn goes to the next member that is fit, unless the client has left this one already.
-func (s *memberSource) moveOn(from *member, fit func(*member) bool) {
-	s.change(func() bool {
+func (s *memberSource) avoid(m *member) {
+	s.mutex.Lock()
+	m.failedAt = time.Now()
+	s.mutex.Unlock()
+	s.switchMember(m, func(*member) bool { return true })
+}
+
+// randomize gives each client its own order of members, so that the clients of a dead one spread over the others.
+func (s *memberSource) randomize() {
+	s.update(func() (closeIdle bool) {
+		s.list = slices.Clone(s.list)
+		shuffle(s.list)
+		s.randomized = true
+
+		previous := s.current
+		index := slices.IndexFunc(s.list, func(m *member) bool { return m.failedAt.IsZero() })
+		if index >= 0 {
+			s.current = s.list[index]
+		}
+		return s.current != previous
+	})
+}
+
+// switchMember makes the next eligible member after from the current one, and closes the idle connections.
+// It does nothing if from is no longer the current member.  isEligible is called with the mutex.
+func (s *memberSource) switchMember(from *member, isEligible func(*member) bool) {
+	s.update(func() (closeIdle bool) {
 		if from != s.current {
 			return false
 		}
-		after := slices.Index(s.list, from) + 1
-		round := slices.Concat(s.list[after:], s.list[:after])
-		if i := slices.IndexFunc(round, fit); i >= 0 {
-			s.current = round[i]
+		next := slices.Index(s.list, from) + 1
+		candidates := slices.Concat(s.list[next:], s.list[:next])
+		index := slices.IndexFunc(candidates, isEligible)
+		if index >= 0 {
+			s.current = candidates[index]
 		}
 		return true
 	})
 }
 
-// learn gives each new member its share of the clients.
-func (s *memberSource) learn(told *response) {
-	list, added := revise(s.members(), told)
-	s.change(func() bool {
+// learnMembers takes over the members that a response reports.  The client moves to each new one with a chance
+// of one in the number of members, so that a new member gets its share of all clients.
+func (s *memberSource) learnMembers(report *response) {
+	list, added := mergeReportedMembers(s.members(), report)
+	s.update(func() (closeIdle bool) {
 		s.list = list
-		lot := rand.N(len(list))
-		if lot < len(added) {
-			s.current = added[lot]
+		drawn := rand.N(len(list))
+		if drawn >= len(added) {
+			return false
 		}
-		return lot < len(added)
+		s.current = added[drawn]
+		return true
 	})
 }

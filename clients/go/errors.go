@@ -1,13 +1,15 @@
+// The errors of this package, and what the SQLSTATEs of a server mean to the client.
+// "Errors" in clients/README.md has the rules.
+
 package pgquorum
 
 import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
-	"regexp"
-	"time"
+	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -21,13 +23,6 @@ var (
 	ErrClosed = errors.New("closed")
 	// ErrHistoryLost means that a watch cannot go on: the store was compacted or replaced.
 	ErrHistoryLost = errors.New("history is lost")
-
-	transientStates = regexp.MustCompile("^($|08|57|25006|40001|40P01|53300)")
-	refusalStates   = regexp.MustCompile("^(28|3D000|42501)") // of a login
-	missingStates   = regexp.MustCompile("^(42883|3F000)")
-	fallbackStates  = regexp.MustCompile("^(42883|42501)")
-	unreadStates    = regexp.MustCompile("^(57P03|57P05)")
-	unknownStates   = regexp.MustCompile("^($|08|57|XX)")
 )
 
 // Error is the failure of a call.
@@ -36,96 +31,151 @@ type Error struct {
 	MaybeExecuted bool
 	// SQLState is empty if the server has not answered.
 	SQLState string
-	Err      error
+	// Err is the cause.
+	Err error
 
-	refusedBy *member // one that cannot serve this client, while others may
-	silent    bool    // the time limit has passed
+	refusedBy *member // if not nil, this member cannot serve the client, but others may
+	timedOut  bool    // the timeout of the login or of the response has passed
 }
 
+// Error returns the message of the cause, after the name of the product.
 func (e *Error) Error() string { return "pg_quorum: " + e.Err.Error() }
+
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
-
-func sqlState(err error) string {
-	var server *pgconn.PgError
-	if errors.As(err, &server) {
-		return server.Code
-	}
-	return ""
-}
-
-// loginState is the SQLSTATE of a login that may have been tried with and without TLS.  pg_hba.conf usually
-// forbids one of the two, which says nothing if the other has met a full server or was interrupted.
-func loginState(err error) string {
-	var joined interface{ Unwrap() []error }
-	if sqlState(err) != "28000" || !errors.As(err, &joined) {
-		return sqlState(err)
-	}
-	for _, way := range joined.Unwrap() {
-		var network *net.OpError
-		if state := sqlState(way); state != "" && state != "28000" {
-			return state
-		}
-		if errors.Is(way, io.EOF) || errors.Is(way, io.ErrUnexpectedEOF) || errors.Is(way, context.DeadlineExceeded) ||
-			errors.As(way, &network) && (network.Op == "read" || network.Op == "write" || network.Timeout()) {
-			return ""
-		}
-	}
-	return "28000"
-}
 
 // ReasonOf returns the stable word for an error of pg_quorum, from an error of this package or of pgx.
 // It is empty for other errors.
 func ReasonOf(err error) string {
-	var server *pgconn.PgError
-	// A real constraint has a schema.
-	if errors.As(err, &server) && server.SchemaName == "" {
-		return server.ConstraintName
+	// The server sends the reason in the field for a constraint.  A real constraint has a schema too.
+	var serverErr *pgconn.PgError
+	if errors.As(err, &serverErr) && serverErr.SchemaName == "" {
+		return serverErr.ConstraintName
 	}
 	return ""
 }
 
-func refusesToken(err error) bool {
+// invalidArgument returns the error for an argument that the client refuses without asking the server.
+func invalidArgument(message string) error {
+	return &Error{SQLState: invalidParameterValue, Err: errors.New(message)}
+}
+
+// SQLSTATEs and their classes, with PostgreSQL's names
+const (
+	classConnectionException  = "08"
+	classInvalidAuthorization = "28"
+	classOperatorIntervention = "57"
+	classInternalError        = "XX"
+
+	invalidParameterValue        = "22023"
+	readOnlySQLTransaction       = "25006"
+	noActiveSQLTransaction       = "25P01"
+	invalidAuthorization         = "28000"
+	invalidCatalogName           = "3D000"
+	invalidSchemaName            = "3F000"
+	serializationFailure         = "40001"
+	deadlockDetected             = "40P01"
+	insufficientPrivilege        = "42501"
+	undefinedFunction            = "42883"
+	tooManyConnections           = "53300"
+	objectNotInPrerequisiteState = "55000"
+	cannotConnectNow             = "57P03"
+	idleSessionTimeout           = "57P05"
+	snapshotTooOld               = "72000"
+)
+
+// sqlState returns the SQLSTATE of an error that a server has raised, and "" for any other error or nil.
+func sqlState(err error) string {
+	var serverErr *pgconn.PgError
+	if errors.As(err, &serverErr) {
+		return serverErr.Code
+	}
+	return ""
+}
+
+// stateIn reports whether a SQLSTATE is one of these, or is in one of these classes.
+func stateIn(state string, statesOrClasses ...string) bool {
+	return slices.ContainsFunc(statesOrClasses, func(prefix string) bool { return strings.HasPrefix(state, prefix) })
+}
+
+// isTransient reports whether another attempt may succeed.  An empty state is a failure of the connection.
+func isTransient(state string) bool {
+	return state == "" || stateIn(state, classConnectionException, classOperatorIntervention,
+		readOnlySQLTransaction, serializationFailure, deadlockDetected, tooManyConnections)
+}
+
+// isOutcomeUnknown reports whether a statement that has failed with this state may have been executed.
+func isOutcomeUnknown(state string) bool {
+	if stateIn(state, cannotConnectNow, idleSessionTimeout) {
+		return false // the server raises these before it executes anything
+	}
+	return state == "" || stateIn(state, classConnectionException, classOperatorIntervention, classInternalError)
+}
+
+// isLoginRefusal reports whether a member rejects the client's role, password or database.
+func isLoginRefusal(state string) bool {
+	return stateIn(state, classInvalidAuthorization, invalidCatalogName, insufficientPrivilege)
+}
+
+// isExtensionMissing reports whether the database lacks the extension, or a version that has the function.
+func isExtensionMissing(state string) bool {
+	return stateIn(state, undefinedFunction, invalidSchemaName)
+}
+
+// isPollUnavailable reports whether quorum.poll() is missing or denied, so that the fallback script may help.
+func isPollUnavailable(state string) bool {
+	return stateIn(state, undefinedFunction, insufficientPrivilege)
+}
+
+// isOtherCluster reports whether a server has refused a request because that names another cluster.
+func isOtherCluster(err error) bool {
+	return sqlState(err) == cannotConnectNow && ReasonOf(err) == "wrong_state"
+}
+
+// isOtherPrefix reports whether a request was not executed because the session has another quorum.prefix.
+func isOtherPrefix(err error) bool {
+	return sqlState(err) == objectNotInPrerequisiteState && ReasonOf(err) == "prefix_mismatch"
+}
+
+// isStaleToken reports whether quorum.assert_token() has failed because the lock is no longer held.
+func isStaleToken(err error) bool {
 	if reason := ReasonOf(err); reason != "" {
 		return reason == "stale_token"
 	}
 	// Before 1.2.0, servers gave no reasons.
-	return sqlState(err) == "40001"
+	return sqlState(err) == serializationFailure
 }
 
-func invalid(message string) error { return &Error{SQLState: "22023", Err: errors.New(message)} }
-
-// attempts are the failures of a call since its last answer.
-type attempts struct {
-	failures      int
-	maybeExecuted bool
-	refusers      map[*member]bool
-}
-
-// add counts a failure, and returns the error of the call if that is to give up.  It tries until the given
-// time, and until each member has had its turn.  One member may lack a role or a new version for a while,
-// so a refusal is final only when all have refused.
-func (a *attempts) add(failure Error, until time.Time, members []*member) error {
-	a.failures++
-	a.maybeExecuted = a.maybeExecuted || failure.MaybeExecuted
-	failure.MaybeExecuted = a.maybeExecuted
-	transient := transientStates.MatchString(failure.SQLState)
-	if failure.refusedBy != nil {
-		if a.refusers == nil {
-			a.refusers = map[*member]bool{}
+// loginSQLState returns the SQLSTATE of a failed login, or "" if the connection has failed.
+//
+// pgx may have tried the login both with and without TLS.  pg_hba.conf usually forbids one of the two, and that
+// refusal says nothing if the other attempt has met a full server or was interrupted.
+func loginSQLState(err error) string {
+	state := sqlState(err)
+	var attempts interface{ Unwrap() []error }
+	if state != invalidAuthorization || !errors.As(err, &attempts) {
+		return state
+	}
+	for _, attemptErr := range attempts.Unwrap() {
+		attemptState := sqlState(attemptErr)
+		if attemptState != "" && attemptState != invalidAuthorization {
+			return attemptState
 		}
-		a.refusers[failure.refusedBy] = true
-		transient = a.failures < len(members)
-		for _, m := range members {
-			transient = transient || !m.learned() && !a.refusers[m]
+		if wasInterrupted(attemptErr) {
+			return ""
 		}
 	}
-	if transient && (time.Now().Before(until) || a.failures <= len(members)) {
-		return nil
-	}
-	return &failure
+	return invalidAuthorization
 }
 
-func backoff(failures int) time.Duration {
-	pause := time.Duration(min(failures-1, 10)) * 50 * time.Millisecond
-	return pause + rand.N(pause+10*time.Millisecond)
+// wasInterrupted reports whether a login has ended by a timeout or a broken connection.
+func wasInterrupted(err error) bool {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	var networkErr *net.OpError
+	if !errors.As(err, &networkErr) {
+		return false
+	}
+	return networkErr.Op == "read" || networkErr.Op == "write" || networkErr.Timeout()
 }

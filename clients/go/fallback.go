@@ -1,3 +1,7 @@
+// The fallback for sessions without quorum.poll(): those of version 1.1 of the extension, and roles that may not
+// execute the function.  A script computes the response from the functions of version 1.1, for the calls that
+// release 1.1 of this library has.
+
 package pgquorum
 
 import (
@@ -7,23 +11,29 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// fallBack answers a poll by the functions of SQL 1.1, for the calls of release 1.1.
-// DO takes no parameters.  A request has the user's text only in base64, so it needs no quoting.
-func fallBack(ctx context.Context, conn *pgx.Conn, request string, prefix *string) (row, error) {
-	literal := "NULL"
+// runFallback sends a request by fallbackScript, and returns the same row as pollSQL does, or the error of pgx.
+// prefix is the client's, or nil in the handshake.
+func runFallback(ctx context.Context, conn *pgx.Conn, requestJSON string, prefix *string) (resultRow, error) {
+	// DO takes no parameters, so both go into the text.  They need no escaping: a request has the application's
+	// text only in base64, and the prefix is in hexadecimal.
+	requestLiteral := "'" + requestJSON + "'"
+	prefixLiteral := "NULL"
 	if prefix != nil {
-		literal = "'" + *prefix + "'"
+		prefixLiteral = "'" + *prefix + "'"
 	}
-	guarded := strings.NewReplacer("$1", "'"+request+"'", "$2", literal).Replace(requestSQL)
-	script := strings.NewReplacer("$REQUEST", guarded, "$PREFIX", prefixSQL).Replace(fallbackScript)
+	requestExpression := strings.NewReplacer("$1", requestLiteral, "$2", prefixLiteral).Replace(requestSQL)
+	script := strings.NewReplacer("$REQUEST", requestExpression, "$PREFIX", prefixSQL).Replace(fallbackScript)
+
 	results, err := conn.PgConn().Exec(ctx, script).ReadAll()
 	if err != nil {
-		return row{}, err
+		return resultRow{}, err
 	}
-	return rowOf(results[len(results)-1].Rows[0]), nil
+	lastResult := results[len(results)-1]
+	return newResultRow(lastResult.Rows[0]), nil
 }
 
-// All libraries have the same script.
+// fallbackScript passes the request into a DO block, and the response out of it, in a setting that is local to the
+// transaction.  The libraries for Node and Python have the same text, and a test compares the copies.
 const fallbackScript = `
 SELECT pg_catalog.set_config('pg_quorum_client.poll', $REQUEST, true) IS NULL FROM $PREFIX;
 SET LOCAL search_path = pg_catalog;

@@ -1,33 +1,61 @@
+// The keyspace: the prefix and the cluster in which the names of a client are keys.
+//
+// The client takes both from its first response, to an empty poll that is called the handshake.  Each later request
+// names them, and is refused by a server that has others.  "Names" in clients/README.md has the rules.
+
 package pgquorum
 
 import (
 	"cmp"
-	"context"
 	"sync"
-	"time"
 )
 
-// A keyspace is the prefix and the cluster in which the names of a client are keys.
-// clients/README.md has the rules.
+// A keyspace is safe for concurrent use.  Its zero value is that of a client before the handshake.
 type keyspace struct {
 	mutex     sync.Mutex
-	prefix    *string // nil before the first answer
-	cluster   string  // as poll names it
-	clusterID string  // as the fallback does
-	// those that have failed since the last answer, and whether they are in another cluster
-	isForeign map[*member]bool
-	greeting  func() *Error // the one that is under way or has succeeded
+	prefix    *string // in hexadecimal; nil before the first response
+	cluster   string  // as quorum.poll() names it
+	clusterID string  // as the fallback script names it
+	// inOtherCluster has the members that have failed since the last response.  The value says whether the cause
+	// was that they are in another cluster.
+	inOtherCluster map[*member]bool
+	// sharedHandshake waits for the handshake that is in flight or has succeeded.  It is nil if there is none.
+	sharedHandshake func() *Error
 }
 
-func isOtherCluster(err error) bool {
-	return sqlState(err) == "57P03" && ReasonOf(err) == "wrong_state"
+// awaitHandshake returns nil once a handshake has succeeded.  If none is in flight, it runs the given one.
+// All who wait meanwhile share its failure, and the next caller tries again.
+func (k *keyspace) awaitHandshake(handshake func() *Error) *Error {
+	k.mutex.Lock()
+	if k.sharedHandshake == nil {
+		k.sharedHandshake = sync.OnceValue(func() *Error {
+			failure := handshake()
+			if failure != nil {
+				k.forgetHandshake()
+			}
+			return failure
+		})
+	}
+	wait := k.sharedHandshake
+	k.mutex.Unlock()
+
+	shared := wait()
+	if shared == nil {
+		return nil
+	}
+	// The caller's own request was not sent, whatever has become of the handshake.
+	failure := *shared
+	failure.MaybeExecuted = false
+	return &failure
 }
 
-func isOtherPrefix(err error) bool {
-	return sqlState(err) == "55000" && ReasonOf(err) == "prefix_mismatch"
+func (k *keyspace) forgetHandshake() {
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	k.sharedHandshake = nil
 }
 
-// bind lets a request run only in this keyspace.
+// bind fills in the fields that let a request to this member run only in the keyspace.
 func (k *keyspace) bind(r *request, to *member) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
@@ -35,73 +63,46 @@ func (k *keyspace) bind(r *request, to *member) {
 	r.ChecksPrefix = true
 	r.Cluster = cmp.Or(k.cluster, to.cluster)
 	r.ClusterID = k.clusterID
-	r.Learned = to.learned()
+	r.Learned = to.isLearned()
 }
 
-func (k *keyspace) answered(r *request, result *response) {
+// recordResponse takes from a response what the keyspace still lacks.
+func (k *keyspace) recordResponse(r *request, resp *response) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.prefix == nil {
-		k.prefix = &result.prefix
+		k.prefix = &resp.prefix
 	}
-	// A server that has accepted the client's cluster is in that one, or was recovered from it.
+	// A server that has accepted the client's cluster is in that one, or in one that was recovered from it.
+	// In the second case the client goes on with the new cluster.
 	if k.cluster == "" || k.cluster == r.Cluster {
-		k.cluster = cmp.Or(result.Cluster, k.cluster)
+		k.cluster = cmp.Or(resp.Cluster, k.cluster)
 	}
-	k.clusterID = cmp.Or(k.clusterID, result.ClusterID)
-	clear(k.isForeign)
+	k.clusterID = cmp.Or(k.clusterID, resp.ClusterID)
+	clear(k.inOtherCluster)
 }
 
-// failed forgets the cluster, and returns true, if all given members are in another one and no learned one serves.
-func (k *keyspace) failed(m *member, err error, members []*member) bool {
+// recordFailure notes the failure of one of the members, and returns whether the cluster was replaced: all given
+// members are in another one, and all learned ones have failed.  The next response then sets the cluster anew.
+func (k *keyspace) recordFailure(failed *member, err error, members []*member) (clusterReplaced bool) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
-	k.isForeign[m] = isOtherCluster(err)
-	for _, each := range members {
-		isForeign, hasFailed := k.isForeign[each]
-		if !hasFailed || !isForeign && !each.learned() {
+	if k.inOtherCluster == nil {
+		k.inOtherCluster = map[*member]bool{}
+	}
+	k.inOtherCluster[failed] = isOtherCluster(err)
+
+	for _, m := range members {
+		inOtherCluster, hasFailed := k.inOtherCluster[m]
+		if !hasFailed {
+			return false
+		}
+		if !m.isLearned() && !inOtherCluster {
 			return false
 		}
 	}
-	k.cluster, k.clusterID = "", ""
-	clear(k.isForeign)
+	k.cluster = ""
+	k.clusterID = ""
+	clear(k.inOtherCluster)
 	return true
-}
-
-func (c *Client) noteFailure(m *member, err error) {
-	if c.keyspace.failed(m, err, c.source.members()) {
-		go c.Logger.Warn("all given servers are in another cluster now, with which the client goes on")
-	}
-}
-
-// awaitKeyspace returns nil when the client has one.  All who wait for it share one greeting.
-func (c *Client) awaitKeyspace(ctx context.Context, limit time.Duration) *Error {
-	k := &c.keyspace
-	k.mutex.Lock()
-	if k.greeting == nil {
-		k.greeting = sync.OnceValue(func() *Error { return c.greet(ctx, limit) })
-	}
-	greeting := k.greeting
-	k.mutex.Unlock()
-	failure := greeting()
-	if failure == nil {
-		return nil
-	}
-	own := *failure
-	own.MaybeExecuted = false
-	return &own
-}
-
-// greet sends an empty poll, whose answer gives the client its keyspace.
-func (c *Client) greet(ctx context.Context, limit time.Duration) *Error {
-	empty := request{Items: []item{}, urgent: true, subscribe: true}
-	_, failure := c.run(ctx, empty, limit, func() bool { return true })
-	if failure == nil {
-		c.source.spread()
-		return nil
-	}
-	c.keyspace.mutex.Lock()
-	defer c.keyspace.mutex.Unlock()
-	c.keyspace.greeting = nil
-	return failure
 }

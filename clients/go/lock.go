@@ -1,3 +1,6 @@
+// Locks, semaphores and leaders.  Each acquisition is an item in the lock's queue: first a waiter, then a holder.
+// "Locks and semaphores" in clients/README.md gives the reasons for the times.
+
 package pgquorum
 
 import (
@@ -12,42 +15,49 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The function in FROM runs first.
+// fenceSQL sets the commit mode and checks the token in one statement.  The function in FROM runs first.
 const fenceSQL = `SELECT quorum.assert_token($1::bytea, $2::bigint)
 	FROM pg_catalog.set_config('pg_quorum.commit_mode', 'on_commit', true)`
+
+// txStatusInTransaction is the status of a session in a transaction that has not failed.
+const txStatusInTransaction = 'T'
 
 // Work is done under a lock.  It must stop when its context ends; context.Cause tells why.
 type Work func(ctx context.Context, held *Held) error
 
-// Held is a lock that is held.
+// Held is a lock that is held.  It is safe for concurrent use.
 type Held struct {
 	// Token is the fencing token: greater than that of every holder before.
 	Token int64
 
-	place    *entry
-	timer    *time.Timer // for the deadline
-	name     string
-	deadline atomic.Pointer[time.Time]
-	life     context.Context
-	cancel   context.CancelCauseFunc
+	name string
+	item *item
+	// deadline is when the work must stop unless a renewal succeeds.  Check reads it without a mutex.
+	deadline      atomic.Pointer[time.Time]
+	deadlineTimer *time.Timer // calls Check at the deadline; is set before the work begins
+	// lifetime ends when the lock is lost or released.  Its cause is ErrLost, with the first reason.
+	lifetime    context.Context
+	endLifetime context.CancelCauseFunc
 }
 
 // Lock waits for a lock, renews it while the work runs, and releases it.  It returns the error of the
-// work.  If the lock was lost, the error is also [ErrLost].
+// work.  If the lock was lost, the error is also [ErrLost].  Without having called the work, it returns [ErrBusy]
+// after the time of [Wait], or an [*Error].
 func (c *Client) Lock(ctx context.Context, name string, work Work, opts ...Option) error {
 	return c.Semaphore(ctx, name, 1, work, opts...)
 }
 
-// Semaphore is a lock that up to capacity holders have at the same time.
+// Semaphore is a lock that up to capacity holders have at the same time.  Its errors are those of [Client.Lock].
 func (c *Client) Semaphore(ctx context.Context, name string, capacity int, work Work, opts ...Option) error {
-	_, err := c.hold(ctx, name, capacity, work, collect(opts))
+	_, err := c.runWithLock(ctx, name, capacity, work, applyOptions(opts))
 	return err
 }
 
 // Leader calls work whenever this process is elected, until it ends without having lost the leadership.
+// It returns the error of that last call, or one that has ended the wait, as [Client.Lock] does.
 func (c *Client) Leader(ctx context.Context, name string, work Work, opts ...Option) error {
 	for {
-		lost, err := c.hold(ctx, name, 1, work, collect(opts))
+		lost, err := c.runWithLock(ctx, name, 1, work, applyOptions(opts))
 		if !lost {
 			return err
 		}
@@ -55,127 +65,210 @@ func (c *Client) Leader(ctx context.Context, name string, work Work, opts ...Opt
 	}
 }
 
-func (c *Client) hold(ctx context.Context, name string, capacity int, work Work, o options) (lost bool, err error) {
+// runWithLock acquires a lock, calls the work, and releases the lock.  lost says whether this lock was lost
+// meanwhile.  err alone would not tell, since the work can return the ErrLost of another lock.
+func (c *Client) runWithLock(
+	ctx context.Context, name string, capacity int, work Work, o options,
+) (lost bool, err error) {
 	if capacity < 1 || o.ttl <= 0 {
-		return false, invalid("the capacity and the TTL of a lock must be positive")
+		return false, invalidArgument("the capacity and the TTL of a lock must be positive")
 	}
+	h := c.newHeld(ctx, name, capacity, o)
+	if err := c.startItem(ctx, h.item, o.wait); err != nil {
+		return false, err
+	}
+	if err := h.beginWork(); err != nil {
+		return false, err
+	}
+
+	stopWatchingClient := context.AfterFunc(c.lifetime, func() { h.end("the client is closed") })
+	defer stopWatchingClient()
+	stopWatchingLoss := context.AfterFunc(h.lifetime, h.stopRenewing)
+	defer stopWatchingLoss()
+
+	// The release is deferred, so that it also follows a panic of the work.
+	defer func() {
+		lossErr := h.release(ctx)
+		lost = lossErr != nil
+		if lost && !errors.Is(err, lossErr) {
+			err = errors.Join(lossErr, err)
+		}
+	}()
+
+	workCtx, cancel := mergeCancel(ctx, h.lifetime)
+	defer cancel()
+	return false, work(workCtx, h)
+}
+
+// newHeld prepares an acquisition, whose item has yet to be started.
+func (c *Client) newHeld(ctx context.Context, name string, capacity int, o options) *Held {
 	h := &Held{name: name}
 	h.deadline.Store(&time.Time{})
 	// Renewals go on until the work has ended, also after the end of ctx.
-	h.life, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	h.place = &entry{
-		item: item{Lock: []byte(name), Holder: []byte(c.uniqueName()), TTL: milliseconds(o.ttl),
-			Capacity: min(capacity, math.MaxInt32), Address: []byte(o.address), Try: o.wait <= 0},
-		queue:    unique.Make(queue{name, capacity}),
-		step:     o.step(),
-		answered: h.answered,
-		failed:   func(err error) { h.end(err.Error()) },
+	h.lifetime, h.endLifetime = context.WithCancelCause(context.WithoutCancel(ctx))
+	h.item = &item{
+		itemRequest: itemRequest{
+			Lock:     []byte(name),
+			Holder:   []byte(c.uniqueName()),
+			TTL:      milliseconds(o.ttl),
+			Capacity: min(capacity, math.MaxInt32),
+			Address:  []byte(o.address),
+			Try:      o.wait <= 0,
+		},
+		queue:           unique.Make(lockQueue{name, capacity}),
+		renewalInterval: renewalInterval(o.ttl),
+		onAnswer:        h.onAnswer,
+		onError:         func(err error) { h.end(err.Error()) },
 	}
-	if err := c.start(ctx, h.place, o.wait); err != nil {
-		return false, err
-	}
-	c.locked(func() {
-		if err = context.Cause(c.life); err == nil {
-			h.place.working = true
-			h.timer = time.AfterFunc(h.left(), func() { _ = h.Check() })
-		}
-	})
-	if err != nil {
-		return false, &Error{MaybeExecuted: true, Err: err}
-	}
-	defer context.AfterFunc(c.life, func() { h.end("the client is closed") })()
-	// Nobody else could have a lost lock for as long as it was renewed.
-	defer context.AfterFunc(h.life, func() { c.locked(func() { h.place.paused = !h.place.Leave }) })()
-	defer func() {
-		if loss := h.release(ctx); loss != nil {
-			lost = true
-			if !errors.Is(err, loss) {
-				err = errors.Join(loss, err)
-			}
-		}
-	}()
-	working, cancel := within(ctx, h.life)
-	defer cancel()
-	return false, work(working, h)
+	return h
 }
 
-func (h *Held) answered(a *answer, sent time.Time) {
-	e := h.place
-	if e.started && h.Check() != nil {
-		return // a late reply revives nothing
+// beginWork starts the timer for the deadline, and keeps Client.Close from releasing the lock under the work.
+// It returns an error if the client is closed already; Close then releases the lock.
+func (h *Held) beginWork() error {
+	c := h.item.client
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if cause := context.Cause(c.lifetime); cause != nil {
+		return &Error{MaybeExecuted: true, Err: cause}
 	}
-	if granted := time.Duration(a.TTL) * time.Millisecond; granted > 0 {
-		deadline := sent.Add(granted / 5 * 4)
+	assert(h.item.started, "work begins only after its lock was acquired")
+	h.item.working = true
+	h.deadlineTimer = time.AfterFunc(h.timeLeft(), func() { _ = h.Check() })
+	return nil
+}
+
+// stopRenewing lets a lost lock expire.  Otherwise work that does not stop would keep it from all others.
+func (h *Held) stopRenewing() {
+	h.item.client.withMutex(func() { h.item.paused = !h.item.Leave })
+}
+
+// onAnswer moves the deadline after a renewal, and acts on the lock's state.  It is called with the client's mutex.
+func (h *Held) onAnswer(a *answer, sentAt time.Time) {
+	it := h.item
+	if it.started && h.Check() != nil {
+		return // the work was told to stop, and a late renewal does not take that back
+	}
+
+	granted := time.Duration(a.TTL) * time.Millisecond
+	if granted > 0 {
+		// The last fifth of the granted time is for the work to stop in.
+		fifth := granted / renewalsPerTTL
+		deadline := sentAt.Add(4 * fifth)
 		h.deadline.Store(&deadline)
-		e.sendAt(sent.Add(min(e.step, granted/5)))
+		it.sendBy(sentAt.Add(min(it.renewalInterval, fifth)))
 	}
+
 	switch {
-	case e.started && a.Lost:
-		h.end("it has expired or was revoked")
-	case e.working:
-		h.timer.Reset(h.left())
-	case e.started:
-	case a.Admitted && (h.left() >= 2*e.step || a.TTL > 0 && h.left() > 0):
-		h.Token, e.Admitted = a.Token, true
-		e.begin()
-	case a.Admitted && a.TTL == 0:
-		e.sendAt(time.Now())
-	case !sent.Before(e.until):
-		if a.Lost && e.Token == 0 {
-			e.sent-- // this try has not entered
-		}
-		e.fail(fmt.Errorf("%q: %w", h.name, ErrBusy))
+	case !it.started:
+		h.advanceWaiter(a, sentAt)
 	case a.Lost:
-		e.Token = 0
-		e.sendAt(time.Now())
-	default:
-		e.sendAt(e.until) // for a last look
+		h.end("it has expired or was revoked")
+	case it.working:
+		h.deadlineTimer.Reset(h.timeLeft())
 	}
 }
 
-func (h *Held) left() time.Duration { return time.Until(*h.deadline.Load()) }
+// advanceWaiter decides whether a waiter becomes the holder, gives up, or goes on.  It needs the client's mutex.
+func (h *Held) advanceWaiter(a *answer, sentAt time.Time) {
+	it := h.item
+	// The work begins only with time to spare before the deadline, or right after a renewal.
+	timeLeft := h.timeLeft()
+	hasTimeToWork := timeLeft >= 2*it.renewalInterval || (a.TTL > 0 && timeLeft > 0)
+	// Only a poll that was sent after the end of the wait shows that the lock was busy for all of it.
+	waitIsOver := !sentAt.Before(it.giveUpAt)
 
-func (h *Held) loss(reason string) error { return fmt.Errorf("%q: %w: %s", h.name, ErrLost, reason) }
-func (h *Held) end(reason string)        { h.cancel(h.loss(reason)) }
+	switch {
+	case a.Admitted && hasTimeToWork:
+		h.Token = a.Token
+		it.Admitted = true
+		it.markStarted()
+	case a.Admitted && a.TTL == 0:
+		// The last renewal was too long ago, so renew first.
+		it.sendBy(time.Now())
+	case waitIsOver:
+		if a.Lost && it.Token == 0 {
+			it.possibleWrites-- // this poll has found no room, and has written nothing
+		}
+		it.fail(fmt.Errorf("%q: %w", h.name, ErrBusy))
+	case a.Lost:
+		// The waiter has no place in the queue, so it enters at the end.
+		it.Token = 0
+		it.sendBy(time.Now())
+	default:
+		// The waiter needs one more poll at the end of its wait.
+		it.sendBy(it.giveUpAt)
+	}
+}
+
+// timeLeft returns the time until the deadline.  It is negative before the first renewal.
+func (h *Held) timeLeft() time.Duration {
+	return time.Until(*h.deadline.Load())
+}
+
+func (h *Held) lostError(reason string) error {
+	return fmt.Errorf("%q: %w: %s", h.name, ErrLost, reason)
+}
+
+// end tells the work to stop.  It needs no mutex, and only the first reason counts.
+func (h *Held) end(reason string) {
+	h.endLifetime(h.lostError(reason))
+}
 
 // Check returns [ErrLost] if the lock may be lost.  It reads the clock, and uses no network.
 func (h *Held) Check() error {
-	if h.left() <= 0 {
+	if h.timeLeft() <= 0 {
 		h.end("it could not be renewed in time")
 	}
-	return context.Cause(h.life)
+	return context.Cause(h.lifetime)
 }
 
 // Fence lets the transaction commit only if the lock is still held.  Otherwise it returns [ErrLost].
+// It returns an [*Error] if the transaction is not open, and passes on other errors of pgx.
 func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, fenceSQL, pgx.QueryExecModeExec, []byte(h.name), h.Token)
-	switch {
-	case refusesToken(err):
+	if isStaleToken(err) {
 		h.end("its token was refused")
 		return h.Check()
-	case err != nil && h.Check() != nil:
-		// The loss has ended the context of the work, so the statement may not have been sent.
-		return errors.Join(h.Check(), err)
-	case err == nil && tx.Conn() != nil && tx.Conn().PgConn().TxStatus() != 'T':
-		// A Tx does not notice a COMMIT or ROLLBACK that was sent as a statement.
-		return &Error{SQLState: "25P01", Err: errors.New("a fence needs a transaction that is open")}
 	}
-	return err
+	if err != nil {
+		// A loss ends the context of the work, which may be why the statement has failed.
+		if lossErr := h.Check(); lossErr != nil {
+			return errors.Join(lossErr, err)
+		}
+		return err
+	}
+
+	// A Tx does not notice a COMMIT or ROLLBACK that was sent as a statement.
+	conn := tx.Conn()
+	if conn != nil && conn.PgConn().TxStatus() != txStatusInTransaction {
+		return &Error{SQLState: noActiveSQLTransaction, Err: errors.New("a fence needs a transaction that is open")}
+	}
+	return nil
 }
 
-// release returns an error if the lock was lost before.
+// release removes the holder's key from the store.  It returns ErrLost if the lock was lost before, and otherwise
+// nil, also if the key could not be removed.  The caller must not hold the client's mutex.
 func (h *Held) release(ctx context.Context) error {
-	lost, e, c := h.Check(), h.place, h.place.client
+	it := h.item
+	c := it.client
+	lossErr := h.Check()
 	h.end("it was released")
-	c.locked(e.leave)
-	h.timer.Stop()
+	c.withMutex(it.leave)
+	h.deadlineTimer.Stop()
+
+	// In an outage, it is worth waiting for as long as the key would block others.  The last part of the wait,
+	// interruptTimeout, takes place even if ctx has ended.
+	timeout := max(min(h.timeLeft(), c.Timeout), closeTimeout)
 	select {
-	case <-e.ended:
+	case <-it.ended:
 	case <-ctx.Done():
-	case <-time.After(max(min(h.left(), c.Timeout), reply) - grace):
+	case <-time.After(timeout - interruptTimeout):
 	}
-	if e.awaitEnd(grace) && e.expired && lost == nil {
-		return h.loss("it has expired or was revoked")
+	hasEnded := it.awaitEnd(interruptTimeout)
+
+	if lossErr == nil && hasEnded && it.hadExpired {
+		return h.lostError("it has expired or was revoked")
 	}
-	return lost
+	return lossErr
 }

@@ -1,3 +1,6 @@
+// The servers that a client knows.  A given member comes from the application.  A learned one comes from the list
+// of members in a response, and gets the login and TLS settings of the member that has reported it.
+
 package pgquorum
 
 import (
@@ -17,111 +20,159 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// A member is a server that the client can connect to: also a proxy or a pooler.
-type member struct {
-	config  *pgx.ConnConfig
-	cluster string    // in which a learned member must be
-	failed  time.Time // needs the mutex of its source
+// lookupTimeout limits the resolution of a member's host name.
+const lookupTimeout = 5 * time.Second
 
-	lacksPoll atomic.Bool
+// A member is a server that the client can connect to.  A given one can also be a proxy or a pooler.
+type member struct {
+	config   *pgx.ConnConfig // is never changed; nil for the application's pool
+	cluster  string          // for a learned member, the cluster of its reporter; empty for a given one
+	failedAt time.Time       // of its last failure; needs the mutex of its source
+
+	needsFallback atomic.Bool // its last response came from the fallback script
 }
 
-// learned is true if another member has named it, and not the application.
-func (m *member) learned() bool { return m.cluster != "" }
+// isLearned reports whether another member has reported this one, and the application has not given it.
+func (m *member) isLearned() bool { return m.cluster != "" }
 
-// parseMembers returns a member for each host.
-func parseMembers(texts []string) (list []*member, err error) {
+// parseMembers returns a member for each host that the texts name, and at least one.  Without texts, it uses
+// libpq's environment variables.  Its error is that of pgx for a text that cannot be parsed.
+func parseMembers(texts []string) ([]*member, error) {
 	if len(texts) == 0 {
 		texts = []string{""}
 	}
+	var members []*member
 	for _, text := range texts {
-		if text != "" && !strings.Contains(text, "://") && !strings.Contains(text, "=") {
-			text = "postgresql://" + text
-		}
-		parsed, err := pgxpool.ParseConfig(text) // accepts the options of a pool too
+		config, err := parseConnConfig(text)
 		if err != nil {
 			return nil, err
 		}
-		// pgx would take these options of libpq for settings of the server.  The client has its own time limits.
-		settings := parsed.ConnConfig.RuntimeParams
-		maps.DeleteFunc(settings, func(name, _ string) bool {
-			return strings.HasPrefix(name, "keepalives") || name == "tcp_user_timeout"
-		})
-		settings["application_name"] = cmp.Or(settings["application_name"], "pg-quorum-go")
-		// A host has several ways if sslmode leaves a choice.
-		for all := ways(parsed.ConnConfig); len(all) > 0; {
-			n := 1
-			for n < len(all) && all[n].Host == all[0].Host && all[n].Port == all[0].Port {
-				n++
-			}
-			list, all = append(list, &member{config: withWays(*parsed.ConnConfig, all[:n])}), all[n:]
+		members = append(members, splitByHost(config)...)
+	}
+	return members, nil
+}
+
+// parseConnConfig parses a host, host:port, URL or connection string.
+func parseConnConfig(text string) (*pgx.ConnConfig, error) {
+	isBareHost := text != "" && !strings.Contains(text, "://") && !strings.Contains(text, "=")
+	if isBareHost {
+		text = "postgresql://" + text
+	}
+	poolConfig, err := pgxpool.ParseConfig(text) // unlike pgx.ParseConfig, it accepts the options of a pool
+	if err != nil {
+		return nil, err
+	}
+
+	// pgx would take these options of libpq for settings of the server.  The client has its own timeouts.
+	settings := poolConfig.ConnConfig.RuntimeParams
+	maps.DeleteFunc(settings, func(name, _ string) bool {
+		return strings.HasPrefix(name, "keepalives") || name == "tcp_user_timeout"
+	})
+	settings["application_name"] = cmp.Or(settings["application_name"], "pg-quorum-go")
+	return poolConfig.ConnConfig, nil
+}
+
+// splitByHost returns a member for each host and port of a configuration.
+func splitByHost(config *pgx.ConnConfig) []*member {
+	var members []*member
+	remaining := targetsOf(config)
+	for len(remaining) > 0 {
+		first := remaining[0]
+		count := 1
+		for count < len(remaining) && remaining[count].Host == first.Host && remaining[count].Port == first.Port {
+			count++
+		}
+		members = append(members, &member{config: withTargets(*config, remaining[:count])})
+		remaining = remaining[count:]
+	}
+	return members
+}
+
+// targetsOf returns what pgx tries in turn at a login: each a host and port, with or without TLS.  If sslmode leaves
+// a choice, a host has two targets in a row.
+func targetsOf(config *pgx.ConnConfig) []*pgconn.FallbackConfig {
+	first := &pgconn.FallbackConfig{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}
+	return append([]*pgconn.FallbackConfig{first}, config.Fallbacks...)
+}
+
+// withTargets returns a copy of a configuration that tries only these targets.
+func withTargets(config pgx.ConnConfig, targets []*pgconn.FallbackConfig) *pgx.ConnConfig {
+	config.Host = targets[0].Host
+	config.Port = targets[0].Port
+	config.TLSConfig = targets[0].TLSConfig
+	config.Fallbacks = targets[1:]
+	return &config
+}
+
+// newLearnedMember returns a member at this address, with the reporter's login and checks of TLS.
+func newLearnedMember(reporter *member, address memberAddress, cluster string) *member {
+	config := reporter.config.Copy()
+	targets := targetsOf(config)
+	for _, target := range targets {
+		target.Host = string(address.Host)
+		target.Port = address.Port
+		if target.TLSConfig != nil && target.TLSConfig.ServerName != "" {
+			target.TLSConfig.ServerName = target.Host
 		}
 	}
-	return list, nil
+	return &member{config: withTargets(*config, targets), cluster: cluster}
 }
 
-func ways(c *pgx.ConnConfig) []*pgconn.FallbackConfig {
-	return append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
-}
-
-func withWays(c pgx.ConnConfig, all []*pgconn.FallbackConfig) *pgx.ConnConfig {
-	c.Host, c.Port, c.TLSConfig, c.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
-	return &c
-}
-
-// peer returns another member, with the same login and the same checks of TLS.
-func (m *member) peer(address memberAddress, cluster string) *member {
-	config := m.config.Copy()
-	all := ways(config)
-	for _, way := range all {
-		way.Host, way.Port = string(address.Host), address.Port
-		if way.TLSConfig != nil && way.TLSConfig.ServerName != "" {
-			way.TLSConfig.ServerName = way.Host
-		}
-	}
-	return &member{config: withWays(*config, all), cluster: cluster}
-}
-
-// addresses returns the name and what it resolves to, each with the port.
-func (m *member) addresses() []string {
-	ctx, cancel := context.WithTimeout(context.Background(), reply)
+// resolve returns the member's IP addresses and its host name, each with the port.  Two members that have one of
+// these in common are the same server.
+func (m *member) resolve() []string {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	found, _ := m.config.LookupFunc(ctx, m.config.Host)
-	var all []string
-	for _, host := range append(found, m.config.Host) {
-		all = append(all, net.JoinHostPort(host, strconv.Itoa(int(m.config.Port))))
+	hosts, _ := m.config.LookupFunc(ctx, m.config.Host) // if this fails, the name alone is compared
+	hosts = append(hosts, m.config.Host)
+
+	port := strconv.Itoa(int(m.config.Port))
+	var addresses []string
+	for _, host := range hosts {
+		addresses = append(addresses, net.JoinHostPort(host, port))
 	}
-	return all
+	return addresses
 }
 
-// revise returns the list after one of its members has told of all, and those that are new in it.
-func revise(old []*member, told *response) (list, added []*member) {
-	known, confirmed := map[*member][]string{}, map[*member]bool{}
+// mergeReportedMembers returns the list of members after a response has reported those of its cluster, and the
+// ones that are new in it.  Given members always stay; learned ones stay if they are reported again.  It does not
+// change the old list.  It resolves names, so the caller should hold no mutex.
+func mergeReportedMembers(old []*member, report *response) (list, added []*member) {
+	reporter := report.from
+	addressesOf := map[*member][]string{}
 	for _, m := range old {
-		if !m.learned() || m.cluster == told.Cluster {
-			known[m] = m.addresses()
+		// A member that was learned in another cluster matches nothing, and is replaced.
+		if !m.isLearned() || m.cluster == report.Cluster {
+			addressesOf[m] = m.resolve()
 		}
 	}
-	for _, address := range told.Members {
-		peer, isNew := told.from.peer(address, told.Cluster), true
-		for _, text := range peer.addresses() {
+
+	isReported := map[*member]bool{}
+	for _, reported := range report.Members {
+		candidate := newLearnedMember(reporter, reported, report.Cluster)
+		isKnown := false
+		for _, address := range candidate.resolve() {
 			for _, m := range old {
-				if slices.Contains(known[m], text) {
-					confirmed[m], isNew = true, false
+				if slices.Contains(addressesOf[m], address) {
+					isReported[m] = true
+					isKnown = true
 				}
 			}
 		}
-		if isNew {
-			added = append(added, peer)
+		if !isKnown {
+			added = append(added, candidate)
 		}
 	}
-	// Through a tunnel or from another network, the members' addresses may be those of other servers.
-	if !confirmed[told.from] {
+
+	// If the client has reached the reporter at an address that is not in the report, it has come through a tunnel
+	// or from another network.  There, the reported addresses may be those of other servers.
+	if !isReported[reporter] {
 		return old, nil
 	}
-	list = slices.DeleteFunc(slices.Clone(old), func(m *member) bool { return m.learned() && !confirmed[m] })
+	list = slices.DeleteFunc(slices.Clone(old), func(m *member) bool { return m.isLearned() && !isReported[m] })
 	for _, m := range added {
-		list = slices.Insert(list, rand.N(len(list)+1), m)
+		position := rand.N(len(list) + 1)
+		list = slices.Insert(list, position, m)
 	}
 	return list, added
 }

@@ -1,3 +1,5 @@
+// Observers, which follow who holds a leadership.
+
 package pgquorum
 
 import "context"
@@ -10,14 +12,16 @@ type Leader struct {
 
 // An Observer follows who leads.  It can skip leaders, but does not go back.  It is safe for concurrent use.
 type Observer struct {
-	follower
-	leader *Leader
+	watcher
+	leader *Leader // needs stateMutex
 }
 
-// Observe reads who leads, and follows that until Close.  ctx limits only the first read.
+// Observe reads who leads, and follows that until Close.  ctx limits only the first read, whose failure is an
+// [*Error].  Later failures are logged.
 func (c *Client) Observe(ctx context.Context, name string) (*Observer, error) {
 	o := &Observer{}
-	if err := o.follow(ctx, c, item{Leader: []byte(name)}, o.update, o.entry.tryAgain); err != nil {
+	what := itemRequest{Leader: []byte(name)}
+	if err := o.start(ctx, c, what, o.applyAnswer, o.item.retryLater); err != nil {
 		return nil, err
 	}
 	return o, nil
@@ -25,27 +29,38 @@ func (c *Client) Observe(ctx context.Context, name string) (*Observer, error) {
 
 // Current returns the leader, or nil if there is none.
 func (o *Observer) Current() *Leader {
-	o.mutex.RLock()
-	defer o.mutex.RUnlock()
+	o.stateMutex.RLock()
+	defer o.stateMutex.RUnlock()
 	return o.leader
 }
 
-// Changed waits until the leader differs from this one, and returns it.
+// Changed waits until the leader differs from this one, and returns it.  It fails with the cause of ctx, or with
+// [ErrClosed].
 func (o *Observer) Changed(ctx context.Context, seen *Leader) (current *Leader, err error) {
-	err = o.await(ctx, func() bool { current = o.Current(); return differ(current, seen) })
+	err = o.waitUntil(ctx, func() bool {
+		current = o.Current()
+		return !sameLeader(current, seen)
+	})
 	return current, err
 }
 
 // Close stops following.
 func (o *Observer) Close() { o.stop("observer") }
 
-func (o *Observer) update(a *answer) bool {
-	before := o.leader
-	if o.leader = nil; a.Token != 0 {
-		o.leader = &Leader{string(a.Holder), string(a.Address), a.Token}
+// applyAnswer is called with the client's mutex and stateMutex.
+func (o *Observer) applyAnswer(a *answer) (changed bool) {
+	previous := o.leader
+	o.leader = nil
+	if a.Token != 0 {
+		o.leader = &Leader{Name: string(a.Holder), Address: string(a.Address), Token: a.Token}
 	}
-	o.entry.begin()
-	return differ(o.leader, before)
+	o.item.markStarted()
+	return !sameLeader(o.leader, previous)
 }
 
-func differ(a, b *Leader) bool { return a != b && (a == nil || b == nil || *a != *b) }
+func sameLeader(a, b *Leader) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return *a == *b
+}

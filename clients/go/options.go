@@ -1,3 +1,5 @@
+// The options of the client's calls, and their defaults.
+
 package pgquorum
 
 import (
@@ -5,15 +7,28 @@ import (
 	"time"
 )
 
+const (
+	defaultTTL  = 15 * time.Second
+	defaultKeep = 7 * 24 * time.Hour
+	// minTTL is the TTL to which the server raises a shorter one.
+	minTTL = 2 * time.Second
+	// renewalsPerTTL is how often a lock or a leased key is renewed within its TTL.
+	renewalsPerTTL = 5
+)
+
 // An Option changes a default of the calls that its comment names.
 type Option func(*options)
 
+// options has a field for each Option.
 type options struct {
-	ttl, wait, keep time.Duration
-	topic, address  string
-	prefix          bool
-	since           *int64
-	healthy         func(context.Context) error
+	ttl     time.Duration
+	wait    time.Duration
+	keep    time.Duration
+	topic   string
+	address string
+	prefix  bool
+	since   *int64
+	healthy func(context.Context) error
 }
 
 // TTL is for how long a lock or a registration outlasts a process that has died: 15 seconds by default.
@@ -40,13 +55,16 @@ func Prefix() Option { return func(o *options) { o.prefix = true } }
 // Since makes Watch begin after this revision, and not now.
 func Since(revision int64) Option { return func(o *options) { o.since = &revision } }
 
-func collect(list []Option) options {
-	o := options{ttl: 15 * time.Second, wait: forever, keep: 7 * 24 * time.Hour}
+// applyOptions returns the defaults, as changed by the list.
+func applyOptions(list []Option) options {
+	o := options{ttl: defaultTTL, wait: forever, keep: defaultKeep}
 	for _, option := range list {
 		option(&o)
 	}
 	return o
 }
 
-// step is the time between renewals.  The server raises a TTL to two seconds.
-func (o options) step() time.Duration { return max(o.ttl, 2*time.Second) / 5 }
+// renewalInterval returns the time between two renewals of a key with this TTL.  It is never 0.
+func renewalInterval(ttl time.Duration) time.Duration {
+	return max(ttl, minTTL) / renewalsPerTTL
+}

@@ -1,3 +1,7 @@
+// The JSON that quorum.poll() takes and returns.  In pg_quorum's repository, proto/poll.proto defines it, and
+// docs/reference/poll.md explains each field.  encoding/json writes a []byte in base64, as the server expects.
+// Fields in lower case do not travel.
+
 package pgquorum
 
 import (
@@ -6,114 +10,132 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
+// pollChannel is the channel of the server's notifications.
 const pollChannel = "quorum_poll"
 
-// The types here are the JSON of proto/poll.proto.
+// A request is a PollRequest: either a poll with Items, or a call with Txn or Once.
 type request struct {
-	Items   []item `json:"items,omitempty"`
-	Seen    int64  `json:"seen,omitempty"`
-	PID     uint32 `json:"pid,omitempty"`
-	Bulk    bool   `json:"bulk,omitempty"`
-	Members bool   `json:"members,omitempty"`
-	Cluster string `json:"cluster,omitempty"`
-	Txn     object `json:"txn,omitempty"`
-	Once    *item  `json:"once,omitempty"`
+	Items   []itemRequest `json:"items,omitempty"`
+	Seen    int64         `json:"seen,omitempty"`    // the last revision that the client has received
+	PID     uint32        `json:"pid,omitempty"`     // lets the server recognize a direct connection
+	Bulk    bool          `json:"bulk,omitempty"`    // allows large pages of events
+	Members bool          `json:"members,omitempty"` // asks for the list of members
+	Cluster string        `json:"cluster,omitempty"` // a server of another cluster refuses the request
+	Txn     jsonObject    `json:"txn,omitempty"`
+	Once    *itemRequest  `json:"once,omitempty"`
 
-	ChecksPrefix bool `json:"checks_prefix"`
-	// for the fallback
+	ChecksPrefix bool `json:"checks_prefix"` // the statement compares quorum.prefix, so the server need not
+
+	// Only the fallback script reads these two.
 	ClusterID string `json:"cluster_id,omitempty"`
-	Learned   bool   `json:"learned,omitempty"`
+	Learned   bool   `json:"learned,omitempty"` // the request goes to a learned member
 
-	prefix    *string
-	urgent    bool // it may have renewals, so it must not wait for a connection
-	subscribe bool
+	prefix    *string // the client's quorum.prefix in hexadecimal; nil in the handshake
+	urgent    bool    // the request may have renewals, so it must not wait for a connection
+	subscribe bool    // the items are to replace the connection's subscription
 }
 
-type object = map[string]any
+// hasItemList reports whether the request is a poll with items, or the handshake with its empty list.
+// It is false for a call, and for a poll that only ends a subscription.
+func (r *request) hasItemList() bool { return r.Items != nil }
 
-type item struct {
-	ID       uint32     `json:"id,omitempty"`
-	Lock     []byte     `json:"lock,omitzero"`
-	Key      []byte     `json:"key,omitzero"`
-	Leader   []byte     `json:"leader,omitzero"`
-	Watch    *watchItem `json:"watch,omitempty"`
-	Holder   []byte     `json:"holder,omitempty"`
-	Address  []byte     `json:"address,omitempty"`
-	Value    []byte     `json:"value,omitempty"`
-	TTL      int64      `json:"ttl_ms,omitempty"`
-	Capacity int        `json:"capacity,omitempty"`
-	Token    int64      `json:"token,omitempty"`
-	Position string     `json:"position,omitempty"`
-	Admitted bool       `json:"admitted,omitempty"`
-	Peek     bool       `json:"peek,omitempty"`
-	Try      bool       `json:"try,omitempty"`
-	Leave    bool       `json:"leave,omitempty"`
+type jsonObject = map[string]any
+
+// An itemRequest is a PollItem.  One of Lock, Key, Leader and Watch is set, and gives its kind.
+type itemRequest struct {
+	ID       uint32        `json:"id,omitempty"`
+	Lock     []byte        `json:"lock,omitzero"`
+	Key      []byte        `json:"key,omitzero"`
+	Leader   []byte        `json:"leader,omitzero"`
+	Watch    *watchRequest `json:"watch,omitempty"`
+	Holder   []byte        `json:"holder,omitempty"`
+	Address  []byte        `json:"address,omitempty"`
+	Value    []byte        `json:"value,omitempty"`
+	TTL      int64         `json:"ttl_ms,omitempty"`
+	Capacity int           `json:"capacity,omitempty"`
+	Token    int64         `json:"token,omitempty"`    // from an earlier answer
+	Position string        `json:"position,omitempty"` // of a watch, from its last answer
+	Admitted bool          `json:"admitted,omitempty"` // an earlier answer has admitted the lock item
+	Peek     bool          `json:"peek,omitempty"`     // read the lock item, but do not renew it
+	Try      bool          `json:"try,omitempty"`      // enter the lock's queue only if there seems to be room
+	Leave    bool          `json:"leave,omitempty"`    // remove the item's key from the store
 }
 
-type watchItem struct {
+// A watchRequest is a PollWatch.
+type watchRequest struct {
 	Key    []byte `json:"key"`
 	Prefix bool   `json:"prefix,omitempty"`
 	Since  *int64 `json:"since,omitempty"`
-	Latest bool   `json:"latest,omitempty"`
+	Latest bool   `json:"latest,omitempty"` // all keys at first, and then only the newest change of each
 }
 
-// A response is the result of a poll, or a notification.
+// A response is a PollResponse, or the payload of a notification.
 type response struct {
 	Items      []answer        `json:"items"`
-	Revision   int64           `json:"revision,string"`
-	Wait       int64           `json:"wait_ms"`
-	Subscribed bool            `json:"subscribed"`
-	HangUp     bool            `json:"hang_up"`
+	Revision   int64           `json:"revision,string"` // 0 while the member does not hear from a leader
+	WaitMillis int64           `json:"wait_ms"`         // when to poll again
+	Subscribed bool            `json:"subscribed"`      // notifications will come on this connection
+	HangUp     bool            `json:"hang_up"`         // the member is nearly full, and wants the connection closed
 	Members    []memberAddress `json:"members"`
 	Cluster    string          `json:"cluster"`
-	ClusterID  string          `json:"cluster_id"`
-	Poll       bool            `json:"poll"`
-	Fallback   bool            `json:"fallback"`
-	First      bool            `json:"first"`
-	Txn        struct {
-		Succeeded bool `json:"succeeded"`
-		Responses []struct {
-			Range struct {
-				KVs []wireKV `json:"kvs"`
-			} `json:"response_range"`
-			Delete struct {
-				Deleted int64 `json:"deleted,string"`
-			} `json:"response_delete_range"`
-		} `json:"responses"`
-	} `json:"txn"`
+	ClusterID  string          `json:"cluster_id"` // from the fallback script
+	Poll       bool            `json:"poll"`       // in a notification: no more will come until the next poll
+	Fallback   bool            `json:"fallback"`   // the fallback script has computed the response
+	First      bool            `json:"first"`      // the result of Once
+	Txn        txnResponse     `json:"txn"`
 
 	from   *member
-	prefix string
-	sent   time.Time // before the request was sent
+	prefix string    // the session's quorum.prefix, in hexadecimal
+	sentAt time.Time // read from the clock before the request was sent
 }
 
+// pollDelay returns how long the server wants the client to wait before the next poll.
+func (r *response) pollDelay() time.Duration { return time.Duration(r.WaitMillis) * time.Millisecond }
+
+// A txnResponse has the fields of etcd's TxnResponse that the client reads.
+type txnResponse struct {
+	Succeeded bool `json:"succeeded"`
+	Responses []struct {
+		Range struct {
+			KVs []wireKV `json:"kvs"`
+		} `json:"response_range"`
+		Delete struct {
+			Deleted int64 `json:"deleted,string"`
+		} `json:"response_delete_range"`
+	} `json:"responses"`
+}
+
+// A memberAddress is a PollMember: where a member accepts SQL connections.
 type memberAddress struct {
 	Host []byte `json:"host"`
 	Port uint16 `json:"port"`
 }
 
+// An answer is a PollAnswer: the part of a response that is for one item.
 type answer struct {
 	ID       uint32      `json:"id"`
 	Error    *itemError  `json:"error"`
 	Token    int64       `json:"token,string"`
-	TTL      int64       `json:"ttl_ms,string"`
-	Admitted bool        `json:"admitted"`
-	Lost     bool        `json:"lost"`
+	TTL      int64       `json:"ttl_ms,string"` // the time that this poll has granted; 0 if it has not renewed
+	Admitted bool        `json:"admitted"`      // the lock item holds the lock
+	Lost     bool        `json:"lost"`          // the lock item has no key in the store
 	Holder   []byte      `json:"holder"`
 	Address  []byte      `json:"address"`
-	From     string      `json:"from"`
+	From     string      `json:"from"` // in a notification: the position at which its events begin
 	Position string      `json:"position"`
 	Revision int64       `json:"revision,string"`
-	Reset    bool        `json:"reset"`
-	More     bool        `json:"more"`
+	Reset    bool        `json:"reset"` // the events begin a new copy of all keys
+	More     bool        `json:"more"`  // another page of events is waiting
 	Events   []wireEvent `json:"events"`
 }
 
+// A wireEvent is etcd's Event.  Its type is empty for a put.
 type wireEvent struct {
 	Type EventType `json:"type"`
 	KV   wireKV    `json:"kv"`
 }
 
+// A wireKV is etcd's KeyValue.
 type wireKV struct {
 	Key            []byte `json:"key"`
 	Value          []byte `json:"value"`
@@ -123,18 +145,19 @@ type wireKV struct {
 	Lease          int64  `json:"lease,string"`
 }
 
+// An itemError is a PollError: the failure of one item in a poll that has succeeded.
 type itemError struct {
-	Code    string `json:"code"`
+	Code    string `json:"code"` // the SQLSTATE
 	Message []byte `json:"message"`
 	Reason  string `json:"reason"`
 }
 
-// asServerError returns what a statement of its own would have raised.
+// asServerError returns the error that pgx would have reported if the item had a statement of its own.
 func (e *itemError) asServerError() error {
 	return &pgconn.PgError{Severity: "ERROR", Code: e.Code, Message: string(e.Message), ConstraintName: e.Reason}
 }
 
-// milliseconds rounds up.
+// milliseconds converts a duration for a request.  It rounds up, so that a TTL is never shorter than was asked.
 func milliseconds(d time.Duration) int64 {
 	return (min(d, forever) + time.Millisecond - 1).Milliseconds()
 }

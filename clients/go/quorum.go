@@ -5,6 +5,12 @@
 // times and for the order of the calls.
 package pgquorum
 
+// This file has the client: its state, its constructors and Close.
+//
+// The client sends everything through the SQL function quorum.poll().  What it holds or waits for is an item
+// (item.go), and a poller (poller.go) sends many items in one statement.  A request without items, such as a
+// transaction, is a call (call.go).  Both end in exchange.go, which borrows a connection from a source (source.go).
+
 import (
 	"context"
 	"crypto/rand"
@@ -20,12 +26,12 @@ import (
 )
 
 const (
-	reply   = 5 * time.Second // for a login or a call
-	grace   = time.Second     // for which a cancelled call waits until the store has forgotten it
-	forever = 100 * 365 * 24 * time.Hour
+	defaultRetryTimeout = 30 * time.Second
+	// closeTimeout is how long a Close waits until its keys are removed from the store.
+	closeTimeout = 5 * time.Second
+	// memberStatementSlots is how many calls and loads run at a time on the client's own connections.
+	memberStatementSlots = 2
 )
-
-var never = time.Now().Add(forever)
 
 // A Client is safe for concurrent use.  Change its fields only before the first call.
 type Client struct {
@@ -38,27 +44,32 @@ type Client struct {
 
 	source   source
 	keyspace keyspace
-	turns    chan struct{} // limits calls and loads, so that a connection is left for renewals
-	life     context.Context
-	end      context.CancelCauseFunc
+	// statementSlots is a semaphore for all statements but the poller's, so that a connection is left for renewals.
+	statementSlots chan struct{}
+	// lifetime ends at Close.  Its cause is the error of all later calls.
+	lifetime    context.Context
+	endLifetime context.CancelCauseFunc
 
-	mutex        sync.Mutex // for the rest, and for all entries
-	loop, loader *loop
-	lastID       uint32
-	seen         int64
+	// mutex protects the fields below, both pollers, and all items.
+	mutex        sync.Mutex
+	poller       *poller
+	loader       *poller // has the watchers that are far behind, and fetches large pages for them
+	lastItemID   uint32
+	seenRevision int64 // of the last response to a poll
 }
 
+// newClient returns a client that still lacks its source.
 func newClient() *Client {
 	host, _ := os.Hostname()
 	c := &Client{
-		Name:    fmt.Sprintf("%s:%d", host, os.Getpid()),
-		Timeout: 30 * time.Second,
-		Logger:  slog.Default(),
-		turns:   make(chan struct{}, 2),
+		Name:           fmt.Sprintf("%s:%d", host, os.Getpid()),
+		Timeout:        defaultRetryTimeout,
+		Logger:         slog.Default(),
+		statementSlots: make(chan struct{}, memberStatementSlots),
 	}
-	c.keyspace.isForeign = map[*member]bool{}
-	c.life, c.end = context.WithCancelCause(context.Background())
-	c.loop, c.loader = newLoop(c, false), newLoop(c, true)
+	c.lifetime, c.endLifetime = context.WithCancelCause(context.Background())
+	c.poller = newPoller(c)
+	c.loader = newLoader(c)
 	return c
 }
 
@@ -67,75 +78,65 @@ func New(pool *pgxpool.Pool) *Client {
 	c := newClient()
 	c.source = &poolSource{pool: pool}
 	if pool == nil {
-		c.end(errors.New("the client has no pool"))
-	} else {
-		c.turns = make(chan struct{}, max(1, pool.Stat().MaxConns()-1))
+		c.endLifetime(errors.New("the client has no pool"))
+		return c
 	}
+	slots := max(1, pool.Stat().MaxConns()-1)
+	c.statementSlots = make(chan struct{}, slots)
 	return c
 }
 
 // Open returns a client for members or proxies, each given as host, host:port, URL or connection string.
-// Without any, it uses PGHOST and so on.  The client connects at its first call.
+// Without any, it uses PGHOST and so on.  The client connects at its first call, so Open fails only if it
+// cannot parse a member.
 func Open(members ...string) (*Client, error) {
-	list, err := parseMembers(members)
+	given, err := parseMembers(members)
 	if err != nil {
 		return nil, err
 	}
 	c := newClient()
-	c.source = &memberSource{list: list, current: list[0], notify: c.loop.notify, freed: make(chan struct{})}
+	c.source = newMemberSource(given, c.poller.onNotification)
 	return c, nil
 }
 
 // Close ends all background work, and removes the client's waiters, registrations and confirmations.  It waits
 // at most five seconds for that.  A lock that is held counts as lost, and is released when its work has ended.
 func (c *Client) Close() {
-	c.end(fmt.Errorf("the client is %w", ErrClosed))
-	var leaving []*entry
-	c.locked(func() {
-		for _, e := range slices.Concat(c.loop.entries, c.loader.entries) {
-			if !e.working || e.Leave {
-				e.leave()
-				leaving = append(leaving, e)
+	c.endLifetime(fmt.Errorf("the client is %w", ErrClosed))
+
+	var leaving []*item
+	c.withMutex(func() {
+		for _, it := range slices.Concat(c.poller.items, c.loader.items) {
+			protectsWork := it.working && !it.Leave
+			if !protectsWork {
+				it.leave()
+				leaving = append(leaving, it)
 			}
 		}
 	})
-	until := time.Now().Add(reply)
-	for _, e := range leaving {
-		e.awaitEnd(time.Until(until))
+
+	giveUpAt := time.Now().Add(closeTimeout)
+	for _, it := range leaving {
+		it.awaitEnd(time.Until(giveUpAt))
 	}
 	c.source.close()
 }
 
-func (c *Client) locked(f func()) {
+// withMutex calls f with the client's mutex held.
+func (c *Client) withMutex(f func()) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	f()
 }
 
-func (c *Client) uniqueName() string { return c.Name + "#" + rand.Text()[:16] }
-
-// within returns a context that also ends with another one.
-func within(ctx, other context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
-	if other.Err() != nil {
-		cancel(context.Cause(other))
-	}
-	return ctx, func() { stop(); cancel(nil) }
+// withoutMutex releases the client's mutex, which the caller holds, for as long as f runs.
+func (c *Client) withoutMutex(f func()) {
+	c.mutex.Unlock()
+	defer c.mutex.Lock()
+	f()
 }
 
-// sleep returns false if the context has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
+// uniqueName returns the client's name with a random suffix, to identify one acquisition or registration.
+func (c *Client) uniqueName() string {
+	return c.Name + "#" + rand.Text()[:16]
 }

@@ -1,39 +1,88 @@
+// The SQL statement that carries a request.
+//
+// The setting quorum.prefix decides which key a name means, and can differ between sessions.  The statement
+// compares it with the client's prefix in plain SQL, so that the check works with servers of all releases.
+
 package pgquorum
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"fmt"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// The statement of a request compares the prefix itself, so that servers of all releases obey.
 const (
-	// the session's prefix, in hexadecimal so that no encoding changes it
+	// prefixSQL is a FROM item with the session's prefix, in hexadecimal so that no encoding changes it.
 	prefixSQL = `pg_catalog.encode(pg_catalog.convert_to(pg_catalog.replace(
     coalesce(pg_catalog.current_setting('quorum.prefix', true), ''), '{database}', pg_catalog.current_database()),
     'SQL_ASCII'), 'hex') AS prefix`
-	// Under another prefix than the client's, the request is empty.
+	// requestSQL is the request $1, or an empty one if the session's prefix is not $2.  NULL accepts any prefix.
 	requestSQL = "CASE WHEN prefix <> $2::pg_catalog.text THEN '{}' ELSE $1::pg_catalog.text END"
 	pollSQL    = "SELECT quorum.poll(" + requestSQL + "), prefix FROM " + prefixSQL
 )
 
-// A row is the result of the statement.
-type row struct {
-	answer []byte
-	prefix string
+// A resultRow is the only row of pollSQL or of the fallback script.
+type resultRow struct {
+	responseJSON []byte
+	prefix       string // the session's, in hexadecimal
 }
 
-func rowOf(columns [][]byte) row { return row{bytes.Clone(columns[0]), string(columns[1])} }
+// newResultRow copies the raw columns, whose memory pgx uses again.
+func newResultRow(columns [][]byte) resultRow {
+	return resultRow{responseJSON: bytes.Clone(columns[0]), prefix: string(columns[1])}
+}
 
-// check returns an error, as the driver would, if the session has left the request out.
-func (r row) check(prefix *string) error {
-	if prefix == nil || r.prefix == *prefix {
+// runStatement sends a request by quorum.poll(), or by the fallback script where that function is missing or
+// denied.  prefix is the client's, or nil in the handshake.  Errors are those of pgx.
+//
+// A transaction never uses the script, which would put its values into a text that the server may log.
+func runStatement(
+	ctx context.Context, borrowed borrowedConn, requestJSON string, prefix *string, isTxn bool,
+) (resultRow, error) {
+	if isTxn {
+		return runPoll(ctx, borrowed, requestJSON, prefix)
+	}
+	if !borrowed.member.needsFallback.Load() {
+		row, err := runPoll(ctx, borrowed, requestJSON, prefix)
+		if !isPollUnavailable(sqlState(err)) {
+			return row, err
+		}
+	}
+	return runFallback(ctx, borrowed.conn, requestJSON, prefix)
+}
+
+// runPoll runs pollSQL.
+func runPoll(ctx context.Context, borrowed borrowedConn, requestJSON string, prefix *string) (resultRow, error) {
+	mode := pgx.QueryExecModeExec
+	if borrowed.direct {
+		mode = pgx.QueryExecModeCacheStatement
+	}
+	rows, _ := borrowed.conn.Query(ctx, pollSQL, mode, requestJSON, prefix) // rows.Err() repeats the error
+	var row resultRow
+	for rows.Next() {
+		// Raw values bypass the codecs that the application may have registered.
+		row = newResultRow(rows.RawValues())
+	}
+	return row, rows.Err()
+}
+
+// checkPrefix returns an error if the session has another prefix than the client, and so has not executed the
+// request.  The error looks as if the server had raised it.
+func (row resultRow) checkPrefix(clientPrefix *string) error {
+	if clientPrefix == nil || row.prefix == *clientPrefix {
 		return nil
 	}
-	found, _ := hex.DecodeString(r.prefix)
-	own, _ := hex.DecodeString(*prefix)
-	message := fmt.Sprintf("quorum.prefix is %q on this server, but the client began with %q", found, own)
-	return &pgconn.PgError{Severity: "ERROR", Code: "55000", Message: message, ConstraintName: "prefix_mismatch"}
+	found, _ := hex.DecodeString(row.prefix)
+	expected, _ := hex.DecodeString(*clientPrefix)
+	message := fmt.Sprintf("quorum.prefix is %q on this server, but the client began with %q", found, expected)
+	return &pgconn.PgError{
+		Severity:       "ERROR",
+		Code:           objectNotInPrerequisiteState,
+		Message:        message,
+		ConstraintName: "prefix_mismatch",
+	}
 }

@@ -1,3 +1,5 @@
+// Watches, which buffer the changes of a key or a prefix until the application reads them.
+
 package pgquorum
 
 import (
@@ -6,15 +8,16 @@ import (
 	"fmt"
 )
 
-// A watch fetches no more while so much is unread.
+// While so much is unread, a watch is paused, and further events wait in the store.
 const (
-	mostUnread      = 1000
-	mostUnreadBytes = 4 << 20
+	maxUnreadEvents = 1000
+	maxUnreadBytes  = 4 << 20
 )
 
 // An EventType says what has happened to a key.
 type EventType string
 
+// The types of events
 const (
 	EventPut    EventType = "PUT"
 	EventDelete EventType = "DELETE"
@@ -29,84 +32,110 @@ type Event struct {
 
 // A Watch yields each change once and in order.  It is safe for concurrent use.
 type Watch struct {
-	follower
-	unread   []Event
-	bytes    int
-	complete int64 // all events up to this revision have arrived
-	err      error // comes after the unread events
+	watcher
+
+	// These need stateMutex.
+	unread           []Event
+	unreadBytes      int   // of their keys and values
+	receivedRevision int64 // all events up to this revision have arrived
+	finalErr         error // Next returns it after the unread events
 }
 
 // Watch returns a watch of all changes of a key from now until Close.  ctx limits only this call.
+// It fails with an [*Error], which is also [ErrHistoryLost] if the revision of [Since] was compacted.
 func (c *Client) Watch(ctx context.Context, key string, opts ...Option) (*Watch, error) {
-	w, o := &Watch{}, collect(opts)
-	what := item{Watch: &watchItem{Key: []byte(key), Prefix: o.prefix, Since: o.since}}
-	if err := w.follow(ctx, c, what, w.update, w.failed); err != nil {
-		return nil, watchError(err)
+	o := applyOptions(opts)
+	w := &Watch{}
+	what := itemRequest{Watch: &watchRequest{Key: []byte(key), Prefix: o.prefix, Since: o.since}}
+	if err := w.start(ctx, c, what, w.applyAnswer, w.onError); err != nil {
+		return nil, wrapHistoryLost(err)
 	}
 	return w, nil
 }
 
 // Next waits for an event.  None is lost if ctx ends.  Any other error is final, such as [ErrHistoryLost].
 func (w *Watch) Next(ctx context.Context) (event Event, err error) {
-	var resume bool
-	waitErr := w.await(ctx, func() bool {
-		w.mutex.Lock()
-		defer w.mutex.Unlock()
-		if ctx.Err() != nil || w.life.Err() != nil {
-			return false
+	mustResume := false
+	waitErr := w.waitUntil(ctx, func() bool {
+		w.stateMutex.Lock()
+		defer w.stateMutex.Unlock()
+		if ctx.Err() != nil || w.lifetime.Err() != nil {
+			return false // waitUntil returns the cause, and the event stays unread
 		}
 		if len(w.unread) == 0 {
-			err = w.err
+			err = w.finalErr
 			return err != nil
 		}
-		wasFull := w.full()
-		event, w.unread[0] = w.unread[0], Event{}
-		w.unread, w.bytes = w.unread[1:], w.bytes-len(event.Key)-len(event.Value)
-		resume = wasFull && !w.full()
+		wasFull := w.isFull()
+		event = w.takeEvent()
+		mustResume = wasFull && !w.isFull()
 		return true
 	})
-	if resume {
-		w.entry.client.locked(w.entry.resume)
+	// The client's mutex must not be taken while stateMutex is held.
+	if mustResume {
+		w.item.client.withMutex(w.item.resume)
 	}
 	return event, cmp.Or(waitErr, err)
 }
 
 // Revision is the one up to which Next has returned all events.  Pass it to [Since] to go on in another watch.
 func (w *Watch) Revision() int64 {
-	w.mutex.RLock()
-	defer w.mutex.RUnlock()
+	w.stateMutex.RLock()
+	defer w.stateMutex.RUnlock()
 	if len(w.unread) > 0 {
 		return w.unread[0].Revision - 1
 	}
-	return w.complete
+	return w.receivedRevision
 }
 
 // Close makes Next return [ErrClosed].
 func (w *Watch) Close() { w.stop("watch") }
 
-func (w *Watch) full() bool { return len(w.unread) >= mostUnread || w.bytes >= mostUnreadBytes }
+// isFull needs stateMutex.
+func (w *Watch) isFull() bool {
+	return len(w.unread) >= maxUnreadEvents || w.unreadBytes >= maxUnreadBytes
+}
 
-func (w *Watch) update(a *answer) bool {
-	for _, event := range a.Events {
-		kv := event.KV
-		w.unread = append(w.unread, Event{cmp.Or(event.Type, EventPut), string(kv.Key), string(kv.Value), kv.ModRevision})
-		w.bytes += len(kv.Key) + len(kv.Value)
+// takeEvent removes the oldest unread event, of which there must be one.  It needs stateMutex.
+func (w *Watch) takeEvent() Event {
+	event := w.unread[0]
+	w.unread[0] = Event{} // or the slice's array would keep its strings in memory
+	w.unread = w.unread[1:]
+	w.unreadBytes -= len(event.Key) + len(event.Value)
+	assert(w.unreadBytes >= 0, "a watch has counted the bytes of each unread event")
+	return event
+}
+
+// applyAnswer is called with the client's mutex and stateMutex.
+func (w *Watch) applyAnswer(a *answer) (changed bool) {
+	for _, received := range a.Events {
+		event := Event{
+			Type:     cmp.Or(received.Type, EventPut),
+			Key:      string(received.KV.Key),
+			Value:    string(received.KV.Value),
+			Revision: received.KV.ModRevision,
+		}
+		w.unread = append(w.unread, event)
+		w.unreadBytes += len(event.Key) + len(event.Value)
 	}
-	w.complete, w.entry.paused = a.Revision, w.full()
-	w.entry.begin()
+	w.receivedRevision = a.Revision
+	w.item.paused = w.isFull()
+	w.item.markStarted()
 	return len(a.Events) > 0
 }
 
-func (w *Watch) failed(err error) {
-	w.entry.end()
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	w.err = watchError(err)
-	w.announce()
+// onError ends the watch, which must not go on with a gap.  It is called with the client's mutex.
+func (w *Watch) onError(err error) {
+	w.item.end()
+	w.stateMutex.Lock()
+	defer w.stateMutex.Unlock()
+	w.finalErr = wrapHistoryLost(err)
+	w.wakeReaders()
 }
 
-func watchError(err error) error {
-	if sqlState(err) == "72000" {
+// wrapHistoryLost makes the server's error for a history that is gone an ErrHistoryLost too.
+func wrapHistoryLost(err error) error {
+	if sqlState(err) == snapshotTooOld {
 		return fmt.Errorf("%w: %w", ErrHistoryLost, err)
 	}
 	return err
