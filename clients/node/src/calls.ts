@@ -1,227 +1,316 @@
-// The statement, its time limit, and the repetition of plain calls.
+// Sends requests. A poll, which has items, is tried once, and poller.ts decides what follows a
+// failure. A call, that is a transaction or once(), is repeated here as far as that is safe.
 
+import assert from 'node:assert';
 import { randomBytes } from 'node:crypto';
 import type { ClientBase } from 'pg';
-import { type Loan, PROMPT, REPLY, type Source, within } from './source';
-import { classify, QuorumError, Silence, sqlstate, withOutcome } from './errors';
+import {
+    classifyFailure,
+    closedError,
+    isPollUnavailable,
+    QuorumError,
+    ResponseTimeout,
+    withMaybeExecuted,
+} from './errors';
 import { Keyspace } from './keyspace';
-import type { Reply } from './protocol';
-import { checkPrefix, type Row, script, STATEMENT } from './statement';
-import { Condition, follow, LONGEST_TIMER, sleep, unless } from './waiting';
+import type { PollResponse } from './protocol';
+import {
+    type BorrowedConnection,
+    type Outcome,
+    RESPONSE_TIMEOUT,
+    type Source,
+    withTimeout,
+} from './source';
+import { checkPrefix, type ResultRow, runFallback, runPoll } from './statement';
+import { abortable, Condition, linkedController, sleep } from './waiting';
 
-/** The result is ASCII text, in binary too. The pool's parsers and its limit are meant for the application's queries. */
-const POLL = {
-    text: STATEMENT,
-    rowMode: 'array' as const,
-    types: { getTypeParser: () => String },
-    query_timeout: LONGEST_TIMER,
-};
+/** The response timeout of a call that writes, in milliseconds */
+const WRITE_TIMEOUT = 5000;
+/** No data arrives while a request is uploaded, so each so many bytes get one more timeout. */
+const UPLOAD_BYTES_PER_TIMEOUT = 250_000;
+const MAX_TIMEOUT_FACTOR = 4;
+/** A response lowers the timeouts to no less than this multiple of the time that it took. */
+const TIMEOUT_MARGIN = 4;
+const BACKOFF_PER_FAILURE = 50;
+const MAX_BACKOFF = 500;
 
-/** Nothing is heard while a request is on its way, so it gets its limit once more for so many bytes. */
-const UPLOAD = 250_000;
-const MOST_SLOWNESS = 4;
+/** A 'poll' is the poller's own, and urgent. A 'side poll' is the loader's or the renewer's. */
+export type RequestKind = 'poll' | 'side poll' | 'call';
 
-type Sender = 'loop' | 'apart' | 'call';
-type Request = (loan: Loan) => object | undefined;
+/** Returns the fields of a request once there is a connection, or undefined to send nothing. */
+type RequestBuilder = (connection: BorrowedConnection) => object | undefined;
 
+/** What a call does to the store. An idempotent write can be repeated with the same result. */
+export type Effect = 'read only' | 'idempotent write' | 'at most once write';
+
+/** A call, across its attempts */
+interface Call {
+    readonly fields: object;
+    readonly effect: Effect;
+    readonly giveUpAt: number;
+    /** Is aborted when the call is cancelled or the client is closed */
+    readonly signal: AbortSignal;
+    /** The attempts that were sent, less those that are known not to have been executed */
+    possibleExecutions: number;
+}
+
+/** Returns a random delay for the attempt after so many failures in a row; 0 after the first. */
 export function backoff(failures: number): number {
-    return Math.min(50 * (failures - 1), 500) * (1 + Math.random());
+    const delay = Math.min(BACKOFF_PER_FAILURE * (failures - 1), MAX_BACKOFF);
+    return delay * (1 + Math.random());
 }
 
-export function closedError(): QuorumError {
-    return Object.assign(new QuorumError('the client is closed'), { maybeExecuted: true });
-}
-
+/** Sends the requests of one client, and has the state that all parts of the client share. */
 export class Caller {
-    readonly closing = follow();
-    private statements = follow();
-    /** Doubles with each round in which no member answers in time */
-    private slowness = 1;
-    private running = 0;
-    private lacksPoll = false;
-    private readonly turns = { first: new Condition(), later: new Condition() };
-    private outage?: { error: QuorumError; time: number };
-    private readonly keyspace = new Keyspace((error) => this.warn(error));
-    private greeting?: Promise<void>;
+    /** Is aborted when close() begins, with the error for all that it ends */
+    readonly closing = linkedController();
+    /** Ends the statements in flight; is replaced after use */
+    private statements = linkedController();
 
+    private readonly keyspace = new Keyspace((error) => this.warn(error));
+    private handshakeInFlight?: Promise<void>;
+    /** Whether the last response came from the fallback script */
+    private needsFallback = false;
+    /** Multiplies all timeouts. It doubles whenever each server has timed out once. */
+    private timeoutFactor = 1;
+    /** The last call that has given up in an outage, until there is a response again */
+    private outage?: { error: QuorumError; gaveUpAt: number };
+
+    private usedSlots = 0;
+    private readonly slotWaiters = { high: new Condition(), low: new Condition() };
+
+    /** @param retryTimeout for how many milliseconds calls try in an outage */
     constructor(
         readonly source: Source,
         readonly name: string,
-        readonly patience: number,
+        readonly retryTimeout: number,
         private readonly onError: (error: Error) => void,
     ) {
-        source.onReplaced = () => this.keyspace.forgetCluster();
+        source.onClusterReplaced = () => this.keyspace.forgetCluster();
     }
 
+    /** Returns the client's name with a random suffix, for one acquisition or registration. */
     uniqueName(): string {
         return `${this.name}#${randomBytes(8).toString('hex')}`;
     }
 
-    /** A handler that throws must not end the renewals. */
+    /** Passes an error to the application's handler; later, so that its throw ends no renewal. */
     warn(error: Error): void {
         queueMicrotask(() => this.onError(error));
     }
 
-    /** Try once. The request is made when there is a connection for it, and may be none by then. */
-    async send(limit: number, sender: Sender, request: Request): Promise<Reply> {
+    /**
+     * Tries a request once, after the handshake. Returns its response, or an empty one if the
+     * builder has chosen to send nothing. Throws what classifyFailure() returns.
+     */
+    async send(timeout: number, kind: RequestKind, build: RequestBuilder): Promise<PollResponse> {
         if (this.keyspace.prefix === undefined) {
-            this.greeting ??= this.greet();
-            await this.greeting;
+            // All requests wait for one handshake, and share its failure.
+            this.handshakeInFlight ??= this.handshake();
+            await this.handshakeInFlight;
         }
-        return await this.exchange(limit, sender, request);
+        return await this.exchange(timeout, kind, build);
     }
 
-    /** An empty poll, whose reply gives the client its keyspace. The other requests wait, and share its failure. */
-    private async greet(): Promise<void> {
+    /**
+     * Sends a call until it gets a response, and returns that. Throws the reason of `cancel`, or a
+     * QuorumError when the failure is final or the client is closed. The statement of a cancelled
+     * call runs on, because others need its connection afterwards.
+     */
+    async call(fields: object, effect: Effect, cancel?: AbortSignal): Promise<PollResponse> {
+        const giveUpAt = performance.now() + this.retryTimeout;
+        const controller = linkedController(this.closing.signal, cancel);
+        const { signal } = controller;
+        const call: Call = { fields, effect, giveUpAt, signal, possibleExecutions: 0 };
         try {
-            await this.exchange(PROMPT, 'loop', ({ direct }) => ({ items: [], ...direct }));
-            this.source.spread?.();
+            signal.throwIfAborted();
+            const response = this.withStatementSlot(signal, 'low', () => this.repeatCall(call));
+            return await abortable(response, signal);
         } catch (error) {
-            throw withOutcome(error, false);
+            cancel?.throwIfAborted();
+            const maybeExecuted = effect !== 'read only' && call.possibleExecutions > 0;
+            throw withMaybeExecuted(error, maybeExecuted);
         } finally {
-            this.greeting = undefined;
+            controller.abort(null); // null saves the cost of making an error
         }
     }
 
-    private async exchange(limit: number, sender: Sender, request: Request): Promise<Reply> {
-        const { signal } = this.statements;
-        let loan: Loan | undefined;
-        let outcome: Reply | Error = {};
-        try {
-            loan = await this.source.borrow(signal, this.slowness, sender === 'loop');
-            const fields = request(loan);
-            if (!fields) return {};
-            const cluster = { cluster: loan.cluster, ...this.keyspace.cluster };
-            const learned = loan.cluster ? true : undefined;
-            const json = JSON.stringify({ ...fields, ...cluster, learned, checks_prefix: true });
-            const sent = performance.now();
-            const query = this.query(loan.client, json, 'txn' in fields);
-            const [text, prefix] = await within(
-                limit * this.slowness * (1 + json.length / UPLOAD),
-                signal,
-                query,
-                loan.client,
-            );
-            checkPrefix(prefix, this.keyspace.prefix);
-            const reply = JSON.parse(text) as Reply;
-            this.keyspace.answered(cluster, reply, prefix);
-            this.slowness = Math.max(
-                1,
-                Math.min(this.slowness, (4 * (performance.now() - sent)) / PROMPT),
-            );
-            this.outage = undefined;
-            this.lacksPoll = !!reply.fallback;
-            return (outcome = reply);
-        } catch (cause) {
-            outcome = classify(cause, sender === 'call' ? 'call' : 'poll');
-            if (outcome.cause instanceof Silence)
-                this.slowness = Math.min(
-                    this.slowness * 2 ** (1 / this.source.servers),
-                    MOST_SLOWNESS,
-                );
-            throw outcome;
-        } finally {
-            loan?.end(outcome);
-        }
-    }
-
-    /** The values of a txn stay out of a statement's text, which the server may log. */
-    private async query(client: ClientBase, json: string, isTxn: boolean): Promise<Row> {
-        const { prefix } = this.keyspace;
-        const fallBack = async () =>
-            [await client.query<Row>({ ...POLL, text: script(json, prefix) })].flat().at(-1)!;
-        const { rows } =
-            this.lacksPoll && !isTxn
-                ? await fallBack()
-                : await client
-                      .query<Row>({ ...POLL, values: [json, prefix] })
-                      .catch((error: unknown) => {
-                          if (isTxn || !['42883', '42501'].includes(sqlstate(error) ?? ''))
-                              throw error;
-                          return fallBack();
-                      });
-        return rows[0];
-    }
-
-    /** Statements beside the loop take turns, so that a connection is always left for the renewals. */
-    async inTurn<T>(
+    /**
+     * Runs an action when a statement slot is free. All statements but the poller's own need one,
+     * so that a connection is always left for renewals. Throws the reason of the signal if that
+     * ends the wait, or the error of the action.
+     */
+    async withStatementSlot<T>(
         signal: AbortSignal | undefined,
-        rank: 'first' | 'later',
+        priority: 'high' | 'low',
         action: () => Promise<T>,
     ): Promise<T> {
-        if (this.running < this.source.spare) this.running++;
-        else await this.turns[rank].wait(signal);
+        if (this.usedSlots < this.source.statementSlots) {
+            this.usedSlots++;
+        } else {
+            await this.slotWaiters[priority].wait(signal);
+        }
         try {
             return await action();
         } finally {
-            if (!this.turns.first.wakeOne() && !this.turns.later.wakeOne()) this.running--;
+            this.releaseStatementSlot();
         }
     }
 
-    /** Transient errors are borne until that time, and until each member has had its turn. */
-    isFinal(error: unknown, until: number, failures: number): boolean {
-        return (
-            !(error instanceof QuorumError && error.transient) ||
-            (performance.now() >= until && failures > this.source.servers)
-        );
+    /**
+     * Returns whether to give up after so many failures, of which this was the last. Transient
+     * errors are borne until `giveUpAt`, and in any case until each server has had an attempt.
+     */
+    isFinal(error: unknown, giveUpAt: number, failures: number): boolean {
+        const isTransient = error instanceof QuorumError && error.transient;
+        if (!isTransient) return true;
+        return performance.now() >= giveUpAt && failures > this.source.serverCount;
     }
 
-    /** A plain call. If it is cancelled, its statement runs on, because others need the connection. */
-    async call(
-        request: object,
-        effect: 'none' | 'repeatable' | 'write',
-        cancel?: AbortSignal,
-    ): Promise<Reply> {
-        const until = performance.now() + this.patience;
-        const stop = follow(this.closing.signal, cancel);
-        const { signal } = stop;
-        let unanswered = 0;
-        const depart = ({ direct }: Loan) => {
-            if (signal.aborted) return undefined;
-            unanswered++;
-            return { ...request, ...direct };
-        };
-        const repeat = async () => {
-            // The calls ahead of this one have tried for all of its time.
-            if (this.outage && this.outage.time > until) throw this.outage.error;
-            for (let failures = 1; ; failures++) {
-                const before = unanswered;
-                try {
-                    return await this.send(effect === 'none' ? PROMPT : REPLY, 'call', depart);
-                } catch (error) {
-                    if (
-                        !(error instanceof QuorumError) ||
-                        signal.aborted ||
-                        (error.maybeExecuted && effect === 'write')
-                    )
-                        throw error;
-                    if (!error.maybeExecuted) unanswered = before;
-                    if (this.isFinal(error, until, failures)) {
-                        this.outage = error.transient
-                            ? { error, time: performance.now() }
-                            : undefined;
-                        throw error;
-                    }
-                    this.warn(error);
-                }
-                await sleep(backoff(failures), signal);
-            }
-        };
-        try {
-            signal.throwIfAborted();
-            return await unless(signal, this.inTurn(signal, 'later', repeat));
-        } catch (error) {
-            cancel?.throwIfAborted();
-            throw withOutcome(error, effect !== 'none' && unanswered > 0);
-        } finally {
-            stop.abort(null);
-        }
-    }
-
-    /** End all statements and close all connections. Later statements open new ones. */
-    hangUp(): void {
+    /** Ends all statements, and closes all connections. Later statements open new ones. */
+    disconnect(): void {
         this.statements.abort(closedError());
-        this.statements = follow();
+        this.statements = linkedController();
         this.source.closeIdle();
+    }
+
+    /** Hands the slot to the next waiter, if there is one. It then stays counted as used. */
+    private releaseStatementSlot(): void {
+        assert(this.usedSlots > 0, 'only a slot that is in use is released');
+        for (const waiters of [this.slotWaiters.high, this.slotWaiters.low]) {
+            const handedOver = waiters.wakeOne();
+            if (handedOver) return;
+        }
+        this.usedSlots--;
+    }
+
+    /** Makes the attempts of a call, which has a statement slot. */
+    private async repeatCall(call: Call): Promise<PollResponse> {
+        const { effect, giveUpAt, signal } = call;
+        // If the calls ahead of this one have failed for all of its time, it need not try itself.
+        if (this.outage && this.outage.gaveUpAt > giveUpAt) throw this.outage.error;
+
+        const timeout = effect === 'read only' ? RESPONSE_TIMEOUT : WRITE_TIMEOUT;
+        const build: RequestBuilder = ({ directFields }) => {
+            if (signal.aborted) return undefined;
+            call.possibleExecutions++;
+            return { ...call.fields, ...directFields };
+        };
+        for (let failures = 1; ; failures++) {
+            const executionsBefore = call.possibleExecutions;
+            try {
+                return await this.send(timeout, 'call', build);
+            } catch (error) {
+                if (!(error instanceof QuorumError) || signal.aborted) throw error;
+                if (error.maybeExecuted && effect === 'at most once write') throw error;
+                if (!error.maybeExecuted) call.possibleExecutions = executionsBefore;
+
+                if (this.isFinal(error, giveUpAt, failures)) {
+                    const gaveUpAt = performance.now();
+                    this.outage = error.transient ? { error, gaveUpAt } : undefined;
+                    throw error;
+                }
+                this.warn(error);
+            }
+            await sleep(backoff(failures), signal);
+        }
+    }
+
+    /** Sends an empty poll, whose response gives the client its keyspace. */
+    private async handshake(): Promise<void> {
+        try {
+            const build: RequestBuilder = ({ directFields }) => ({ items: [], ...directFields });
+            await this.exchange(RESPONSE_TIMEOUT, 'poll', build);
+            this.source.randomize?.();
+        } catch (error) {
+            // The requests that share this failure were not sent.
+            throw withMaybeExecuted(error, false);
+        } finally {
+            this.handshakeInFlight = undefined;
+        }
+    }
+
+    /** Borrows a connection, sends a request on it, and tells the source the outcome. */
+    private async exchange(
+        timeout: number,
+        kind: RequestKind,
+        build: RequestBuilder,
+    ): Promise<PollResponse> {
+        const { signal } = this.statements;
+        let connection: BorrowedConnection | undefined;
+        let outcome: Outcome = {};
+        try {
+            connection = await this.source.borrow(signal, this.timeoutFactor, kind === 'poll');
+            const fields = build(connection);
+            if (fields) outcome = await this.sendOn(connection, fields, timeout, signal);
+            return outcome;
+        } catch (cause) {
+            outcome = classifyFailure(cause, kind === 'call' ? 'call' : 'poll');
+            if (outcome.cause instanceof ResponseTimeout) this.raiseTimeouts();
+            throw outcome;
+        } finally {
+            connection?.release(outcome);
+        }
+    }
+
+    /** Binds a request to the keyspace, sends it, and learns from its response. */
+    private async sendOn(
+        { client, learnedCluster }: BorrowedConnection,
+        fields: object,
+        timeout: number,
+        signal: AbortSignal,
+    ): Promise<PollResponse> {
+        const clusterFields = { cluster: learnedCluster, ...this.keyspace.cluster };
+        const requestJson = JSON.stringify({
+            ...fields,
+            ...clusterFields,
+            learned: learnedCluster ? true : undefined, // for the fallback script
+            checks_prefix: true,
+        });
+        const uploadFactor = 1 + requestJson.length / UPLOAD_BYTES_PER_TIMEOUT;
+        const fullTimeout = timeout * this.timeoutFactor * uploadFactor;
+
+        const sentAt = performance.now();
+        const row = this.runStatement(client, requestJson, 'txn' in fields);
+        const [responseJson, sessionPrefix] = await withTimeout(row, fullTimeout, signal, client);
+        checkPrefix(sessionPrefix, this.keyspace.prefix);
+        const response = JSON.parse(responseJson) as PollResponse;
+
+        this.keyspace.recordResponse(clusterFields, response, sessionPrefix);
+        this.lowerTimeouts(performance.now() - sentAt);
+        this.outage = undefined;
+        this.needsFallback = response.fallback ?? false;
+        return response;
+    }
+
+    /** Uses quorum.poll(), or the fallback script where that function is missing or denied. */
+    private async runStatement(
+        client: ClientBase,
+        requestJson: string,
+        isTxn: boolean,
+    ): Promise<ResultRow> {
+        const { prefix } = this.keyspace;
+        // The script would put the values of a transaction into a text that the server may log.
+        if (isTxn) return await runPoll(client, requestJson, prefix);
+
+        if (!this.needsFallback) {
+            try {
+                return await runPoll(client, requestJson, prefix);
+            } catch (error) {
+                if (!isPollUnavailable(error)) throw error;
+            }
+        }
+        return await runFallback(client, requestJson, prefix);
+    }
+
+    /** If no server answers in time, the cause is more likely a slow link than dead servers. */
+    private raiseTimeouts(): void {
+        const growth = 2 ** (1 / this.source.serverCount);
+        this.timeoutFactor = Math.min(this.timeoutFactor * growth, MAX_TIMEOUT_FACTOR);
+    }
+
+    private lowerTimeouts(responseTime: number): void {
+        const sufficientFactor = (TIMEOUT_MARGIN * responseTime) / RESPONSE_TIMEOUT;
+        this.timeoutFactor = Math.max(1, Math.min(this.timeoutFactor, sufficientFactor));
     }
 }

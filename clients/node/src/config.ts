@@ -1,11 +1,15 @@
-// A map that follows the keys below a prefix.
+// Configurations: local copies of the keys below a prefix, which follow the store.
+//
+// The server sends all keys at first, and then their changes. Either can take several pages, and
+// the application sees them only after the last page, so that each snapshot is the state at one
+// revision.
 
 import { isUtf8 } from 'node:buffer';
-import { Follower } from './follower';
-import { LeasedKey } from './key';
-import type { Loop } from './loop';
-import { type Answer, decode, encode } from './protocol';
+import { LeasedKey } from './leased-key';
+import type { Poller } from './poller';
+import { type Answer, decode, encode, type WireEvent } from './protocol';
 import { type CallOptions, type Closing, ignore, onAbort } from './waiting';
+import { Watcher } from './watcher';
 
 const CONFIRMATION_TTL = 30_000;
 
@@ -19,53 +23,60 @@ export interface ConfigOptions extends CallOptions {
     confirm?: string;
 }
 
-function text(bytes: Buffer): string | undefined {
+/** What the pages have brought since the last complete state */
+interface PendingChanges {
+    /** Whether they have all keys, and so replace the old ones */
+    replacesAll: boolean;
+    /** The new value of each key, or undefined for one that is gone */
+    values: Map<string, string | undefined>;
+}
+
+/** Returns undefined for bytes that are not UTF-8. Such a key or value counts as absent. */
+function textOf(bytes: Buffer): string | undefined {
     return isUtf8(bytes) ? bytes.toString() : undefined;
 }
 
-function isSame(a: Snapshot, b: Snapshot): boolean {
-    return a === b || (a.size === b.size && [...a].every(([key, value]) => b.get(key) === value));
+function haveSameContent(a: Snapshot, b: Snapshot): boolean {
+    if (a === b) return true;
+    return a.size === b.size && [...a].every(([key, value]) => b.get(key) === value);
 }
 
+/** A map that follows the keys below a prefix. Reads of it use no network. */
 export class Config {
     /** Is changed in place, so that the cost of a change does not depend on the number of keys */
-    private readonly current = Object.assign(new Map<string, string>(), { revision: 0n });
-    private copy?: Snapshot;
-    /** The changes up to the next state, while its pages arrive */
-    private pending?: { reset?: boolean; changes: Map<string, string | undefined> };
-    private readonly follower: Follower;
+    private readonly current = new Map<string, string>();
+    private currentRevision = 0n;
+    /** A copy of the current state, if snapshot() was called since the last change */
+    private cachedSnapshot?: Snapshot;
+    private pending?: PendingChanges;
+
+    private readonly watcher: Watcher;
+    /** A key with the current revision as its value; only with the option `confirm` */
     private confirmation?: LeasedKey;
-    private detach = ignore;
-    private closed?: Promise<void>;
+    private confirmationRemoved?: Promise<void>;
+    private stopListeningToClient = ignore;
 
     private constructor(
-        loop: Loop,
+        poller: Poller,
         private readonly prefix: string,
     ) {
-        const watch = { key: encode('prefix', prefix), prefix: true, latest: true };
-        this.follower = new Follower(loop, 'state', { watch }, (answer) => this.apply(answer));
+        const fields = { watch: { key: encode('prefix', prefix), prefix: true, latest: true } };
+        this.watcher = new Watcher(poller, 'state', fields, (answer) => this.applyAnswer(answer));
     }
 
-    /** @internal */
+    /**
+     * @internal Returns a configuration that has read all keys, and has confirmed them if asked to.
+     * Throws as Watcher.start() does.
+     */
     static async start(
-        loop: Loop,
+        poller: Poller,
         prefix: string,
         { confirm, signal }: ConfigOptions,
     ): Promise<Config> {
-        const config = new Config(loop, prefix);
+        const config = new Config(poller, prefix);
         try {
-            await config.follower.start(signal);
-            if (confirm) {
-                config.confirmation = new LeasedKey(
-                    loop,
-                    `${confirm}/${loop.caller.name}`,
-                    CONFIRMATION_TTL,
-                    'automatic',
-                );
-                config.detach = onAbort(loop.caller.closing.signal, () => void config.close());
-                config.confirmation.put(String(config.current.revision));
-                await config.confirmation.written(signal);
-            }
+            await config.watcher.start(signal);
+            if (confirm) await config.startConfirmation(poller, confirm, signal);
         } catch (error) {
             void config.close();
             throw error;
@@ -73,70 +84,106 @@ export class Config {
         return config;
     }
 
+    /** Return the value of a key, which lacks the prefix, or undefined if there is none. */
     get(key: string): string | undefined {
         return this.current.get(key);
     }
 
+    /** Return all values. */
     values(): string[] {
         return [...this.current.values()];
     }
 
-    /** All keys at one revision, for a decision that depends on several. The first call after a change copies them. */
+    /**
+     * All keys at one revision, for a decision that depends on several. The first call after a
+     * change copies them.
+     */
     snapshot(): Snapshot {
-        return (this.copy ??= Object.assign(new Map(this.current), { revision: this.revision }));
+        this.cachedSnapshot ??= Object.assign(new Map(this.current), { revision: this.revision });
+        return this.cachedSnapshot;
     }
 
     /** That of the current snapshot */
     get revision(): bigint {
-        return this.current.revision;
+        return this.currentRevision;
     }
 
     /** The map has every change that was committed longer ago than this. */
     get ageMs(): number {
-        return performance.now() - this.follower.verified;
+        return performance.now() - this.watcher.verifiedAt;
     }
 
-    /** Wait until the keys or values differ from those of a snapshot, and return the new one. */
+    /**
+     * Wait until the keys or values differ from those of a snapshot, and return the new one. Throws
+     * a QuorumError if the configuration is closed first.
+     */
     async changed(seen: Snapshot, { signal }: CallOptions = {}): Promise<Snapshot> {
-        while (isSame(seen, this.snapshot())) {
-            const same = this.copy;
-            await this.follower.waitFor(() => this.copy !== same, signal);
+        while (haveSameContent(seen, this.snapshot())) {
+            const compared = this.cachedSnapshot;
+            await this.watcher.waitFor(() => this.cachedSnapshot !== compared, signal);
         }
         return this.snapshot();
     }
 
-    /** Wait until the revision differs from this one, and return it. Unlike changed(), this copies no keys. */
+    /**
+     * Wait until the revision differs from this one, and return it. It throws as changed() does,
+     * but copies no keys.
+     */
     async changedSince(seen: bigint, { signal }: CallOptions = {}): Promise<bigint> {
-        await this.follower.waitFor(() => this.revision !== BigInt(seen), signal);
+        await this.watcher.waitFor(() => this.revision !== BigInt(seen), signal);
         return this.revision;
     }
 
     /** Stop following, and remove the confirmation. The keys stay, and their age grows. */
     close(): Closing {
-        this.detach();
-        this.follower.close('configuration');
-        return Promise.resolve((this.closed ??= this.confirmation?.close())) as Closing;
+        this.stopListeningToClient();
+        this.watcher.close('configuration');
+        this.confirmationRemoved ??= this.confirmation?.close();
+        return Promise.resolve(this.confirmationRemoved) as Closing;
     }
 
-    private apply({ reset, more, revision, events = [] }: Answer): void {
-        if (reset) this.pending = { reset, changes: new Map() };
-        for (const { type, kv } of events) {
-            this.pending ??= { changes: new Map() };
-            const key = text(decode(kv.key).subarray(Buffer.byteLength(this.prefix)));
-            if (key !== undefined)
-                this.pending.changes.set(
-                    key,
-                    type === 'DELETE' ? undefined : text(decode(kv.value)),
-                );
+    private async startConfirmation(
+        poller: Poller,
+        topic: string,
+        signal?: AbortSignal,
+    ): Promise<void> {
+        const { name, closing } = poller.caller;
+        const key = `${topic}/${name}`;
+        this.confirmation = new LeasedKey(poller, key, CONFIRMATION_TTL, 'automatic');
+        this.stopListeningToClient = onAbort(closing.signal, () => void this.close());
+        this.confirmation.put(String(this.currentRevision));
+        await this.confirmation.waitUntilWritten(signal);
+    }
+
+    /** Collects a page, and publishes a new state after the last one. */
+    private applyAnswer({ reset, more, revision, events = [] }: Answer): void {
+        if (reset) this.pending = { replacesAll: true, values: new Map() };
+        for (const event of events) this.collect(event);
+        if (this.pending && !more) this.publish(this.pending, revision!);
+    }
+
+    private collect({ type, kv }: WireEvent): void {
+        this.pending ??= { replacesAll: false, values: new Map() };
+        const prefixLength = Buffer.byteLength(this.prefix);
+        const key = textOf(decode(kv.key).subarray(prefixLength));
+        if (key === undefined) return;
+        const value = type === 'DELETE' ? undefined : textOf(decode(kv.value));
+        this.pending.values.set(key, value);
+    }
+
+    /** Makes the collected pages the current state, and confirms its revision. */
+    private publish(changes: PendingChanges, revision: string): void {
+        if (changes.replacesAll) this.current.clear();
+        for (const [key, value] of changes.values) {
+            if (value === undefined) {
+                this.current.delete(key);
+            } else {
+                this.current.set(key, value);
+            }
         }
-        if (more || !this.pending) return;
-        if (this.pending.reset) this.current.clear();
-        for (const [key, value] of this.pending.changes) {
-            if (value === undefined) this.current.delete(key);
-            else this.current.set(key, value);
-        }
-        this.current.revision = BigInt(revision!);
-        this.pending = this.copy = undefined;
-        this.confirmation?.put(revision!);
+        this.currentRevision = BigInt(revision);
+        this.pending = undefined;
+        this.cachedSnapshot = undefined;
+        this.confirmation?.put(revision);
     }
 }

@@ -1,196 +1,261 @@
-// The client's own connections to members.
+// The source of a client that was given members: it opens, reuses and closes its own connections,
+// and passes on their notifications. members.ts chooses the member for a new connection.
 
-import { Client } from 'pg';
-import { classify, isOtherCluster, QuorumError, sqlstate } from './errors';
+import { Client, type Notification } from 'pg';
+import { classifyFailure, isOtherCluster, QuorumError, SQLSTATE, sqlstate } from './errors';
 import { type Member, Members } from './members';
-import type { Reply } from './protocol';
-import { IDLE, isBroken, type Loan, PROMPT, REPLY, socketOf, type Source, within } from './source';
+import { POLL_CHANNEL, type PollResponse } from './protocol';
+import {
+    type BorrowedConnection,
+    breaksConnection,
+    IDLE_TIMEOUT,
+    LOGIN_TIMEOUT,
+    type Outcome,
+    RESPONSE_TIMEOUT,
+    socketOf,
+    type Source,
+    withTimeout,
+} from './source';
 import { Condition, ignore } from './waiting';
 
-/** Milliseconds that a login is worth: a statement waits so long for a busy connection before it opens another. */
-const LOGIN_COST = 100;
-const RELEARN = 30_000;
+/** Milliseconds for which a statement waits for a busy connection, to save a login */
+const REUSE_TIMEOUT = 100;
+/** Milliseconds after which a connection asks for the list of members again */
+const MEMBER_LIST_INTERVAL = 30_000;
+/**
+ * The idle timeout on a member that is nearly full. It is not 0, so that a statement that is ready
+ * to go needs no new login.
+ */
+const HANG_UP_TIMEOUT = 5;
 
 interface Connection {
+    /** The driver has the backend's pid in a property that its types leave out. */
     client: Client & { processID?: number };
     member: Member;
     state: 'opening' | 'busy' | 'idle';
-    learnedAt: number;
-    timer?: NodeJS.Timeout;
+    /** When a response on it last had the list of members */
+    memberListAt: number;
+    idleTimer?: NodeJS.Timeout;
 }
 
-export class OwnConnections implements Source {
-    readonly spare = 2;
-    onNotice?: (notice: Reply) => void;
-    onReplaced?: () => void;
-    private readonly members: Members;
-    private readonly all = new Set<Connection>();
-    private cluster?: string;
-    private isSpread = false;
-    private subscribed?: Connection;
-    private readonly freed = { urgent: new Condition(), other: new Condition() };
+/** Source describes the public members. */
+export class MemberSource implements Source {
+    readonly statementSlots = 2;
+    onNotification?: (notification: PollResponse) => void;
+    onClusterReplaced?: () => void;
 
-    constructor(members: readonly string[]) {
-        this.members = new Members(members);
+    private readonly members: Members;
+    /** The cluster of the last list of members */
+    private learnedCluster?: string;
+    private isRandomized = false;
+
+    /** Oldest first. A connection that is not in here is closed. */
+    private readonly connections = new Set<Connection>();
+    /** The one on which the server sends notifications */
+    private subscribed?: Connection;
+    /** Statements that wait until a connection is released or closed */
+    private readonly waiters = { urgent: new Condition(), other: new Condition() };
+
+    /** Throws what urlsOf() does for a member that cannot be parsed. */
+    constructor(given: readonly string[]) {
+        this.members = new Members(given);
     }
 
-    get servers(): number {
+    get serverCount(): number {
         return this.members.count;
     }
 
-    async borrow(signal: AbortSignal, slowness: number, urgent: boolean): Promise<Loan> {
-        const connection = await this.take(signal, slowness, urgent);
-        const { client, member, learnedAt } = connection;
-        const direct = { pid: client.processID, members: performance.now() > learnedAt + RELEARN };
-        const cluster = member.learned ? this.cluster : undefined;
-        return { client, direct, cluster, end: (outcome) => this.takeBack(connection, outcome) };
+    async borrow(
+        signal: AbortSignal,
+        timeoutFactor: number,
+        urgent: boolean,
+    ): Promise<BorrowedConnection> {
+        const connection = await this.takeConnection(signal, timeoutFactor, urgent);
+        const { client, member, memberListAt } = connection;
+        const memberListIsStale = performance.now() > memberListAt + MEMBER_LIST_INTERVAL;
+        return {
+            client,
+            directFields: { pid: client.processID, members: memberListIsStale },
+            learnedCluster: member.learned ? this.learnedCluster : undefined,
+            release: (outcome) => this.release(connection, outcome),
+        };
     }
 
-    spread(): void {
-        this.isSpread = true;
-        this.members.shuffle();
-        for (const { member } of this.all) {
+    randomize(): void {
+        this.isRandomized = true;
+        this.members.randomize();
+        for (const { member } of this.connections) {
             if (member !== this.members.next) this.closeIdle(member);
         }
     }
 
-    moveOn(): void {
-        this.all.forEach(({ member }) => this.members.failed(member, false));
+    switchMember(): void {
+        for (const { member } of this.connections) this.members.failed(member, false);
         this.closeIdle();
     }
 
+    /** With a member, it closes only the idle connections to that one. */
     closeIdle(member?: Member): void {
-        for (const connection of this.all) {
-            if (connection.state === 'idle' && (!member || connection.member === member))
-                this.close(connection);
+        for (const connection of this.connections) {
+            const isMeant = !member || connection.member === member;
+            if (isMeant && connection.state === 'idle') this.close(connection);
         }
     }
 
-    /** All prefer the same connection, so that the others stay idle and are closed. */
-    private async take(
+    /** Returns a connection that is marked as busy: an idle one if possible, or else a new one. */
+    private async takeConnection(
         signal: AbortSignal,
-        slowness: number,
+        timeoutFactor: number,
         urgent: boolean,
     ): Promise<Connection> {
-        for (let until = performance.now() + LOGIN_COST; ;) {
+        const waiters = urgent ? this.waiters.urgent : this.waiters.other;
+        let openAt = performance.now() + REUSE_TIMEOUT;
+        for (;;) {
             signal.throwIfAborted();
-            const all = [...this.all];
-            const idle = [this.subscribed, ...all].find(
-                (connection) => connection?.state === 'idle',
-            );
+            const idle = this.findIdle();
             if (idle) {
                 idle.state = 'busy';
-                clearTimeout(idle.timer);
+                clearTimeout(idle.idleTimer);
                 return idle;
             }
-            if (all[0]?.state === 'opening' && all[0].member === this.members.next)
-                until = performance.now() + 2 * LOGIN_COST;
-            if (all.length === 0 || performance.now() >= until)
-                return await this.open(signal, slowness);
-            await this.freed[urgent ? 'urgent' : 'other'].wait(signal, LOGIN_COST);
+
+            // While the first login to a member is under way, a second would be no faster.
+            const [oldest] = this.connections;
+            if (oldest?.state === 'opening' && oldest.member === this.members.next) {
+                openAt = performance.now() + 2 * REUSE_TIMEOUT;
+            }
+            if (!oldest || performance.now() >= openAt) {
+                return await this.open(signal, timeoutFactor);
+            }
+            await waiters.wait(signal, REUSE_TIMEOUT);
         }
     }
 
-    private async open(signal: AbortSignal, slowness: number): Promise<Connection> {
+    /** All statements prefer the same connection, so that the others stay idle and are closed. */
+    private findIdle(): Connection | undefined {
+        if (this.subscribed?.state === 'idle') return this.subscribed;
+        return [...this.connections].find((connection) => connection.state === 'idle');
+    }
+
+    /** Logs in at the next member, and returns the busy connection. Throws a classified error. */
+    private async open(signal: AbortSignal, timeoutFactor: number): Promise<Connection> {
         const member = this.members.next;
         let connection: Connection | undefined;
         try {
-            const client = new Client({
-                ...member.config,
-                fallback_application_name: 'pg-quorum-node',
-            });
-            connection = { client, member, state: 'opening', learnedAt: -Infinity };
-            this.adopt(connection);
+            const config = { ...member.config, fallback_application_name: 'pg-quorum-node' };
+            const client = new Client(config);
+            connection = { client, member, state: 'opening', memberListAt: -Infinity };
+            this.track(connection);
+
+            // A server that is busy needs time for a login, but its machine accepts at once.
             const login = client.connect();
-            // A machine that is busy with many logins still accepts at once.
             const accepted = new Promise((resolve) => socketOf(client)?.once('connect', resolve));
-            await within(PROMPT * slowness, signal, Promise.race([login, accepted]));
-            await within(REPLY * slowness, signal, login);
+            const signOfLife = Promise.race([login, accepted]);
+            await withTimeout(signOfLife, RESPONSE_TIMEOUT * timeoutFactor, signal);
+            await withTimeout(login, LOGIN_TIMEOUT * timeoutFactor, signal);
+
             // The timer of a statement keeps the process running; an idle connection must not.
             socketOf(client)?.unref();
             connection.state = 'busy';
             return connection;
         } catch (cause) {
-            const error = classify(cause, 'login');
+            const error = classifyFailure(cause, 'login');
             if (connection) this.close(connection);
-            this.blame(member, error);
+            this.recordFailure(member, error);
             throw error;
         }
     }
 
-    private adopt(connection: Connection): void {
-        this.all.add(connection);
-        connection.client
-            .on('error', (error) => {
-                // A new connection at once would only meet idle_session_timeout again.
-                if (sqlstate(error) === '57P05' && connection === this.subscribed)
-                    this.subscribed = undefined;
-                this.close(connection);
-            })
-            .on('notification', ({ channel, payload, processId }) => {
-                // Any role can NOTIFY the channel, but not without a pid.
-                if (channel === 'quorum_poll' && processId === 0)
-                    this.onNotice?.(JSON.parse(payload!) as Reply);
-            });
+    /** Adds a new connection, and listens to its events. */
+    private track(connection: Connection): void {
+        this.connections.add(connection);
+        connection.client.on('error', (error) => {
+            if (sqlstate(error) === SQLSTATE.idleSessionTimeout && connection === this.subscribed) {
+                // Keep close() from asking for a poll at once. Its new connection would only meet
+                // idle_session_timeout again.
+                this.subscribed = undefined;
+            }
+            this.close(connection);
+        });
+        connection.client.on('notification', (message) => this.handleNotification(message));
     }
 
-    private takeBack(connection: Connection, outcome: Reply | Error): void {
-        const { client, member } = connection;
-        if (isBroken(outcome)) {
-            this.blame(member, outcome);
+    private handleNotification({ channel, payload, processId }: Notification): void {
+        // Any role can NOTIFY the channel, but only the extension can do so without a sender's pid.
+        if (channel === POLL_CHANNEL && processId === 0) {
+            this.onNotification?.(JSON.parse(payload!) as PollResponse);
+        }
+    }
+
+    /** Takes a connection back, and obeys what the response says about it and the members. */
+    private release(connection: Connection, outcome: Outcome): void {
+        const { member } = connection;
+        if (breaksConnection(outcome)) {
+            this.recordFailure(member, outcome);
             this.closeIdle(member);
             this.close(connection);
+            return;
         }
-        if (!this.all.has(connection)) return;
-        const reply = outcome instanceof Error ? {} : outcome;
+        if (!this.connections.has(connection)) return;
+
+        const response: PollResponse = outcome instanceof Error ? {} : outcome;
         this.members.served(member);
-        if (reply.subscribed) this.subscribed = connection;
-        if (reply.members && this.isSpread) {
-            this.cluster = reply.cluster;
-            connection.learnedAt = performance.now();
-            if (
-                this.members.learn(
-                    reply.members,
-                    member,
-                    `${socketOf(client)?.remoteAddress} ${client.port}`,
-                )
-            )
-                return this.close(connection);
+        if (response.subscribed) this.subscribed = connection;
+        const movesToNewMember = this.learnMembers(connection, response);
+        if (movesToNewMember) {
+            this.close(connection);
+            return;
         }
-        if (reply.hang_up) this.members.pass(member);
+        if (response.hang_up) this.members.moveToEnd(member);
+
+        const idleTimeout = response.hang_up ? HANG_UP_TIMEOUT : IDLE_TIMEOUT;
         connection.state = 'idle';
-        // Even on a full member, a statement that is ready to go needs no new login.
-        connection.timer = setTimeout(
-            () => this.close(connection),
-            reply.hang_up ? 5 : IDLE,
-        ).unref();
-        this.wake();
+        connection.idleTimer = setTimeout(() => this.close(connection), idleTimeout).unref();
+        this.wakeWaiters();
     }
 
-    /** One member may lack a role for a while, so a refusal is final only when all have refused. */
-    private blame(member: Member, error: Error): void {
-        if (error instanceof QuorumError && error.transient) {
-            this.members.failed(member, error.refusal);
-            error.transient = !error.refusal || !this.members.allRefuse;
-            if (this.members.areReplaced(member, isOtherCluster(error))) this.onReplaced?.();
-        }
+    /** Takes over a response's list of members. Returns whether the client moves to a new one. */
+    private learnMembers(connection: Connection, response: PollResponse): boolean {
+        if (!response.members || !this.isRandomized) return false;
+        const { client, member } = connection;
+        this.learnedCluster = response.cluster;
+        connection.memberListAt = performance.now();
+        const peerAddress = `${socketOf(client)?.remoteAddress} ${client.port}`;
+        return this.members.learn(response.members, member, peerAddress);
     }
 
+    /**
+     * Avoids a member after a transient error. One member may lack a role for a while, so a refusal
+     * stays transient until all have refused. Then this makes the error final.
+     */
+    private recordFailure(member: Member, error: Error): void {
+        if (!(error instanceof QuorumError) || !error.transient) return;
+        this.members.failed(member, error.refusal);
+        if (error.refusal && this.members.allHaveRefused) error.transient = false;
+
+        const clusterReplaced = this.members.recordCluster(member, isOtherCluster(error));
+        if (clusterReplaced) this.onClusterReplaced?.();
+    }
+
+    /** Does nothing for a connection that is closed. Asks for a poll if it was subscribed. */
     private close(connection: Connection): void {
-        if (!this.all.delete(connection)) return;
-        clearTimeout(connection.timer);
+        if (!this.connections.has(connection)) return;
+        this.connections.delete(connection);
+        clearTimeout(connection.idleTimer);
         connection.client.end().catch(ignore);
         // The driver would wait for the other side to close.
         socketOf(connection.client)?.destroy();
-        this.wake();
+        this.wakeWaiters();
+
         if (connection === this.subscribed) {
             this.subscribed = undefined;
-            this.onNotice?.({ poll: true });
+            this.onNotification?.({ poll: true });
         }
     }
 
-    private wake(): void {
-        this.freed.urgent.wakeAll();
-        this.freed.other.wakeAll();
+    /** Urgent statements are woken first, and so get the connection. */
+    private wakeWaiters(): void {
+        this.waiters.urgent.wakeAll();
+        this.waiters.other.wakeAll();
     }
 }

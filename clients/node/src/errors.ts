@@ -1,17 +1,60 @@
-// The library's errors, and what those of the driver mean.
+// The library's errors, and what those of the driver mean. "Errors" in clients/README.md has the
+// rules.
 
 import type { DatabaseError } from 'pg';
+
+/** The SQLSTATEs and classes of them that the library knows, with PostgreSQL's names */
+export const SQLSTATE = {
+    classConnectionException: '08',
+    classOperatorIntervention: '57',
+    classInternalError: 'XX',
+    invalidParameterValue: '22023',
+    readOnlySqlTransaction: '25006',
+    noActiveSqlTransaction: '25P01',
+    invalidPassword: '28P01',
+    invalidSchemaName: '3F000',
+    serializationFailure: '40001',
+    deadlockDetected: '40P01',
+    insufficientPrivilege: '42501',
+    undefinedFunction: '42883',
+    tooManyConnections: '53300',
+    objectNotInPrerequisiteState: '55000',
+    cannotConnectNow: '57P03',
+    idleSessionTimeout: '57P05',
+    snapshotTooOld: '72000',
+} as const;
+
+/** After these, another attempt may succeed. */
+const OUTAGE_STATES = [
+    SQLSTATE.classConnectionException,
+    SQLSTATE.classOperatorIntervention,
+    SQLSTATE.readOnlySqlTransaction,
+    SQLSTATE.serializationFailure,
+    SQLSTATE.deadlockDetected,
+    SQLSTATE.tooManyConnections,
+];
+/** After these, a statement may have been executed, unless the state is in the next list. */
+const UNKNOWN_OUTCOME_STATES = [
+    SQLSTATE.classConnectionException,
+    SQLSTATE.classOperatorIntervention,
+    SQLSTATE.classInternalError,
+];
+const NOT_EXECUTED_STATES = [SQLSTATE.cannotConnectNow, SQLSTATE.idleSessionTimeout];
+const MISSING_EXTENSION_STATES = [SQLSTATE.undefinedFunction, SQLSTATE.invalidSchemaName];
+const UNAVAILABLE_POLL_STATES = [SQLSTATE.undefinedFunction, SQLSTATE.insufficientPrivilege];
 
 /** A call has failed. Unless `maybeExecuted` is true, it had no effect and will have none. */
 export class QuorumError extends Error {
     override name = 'QuorumError';
     maybeExecuted = false;
+    /** Undefined if the server has not answered */
     sqlstate?: string;
-    /** @internal */
+    /** @internal Another attempt may succeed. */
     transient = false;
     /** @internal This member will not serve the client, but another one may. */
     refusal = false;
 
+    /** The stable word for the server's error, if it has one */
     get reason(): string | undefined {
         return reasonOf(this.cause);
     }
@@ -40,73 +83,135 @@ export class HistoryLost extends QuorumError {
     override name = 'HistoryLost';
 }
 
-/** The server has not answered in time. */
-export class Silence extends Error {
+/** The server has not answered in time. Applications see this as the cause of a QuorumError. */
+export class ResponseTimeout extends Error {
     constructor(ms: number) {
         super(`timeout: no reply in ${Math.round(ms)} ms`);
     }
 }
 
-/** Errors of the system have a code too, but no severity. */
+/** Returns the error for work that close() has ended, and that may have written before. */
+export function closedError(): QuorumError {
+    const error = new QuorumError('the client is closed');
+    error.maybeExecuted = true;
+    return error;
+}
+
+/** Returns an error that the library detects itself, with the SQLSTATE that a server would give. */
+export function errorWithState(
+    state: string,
+    message: string,
+    options?: ErrorOptions,
+): QuorumError {
+    const error = new QuorumError(message, options);
+    error.sqlstate = state;
+    return error;
+}
+
+/** Returns an error that looks as if the driver had got it from the server. */
+export function driverError(state: string, message: string, reason?: string): Error {
+    const fields = { severity: 'ERROR', code: state, constraint: reason };
+    return Object.assign(new Error(message), fields);
+}
+
+/** Returns the SQLSTATE of a server's error, as the driver reports it, and otherwise undefined. */
 export function sqlstate(error: unknown): string | undefined {
-    return error instanceof Error && 'severity' in error && 'code' in error
-        ? String(error.code)
-        : undefined;
+    // Errors of the operating system have a code too, but no severity.
+    const isFromServer = error instanceof Error && 'severity' in error && 'code' in error;
+    return isFromServer ? String(error.code) : undefined;
 }
 
 /** The stable word for an error of pg_quorum, in an error of this library or of the driver */
 export function reasonOf(error: unknown): string | undefined {
-    if (!sqlstate(error)) return error instanceof Error ? reasonOf(error.cause) : undefined;
-    // A real constraint has a schema.
-    const { constraint, schema } = error as DatabaseError;
-    return schema ? undefined : constraint;
+    if (sqlstate(error)) {
+        // The server sends the reason in the field for a constraint. A real one has a schema too.
+        const { constraint, schema } = error as DatabaseError;
+        return schema ? undefined : constraint;
+    }
+    return error instanceof Error ? reasonOf(error.cause) : undefined;
 }
 
-/** Before 1.2.0, servers gave no reasons. */
-export function refusesToken(error: unknown): boolean {
+function stateIn(state: string, statesOrClasses: readonly string[]): boolean {
+    return statesOrClasses.some((prefix) => state.startsWith(prefix));
+}
+
+/** Returns whether a driver's error says that quorum.poll() is missing or denied. */
+export function isPollUnavailable(error: unknown): boolean {
+    return stateIn(sqlstate(error) ?? '', UNAVAILABLE_POLL_STATES);
+}
+
+/** Returns whether a driver's error from quorum.assert_token() says that the lock is lost. */
+export function isStaleToken(error: unknown): boolean {
     const reason = reasonOf(error);
-    return reason ? reason === 'stale_token' : sqlstate(error) === '40001';
+    if (reason) return reason === 'stale_token';
+    // Before 1.2.0, servers gave no reasons.
+    return sqlstate(error) === SQLSTATE.serializationFailure;
 }
 
+/** Returns whether a server has refused a request because that names another cluster. */
 export function isOtherCluster(error: unknown): boolean {
     return (
-        error instanceof QuorumError && error.sqlstate === '57P03' && error.reason === 'wrong_state'
+        error instanceof QuorumError &&
+        error.sqlstate === SQLSTATE.cannotConnectNow &&
+        error.reason === 'wrong_state'
     );
 }
 
+/** Returns whether a request was not executed because the session has another quorum.prefix. */
 export function isOtherPrefix(error: unknown): boolean {
     return (
         error instanceof QuorumError &&
-        error.sqlstate === '55000' &&
+        error.sqlstate === SQLSTATE.objectNotInPrerequisiteState &&
         error.reason === 'prefix_mismatch'
     );
 }
 
-/** The meaning of a failure. Items have errors of their own, so that of a whole poll is the member's. */
-export function classify(cause: unknown, during: 'login' | 'call' | 'poll'): Error {
+/**
+ * Wraps the failure of a login or statement in a QuorumError that says what it means. A TypeError,
+ * which is the application's fault, and a QuorumError are returned as they are.
+ */
+export function classifyFailure(cause: unknown, during: 'login' | 'call' | 'poll'): Error {
     if (cause instanceof TypeError || cause instanceof QuorumError) return cause;
     const { message, code } = Object(cause) as NodeJS.ErrnoException;
-    // Without a password, the driver gives up before the server can refuse.
-    const state = sqlstate(cause) ?? (/client password must be/.test(message) ? '28P01' : '');
-    const old = /^(42883|3F000)/.test(state) || reasonOf(cause) === 'old_extension';
-    const error = new QuorumError(
-        old
-            ? `the database needs version 1.2 of the extension pg_quorum: ${message}`
-            : message || code,
-        { cause },
-    );
+
+    // The state stays empty for a failure of the connection.
+    let state = sqlstate(cause) ?? '';
+    if (!state && /client password must be/.test(message)) {
+        // Without a password, the driver gives up before the server can refuse.
+        state = SQLSTATE.invalidPassword;
+    }
+
+    const lacksExtension =
+        stateIn(state, MISSING_EXTENSION_STATES) || reasonOf(cause) === 'old_extension';
+    const text = lacksExtension
+        ? `the database needs version 1.2 of the extension pg_quorum: ${message}`
+        : message || code;
+    const error = new QuorumError(text, { cause });
     error.sqlstate = state || undefined;
-    const outage = !state || /^(08|57|25006|40001|40P01|53300)/.test(state);
-    error.refusal = old || isOtherPrefix(error) || (!outage && during !== 'call');
-    error.transient = outage || error.refusal;
-    error.maybeExecuted = during !== 'login' && (!state || /^(08|XX|57(?!P03|P05))/.test(state));
+
+    // Only a call can be at fault itself. An item's error comes in its answer, so the failure of a
+    // whole poll is the member's, like that of a login.
+    const isOutage = !state || stateIn(state, OUTAGE_STATES);
+    const isMembersFault = !isOutage && during !== 'call';
+    error.refusal = lacksExtension || isOtherPrefix(error) || isMembersFault;
+    error.transient = isOutage || error.refusal;
+    error.maybeExecuted = during !== 'login' && isOutcomeUnknown(state);
     return error;
 }
 
-/** One failure can end many calls, of which only some may have been executed. */
-export function withOutcome(error: unknown, maybeExecuted: boolean): unknown {
-    if (!(error instanceof QuorumError) || error.constructor !== QuorumError) return error;
-    return Object.assign(new QuorumError(error.message, { cause: error.cause }), error, {
-        maybeExecuted,
-    });
+function isOutcomeUnknown(state: string): boolean {
+    if (stateIn(state, NOT_EXECUTED_STATES)) return false;
+    return !state || stateIn(state, UNKNOWN_OUTCOME_STATES);
+}
+
+/**
+ * Returns a copy of a QuorumError with this value of `maybeExecuted`. One failure can end many
+ * calls, of which only some may have been executed. Subclasses and other errors are not copied.
+ */
+export function withMaybeExecuted<T>(error: T, maybeExecuted: boolean): T {
+    if (!(error instanceof QuorumError)) return error;
+    const { message, cause, constructor } = error;
+    if (constructor !== QuorumError) return error;
+    const copy = new QuorumError(message, { cause });
+    return Object.assign(copy, error, { maybeExecuted });
 }

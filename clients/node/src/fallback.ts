@@ -1,6 +1,13 @@
-// Answers a poll by the functions of SQL 1.1, for the calls of release 1.1. All libraries have the same script.
+// The fallback for sessions without quorum.poll(): those of version 1.1 of the extension, and roles
+// that may not execute the function. A script computes the response from the functions of version
+// 1.1, for the calls that release 1.1 of this library has.
 
-export const SCRIPT = `
+/**
+ * The script passes the request into a DO block, and the response out of it, in a setting that is
+ * local to the transaction. statement.ts fills in $REQUEST and $PREFIX. The libraries for Go and
+ * Python have the same text, and a test compares the copies.
+ */
+export const FALLBACK_SCRIPT = `
 SELECT pg_catalog.set_config('pg_quorum_client.poll', $REQUEST, true) IS NULL FROM $PREFIX;
 SET LOCAL search_path = pg_catalog;
 SET LOCAL pg_quorum.commit_mode = immediate;

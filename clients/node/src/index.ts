@@ -1,16 +1,22 @@
-// Keys, locks, leaders, configuration and service discovery with pg_quorum.
+// Keys, locks, leaders, configuration and service discovery with pg_quorum. This file has the class
+// Quorum, with all public calls, and the package's exports.
+//
+// The client sends everything through the SQL function quorum.poll(). What it holds or waits for is
+// an item (item.ts), and the poller (poller.ts) sends many items in one statement. A request
+// without items, such as a transaction, is a call. Both go through calls.ts, which borrows a
+// connection from a source (source.ts).
 
 import { hostname } from 'node:os';
 import type { Pool } from 'pg';
 import { Caller } from './calls';
 import { Config, type ConfigOptions } from './config';
-import { OwnConnections } from './connections';
+import { MemberSource } from './connections';
 import { LockLost } from './errors';
-import { Hold, type LeaderOptions, type LockOptions, type Work } from './lock';
-import { Loop } from './loop';
+import { type LeaderOptions, LockItem, type LockOptions, type Work } from './lock';
 import { Observer } from './observer';
 import { refuseUnknown, warnOfUnknown } from './options';
-import { SharedPool } from './pool';
+import { Poller } from './poller';
+import { PoolSource } from './pool';
 import { encode } from './protocol';
 import { register, type RegisterOptions, type Registration, servicePrefix } from './register';
 import type { Source } from './source';
@@ -23,10 +29,10 @@ import {
     opGet,
     opPut,
     type RangeOptions,
-    txn,
+    runTxn,
     type TxnResult,
 } from './txn';
-import { type CallOptions, duration, type Closing } from './waiting';
+import { type CallOptions, checkDuration, type Closing } from './waiting';
 import { Watch, type WatchOptions } from './watch';
 
 export { HistoryLost, LockLost, LockTimeout, QuorumError, reasonOf } from './errors';
@@ -49,7 +55,8 @@ export type { Compare, KeyValue, Op, Operator, RangeOptions, TxnResult } from '.
 export type { CallOptions } from './waiting';
 export type { Watch, WatchEvent, WatchOptions } from './watch';
 
-const KEEP = 7 * 24 * 3600 * 1000;
+const DEFAULT_RETRY_TIMEOUT = 30_000;
+const DEFAULT_KEEP = 7 * 24 * 3600 * 1000;
 
 export interface QuorumOptions {
     /** Appears in quorum.locks; host:pid by default */
@@ -60,61 +67,72 @@ export interface QuorumOptions {
     onError?: (error: Error) => void;
 }
 
-function warn({ message, cause }: Error): void {
-    const more = cause instanceof Error && cause.message !== message ? `: ${cause.message}` : '';
-    console.warn(`pg-quorum: ${message}${more}`);
+function logToConsole({ message, cause }: Error): void {
+    const causeSaysMore = cause instanceof Error && cause.message !== message;
+    const detail = causeSaysMore ? `: ${cause.message}` : '';
+    console.warn(`pg-quorum: ${message}${detail}`);
 }
 
 function sourceOf(database: string | readonly string[] | Pool): Source {
-    if (typeof database !== 'string' && 'idleCount' in database) return new SharedPool(database);
+    // The application's Pool can come from another copy of the driver, so instanceof would not do.
+    const isPool = typeof database !== 'string' && 'idleCount' in database;
+    if (isPool) return new PoolSource(database);
+
     const members = [database].flat();
-    if (members.length === 0 || members.some((member) => typeof member !== 'string'))
+    if (members.length === 0 || members.some((member) => typeof member !== 'string')) {
         throw new TypeError('expected a member, a list of members, or a Pool');
-    return new OwnConnections(members);
+    }
+    return new MemberSource(members);
 }
 
+/**
+ * A client of pg_quorum. It connects at the first call. A call fails with a QuorumError, with the
+ * reason of its option `signal`, or with a TypeError or RangeError for a wrong argument.
+ */
 export class Quorum {
     private readonly caller: Caller;
-    private readonly loop: Loop;
+    private readonly poller: Poller;
 
     /** @param database a member, a list of members, or a Pool; by default, PGHOST and so on */
     constructor(database: string | readonly string[] | Pool = '', options: QuorumOptions = {}) {
         warnOfUnknown('Quorum', options, 'name', 'timeoutMs', 'onError');
         const {
             name = `${hostname()}:${process.pid}`,
-            timeoutMs = 30_000,
-            onError = warn,
+            timeoutMs = DEFAULT_RETRY_TIMEOUT,
+            onError = logToConsole,
         } = options;
-        this.caller = new Caller(
-            sourceOf(database),
-            name,
-            duration('timeoutMs', timeoutMs),
-            onError,
-        );
-        this.loop = new Loop(this.caller);
+        const source = sourceOf(database);
+        const retryTimeout = checkDuration('timeoutMs', timeoutMs);
+        this.caller = new Caller(source, name, retryTimeout, onError);
+        this.poller = new Poller(this.caller);
     }
 
-    /** A linearizable read */
+    /** Return a key, or undefined if there is none. It sees all that was committed before. */
     async get(key: string, options?: CallOptions): Promise<KeyValue | undefined> {
         refuseUnknown('get', options, 'signal');
-        return (await this.txn([], [opGet(key)], [], options)).responses[0].kvs[0];
+        const result = await this.txn([], [opGet(key)], [], options);
+        return result.responses[0].kvs[0];
     }
 
-    /** Returns the revision. */
+    /** Write a key, and return the revision. */
     async put(key: string, value: string, options?: CallOptions): Promise<bigint> {
         refuseUnknown('put', options, 'signal');
-        return (await this.txn([], [opPut(key, value)], [], options)).revision;
+        const result = await this.txn([], [opPut(key, value)], [], options);
+        return result.revision;
     }
 
-    /** Returns the number of keys. */
+    /** Delete a key, or all with a prefix, and return how many there were. */
     async delete(key: string, options: RangeOptions & CallOptions = {}): Promise<number> {
         refuseUnknown('delete', options, 'prefix', 'signal');
         const { prefix, signal } = options;
-        return (await this.txn([], [opDelete(key, { prefix })], [], { signal })).responses[0]
-            .deleted;
+        const result = await this.txn([], [opDelete(key, { prefix })], [], { signal });
+        return result.responses[0].deleted;
     }
 
-    /** Write if the key was last changed at that revision, which is 0 for a missing key. */
+    /**
+     * Write a key if it was last changed at that revision, which is 0 for a missing key. Returns
+     * whether it has written.
+     */
     async cas(
         key: string,
         modRevision: bigint | number,
@@ -122,12 +140,15 @@ export class Quorum {
         options?: CallOptions,
     ): Promise<boolean> {
         refuseUnknown('cas', options, 'signal');
-        return (
-            await this.txn([ifModRevision(key, '=', modRevision)], [opPut(key, value)], [], options)
-        ).succeeded;
+        const unchanged = ifModRevision(key, '=', modRevision);
+        const result = await this.txn([unchanged], [opPut(key, value)], [], options);
+        return result.succeeded;
     }
 
-    /** Execute `success` if all conditions hold, and `failure` otherwise. Like every write, it runs at most once. */
+    /**
+     * Execute `success` if all conditions hold, and `failure` otherwise. Like every write, it runs
+     * at most once. After a QuorumError, `maybeExecuted` tells whether it may have run.
+     */
     async txn(
         compare: readonly Compare[],
         success: readonly Op[],
@@ -135,39 +156,43 @@ export class Quorum {
         options: CallOptions = {},
     ): Promise<TxnResult> {
         refuseUnknown('txn', options, 'signal');
-        return await txn(this.caller, compare, success, failure, options.signal);
+        return await runTxn(this.caller, compare, success, failure, options.signal);
     }
 
-    /** Yield each change that is committed after the call has returned, or after `since`, once and in order. */
+    /**
+     * Yield each change that is committed after the call has returned, or after `since`, once and
+     * in order. Throws HistoryLost if `since` was compacted.
+     */
     async watch(key: string, options: WatchOptions = {}): Promise<Watch> {
         refuseUnknown('watch', options, 'prefix', 'since', 'signal');
-        return await Watch.start(this.loop, key, options);
+        return await Watch.start(this.poller, key, options);
     }
 
-    /** Wait for a lock, renew it while the work runs, and release it. Throws LockLost if it was lost. */
+    /**
+     * Wait for a lock, renew it while the work runs, and release it. Passes on the work's result or
+     * error. Throws LockLost if the lock was lost, and LockTimeout if it was not free in time.
+     */
     lock<T>(name: string, work: Work<T>, options: LockOptions = {}): Promise<T> {
         return this.semaphore(name, 1, work, options);
     }
 
-    /** A lock that up to `capacity` holders have at the same time */
+    /** Is like lock(), but up to `capacity` holders have it at the same time. */
     async semaphore<T>(
         name: string,
         capacity: number,
         work: Work<T>,
         options: LockOptions = {},
     ): Promise<T> {
-        warnOfUnknown(
-            capacity === 1 ? 'lock' : 'semaphore',
-            options,
-            'ttlMs',
-            'timeoutMs',
-            'address',
-            'signal',
-        );
-        return await new Hold(this.loop, name, capacity, options).run(work, options.signal);
+        const call = capacity === 1 ? 'lock' : 'semaphore';
+        warnOfUnknown(call, options, 'ttlMs', 'timeoutMs', 'address', 'signal');
+        const item = new LockItem(this.poller, name, capacity, options);
+        return await item.run(work, options.signal);
     }
 
-    /** Call `work` whenever this process is elected, until it ends without having lost the leadership. */
+    /**
+     * Call `work` whenever this process is elected, until it ends without having lost the
+     * leadership. Passes on the result or error of that last call.
+     */
     async leader<T>(name: string, work: Work<T>, options: LeaderOptions = {}): Promise<T> {
         warnOfUnknown('leader', options, 'ttlMs', 'address', 'signal');
         const { ttlMs, signal, address } = options;
@@ -175,32 +200,36 @@ export class Quorum {
             try {
                 return await this.lock(name, work, { ttlMs, signal, address });
             } catch (error) {
-                if (!(error instanceof LockLost) || error.lock !== name) throw error;
+                // The work can also throw the LockLost of another lock.
+                const lostLeadership = error instanceof LockLost && error.lock === name;
+                if (!lostLeadership) throw error;
                 this.caller.closing.signal.throwIfAborted();
                 this.caller.warn(error);
             }
         }
     }
 
-    /** Follow who leads. */
+    /** Read who leads, and follow that until the observer is closed. */
     async observe(name: string, options: CallOptions = {}): Promise<Observer> {
         refuseUnknown('observe', options, 'signal');
-        return await Observer.start(this.loop, name, options.signal);
+        return await Observer.start(this.poller, name, options.signal);
     }
 
     /** Return true to one caller, and false to all others until `keepMs` (seven days) is over. */
     async once(key: string, options: { keepMs?: number } & CallOptions = {}): Promise<boolean> {
         warnOfUnknown('once', options, 'keepMs', 'signal');
-        const { keepMs = KEEP, signal } = options;
+        const { keepMs = DEFAULT_KEEP, signal } = options;
+        // By the unique holder, the server recognizes a repetition, and gives it the same result.
         const holder = encode('name', this.caller.uniqueName());
-        const once = { key: encode('key', key), holder, ttl_ms: duration('keepMs', keepMs) };
-        return (await this.caller.call({ once }, 'repeatable', signal)).first ?? false;
+        const once = { key: encode('key', key), holder, ttl_ms: checkDuration('keepMs', keepMs) };
+        const response = await this.caller.call({ once }, 'idempotent write', signal);
+        return response.first ?? false;
     }
 
-    /** Read the keys below a prefix, and follow them. */
+    /** Read the keys below a prefix, and follow them until the configuration is closed. */
     config(prefix: string, options: ConfigOptions = {}): Promise<Config> {
         warnOfUnknown('config', options, 'confirm', 'signal');
-        return Config.start(this.loop, prefix, options);
+        return Config.start(this.poller, prefix, options);
     }
 
     /** List an instance whenever it is healthy, until the registration is closed. */
@@ -210,7 +239,7 @@ export class Quorum {
         options: RegisterOptions = {},
     ): Promise<Registration> {
         warnOfUnknown('register', options, 'healthy', 'ttlMs', 'signal');
-        return register(this.loop, service, address, options);
+        return register(this.poller, service, address, options);
     }
 
     /** Follow the instances of a service. The values are their addresses. */
@@ -220,10 +249,10 @@ export class Quorum {
     }
 
     /**
-     * End all background work, and remove the client's keys. A lock that is held counts as lost, and is released when
-     * its work ends. The promise is never rejected.
+     * End all background work, and remove the client's keys. A lock that is held counts as lost,
+     * and is released when its work ends. The promise is never rejected.
      */
     close(): Closing {
-        return this.loop.close() as Closing;
+        return this.poller.close() as Closing;
     }
 }

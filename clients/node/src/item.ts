@@ -1,61 +1,93 @@
-// What the loop needs to know of the things that a client waits for or keeps alive.
+// Items: the things that a client holds or waits for. The poller (poller.ts) sends them, and reads
+// their fields to decide when. The kinds are in lock.ts, leased-key.ts and watcher.ts. An item that
+// may have a key in the store ends by a LeaveItem, which removes that key.
 
 import type { Answer } from './protocol';
 import { Condition } from './waiting';
 
-export const TTL = 15_000;
+export const DEFAULT_TTL = 15_000;
+/** How often a lock or a leased key is renewed within its TTL */
+export const RENEWALS_PER_TTL = 5;
+/** The TTL to which the server raises a shorter one */
+const MIN_TTL = 2000;
 
-/** Time between renewals. The server raises a TTL to two seconds. */
-export function stepOf(ttl: number): number {
-    return Math.max(ttl, 2000) / 5;
+/** Returns the milliseconds between two renewals of a key with this TTL. */
+export function renewalIntervalOf(ttl: number): number {
+    return Math.max(ttl, MIN_TTL) / RENEWALS_PER_TTL;
 }
 
-/** Times are those of performance.now(). */
+/**
+ * Why an item is sent when it is due. Each class has its own quota in a poll.
+ * - new: it has yet to be written or read
+ * - waiting: a waiter for a lock, or a watcher that is up to date
+ * - holding: a holder of a lock, or a leased key that was written
+ * - leaving: the removal of a key
+ * - loading: a watcher that is behind. Only the loader sends these.
+ */
+export type ItemClass = 'new' | 'waiting' | 'holding' | 'leaving' | 'loading';
+
+/** Times are those of performance.now(), and durations are milliseconds. */
 export abstract class Item {
-    id = 0;
-    token?: string;
-    /** Which share of a poll it takes when it is due. A watch in the share "load" is with the loader. */
-    share: 'leave' | 'hold' | 'wait' | 'enter' | 'load' = 'enter';
-    /** When it must be sent */
-    due = 0;
-    /** The time between its renewals, if it has any */
-    step = 0;
-    /** Whether every poll asks for its news. Of the waiters in one queue, only the first is asked about. */
-    follows = false;
+    // The item sets these, for the poller to read.
+
+    itemClass: ItemClass = 'new';
+    /** When it must be sent; 0 for at once */
+    dueAt = 0;
+    /** 0 for an item without a key of its own in the store */
+    renewalInterval = 0;
+    /** Whether others can change it at any time, so that it belongs in the subscription */
+    subscribes = false;
+    /** For a lock item. Of the waiters in one queue, only the first by queueOrder subscribes. */
     queue?: string;
-    rank = 0;
+    queueOrder = 0;
     /** After this time, an outage ends it. */
-    until = Infinity;
-    keepsProcess = true;
+    giveUpAt = Infinity;
+
+    // The poller sets these.
+
+    id = 0;
+    /** From the last answer that had one */
+    token?: string;
+    /** When it was last sent; undefined if never */
     sentAt?: number;
+    /** Whether a failed poll with it may have been executed */
     maybeExecuted = false;
+    /** The failed polls since its last answer */
     failures = 0;
+    keepsProcessAlive = true;
+    /** Why it has ended. waitFor() throws this. */
     error?: Error;
-    /** Is woken after each answer and failure */
-    readonly news = new Condition();
+    /** Is woken after each answer, and at the end */
+    readonly updated = new Condition();
 
-    abstract request(due: boolean): object;
+    /**
+     * Returns the PollItem for the poll that is about to be sent, without its id. `isDue` is false
+     * if the item is sent only because it subscribes.
+     */
+    abstract request(isDue: boolean): object;
 
-    /** The answer to a poll that was sent at that time, or else a notification */
-    abstract receive(answer: Answer, sent?: number): void;
+    /** Takes an answer. `sentAt` is the time before its poll, or undefined for a notification. */
+    abstract receive(answer: Answer, sentAt?: number): void;
 
-    /** An item that gets an error is no longer sent, unless it overrides this. */
+    /** Takes an error that ends the item. An override can go on by leaving `error` unset. */
     fail(error: Error): void {
         this.error ??= error;
     }
 
-    async waitFor(done: () => unknown, signal?: AbortSignal): Promise<void> {
+    /** Waits until `isDone` returns true. Throws the item's error, or the reason of the signal. */
+    async waitFor(isDone: () => boolean, signal?: AbortSignal): Promise<void> {
         signal?.throwIfAborted();
-        while (!done()) {
+        while (!isDone()) {
             if (this.error) throw this.error;
-            await this.news.wait(signal);
+            await this.updated.wait(signal);
         }
     }
 }
 
-/** The removal of an item's key and lease */
-export class Leave extends Item {
-    override share = 'leave' as const;
+/** The removal of another item's key and lease */
+export class LeaveItem extends Item {
+    override itemClass = 'leaving' as const;
+    /** Is set when the key is gone */
     answer?: Answer;
 
     constructor(private readonly item: Item) {
@@ -68,6 +100,6 @@ export class Leave extends Item {
 
     receive(answer: Answer): void {
         this.answer = answer;
-        this.due = Infinity;
+        this.dueAt = Infinity;
     }
 }

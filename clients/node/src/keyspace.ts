@@ -1,34 +1,41 @@
-// The prefix and the cluster in which the names of a client are keys. clients/README.md has the rules.
+// The keyspace: the prefix and the cluster in which the names of a client are keys.
+//
+// The client takes both from its first response, to an empty poll that is called the handshake.
+// Each later request names them, and is refused by a server that has others. "Names" in
+// clients/README.md has the rules.
 
 import { QuorumError } from './errors';
-import type { Reply } from './protocol';
+import type { PollResponse } from './protocol';
 
-/** How poll names a cluster, and how the fallback does */
+/** quorum.poll() names a cluster by the first field, and the fallback script by the second. */
 const CLUSTER_FIELDS = ['cluster', 'cluster_id'] as const;
-export type Cluster = Pick<Reply, (typeof CLUSTER_FIELDS)[number]>;
+type ClusterFields = Pick<PollResponse, (typeof CLUSTER_FIELDS)[number]>;
 
 export class Keyspace {
-    /** Undefined before the first reply */
+    /** In hexadecimal; undefined before the first response */
     prefix?: string;
-    cluster: Cluster = {};
+    /** The fields that each request gets */
+    cluster: ClusterFields = {};
 
     constructor(private readonly warn: (error: Error) => void) {}
 
-    answered(sent: Cluster, reply: Reply, prefix: string): void {
-        this.prefix ??= prefix;
+    /** Takes from a response what the keyspace still lacks. `sent` are the request's fields. */
+    recordResponse(sent: ClusterFields, response: PollResponse, sessionPrefix: string): void {
+        this.prefix ??= sessionPrefix;
         for (const field of CLUSTER_FIELDS) {
-            // A server that has accepted the client's cluster is in that one, or was recovered from it.
-            if (reply[field] && (!this.cluster[field] || this.cluster[field] === sent[field]))
-                this.cluster[field] = reply[field];
+            // A server that has accepted the client's cluster is in that one, or in one that was
+            // recovered from it. In the second case the client goes on with the new cluster.
+            const known = this.cluster[field];
+            const mayReplace = !known || known === sent[field];
+            if (response[field] && mayReplace) this.cluster[field] = response[field];
         }
     }
 
+    /** Warns that the cluster was replaced, and lets the next response set it anew. */
     forgetCluster(): void {
-        this.warn(
-            new QuorumError(
-                'all given servers are in another cluster now, with which the client goes on',
-            ),
-        );
+        const message =
+            'all given servers are in another cluster now, with which the client goes on';
+        this.warn(new QuorumError(message));
         this.cluster = {};
     }
 }

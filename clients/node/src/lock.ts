@@ -1,25 +1,20 @@
-// Locks and semaphores. clients/README.md gives the reasons for the times.
+// Locks and semaphores. Each acquisition is an item in the lock's queue: first a waiter, then a
+// holder. "Locks and semaphores" in clients/README.md gives the reasons for the times.
 
 import type { ClientBase } from 'pg';
-import { LockLost, LockTimeout, QuorumError, refusesToken, sqlstate } from './errors';
-import { Item, stepOf, TTL } from './item';
-import type { Loop } from './loop';
+import {
+    errorWithState,
+    isStaleToken,
+    LockLost,
+    LockTimeout,
+    type QuorumError,
+    SQLSTATE,
+    sqlstate,
+} from './errors';
+import { DEFAULT_TTL, Item, renewalIntervalOf, RENEWALS_PER_TTL } from './item';
+import type { Poller } from './poller';
 import { type Answer, encode } from './protocol';
-import { at, duration, follow, onAbort, unless } from './waiting';
-
-/**
- * One query, so that a COMMIT cannot get between its statements; such a query has no parameters.
- * SAVEPOINT fails outside of a transaction, where a fence would protect nothing.
- */
-function fenceQuery(name: string, token: bigint): string {
-    return `SAVEPOINT pg_quorum; RELEASE pg_quorum; SET LOCAL pg_quorum.commit_mode = on_commit;
-        SELECT quorum.assert_token(pg_catalog.decode('${Buffer.from(name).toString('hex')}', 'hex'), ${token}::bigint)`;
-}
-
-function noTransaction(options?: ErrorOptions): QuorumError {
-    const error = new QuorumError('fence() needs a client that is in a transaction', options);
-    return Object.assign(error, { sqlstate: '25P01' });
-}
+import { abortable, checkDuration, linkedController, onAbort, timerAt } from './waiting';
 
 /** A lock that is held */
 export interface Held {
@@ -29,10 +24,14 @@ export interface Held {
     readonly signal: AbortSignal;
     /** Throw if the work must stop. This reads the clock, and uses no network. */
     readonly check: () => void;
-    /** Let the open transaction commit only if the lock is still held. */
+    /**
+     * Let the open transaction commit only if the lock is still held. Rejects with LockLost if it
+     * is not, and with a QuorumError outside of a transaction.
+     */
     readonly fence: (client: Pick<ClientBase, 'query'>) => Promise<void>;
 }
 
+/** What is done under a lock. It must stop when `held.signal` is aborted. */
 export type Work<T> = (held: Held) => T | PromiseLike<T>;
 
 export interface LeaderOptions {
@@ -49,66 +48,92 @@ export interface LockOptions extends LeaderOptions {
     timeoutMs?: number;
 }
 
-/** A place in the queue of a lock, from the wait to the release */
-export class Hold extends Item {
-    private readonly lost = new AbortController();
-    private readonly fields: Record<string, unknown>;
-    private deadline = -Infinity;
-    /** Whether the last request was sent after the timeout, so that its answer decides */
-    private lastTry = false;
-    private unanswered = 0;
-    private timer?: NodeJS.Timeout;
+/** The greatest capacity that is sent. The server has a lower limit, and reports that itself. */
+const MAX_CAPACITY = 999_999_999;
 
+/**
+ * Returns the capacity as a number, or throws a QuorumError. A value that the server cannot parse
+ * would fail the poll of all items.
+ */
+function checkCapacity(given: unknown): number {
+    // In release 1.1 the server converted it, so programs pass environment variables, even unset.
+    const capacity = Number(given ?? 1);
+    if (!Number.isInteger(capacity) || capacity < 1 || capacity > MAX_CAPACITY) {
+        const message = 'capacity must be a small positive integer';
+        throw errorWithState(SQLSTATE.invalidParameterValue, message);
+    }
+    return capacity;
+}
+
+/**
+ * Returns the fence as one query, so that a COMMIT cannot get between its statements. Such a query
+ * has no parameters. SAVEPOINT fails outside of a transaction, where a fence would protect nothing.
+ */
+function fenceQuery(name: string, token: bigint): string {
+    const hexName = Buffer.from(name).toString('hex');
+    return `SAVEPOINT pg_quorum; RELEASE pg_quorum; SET LOCAL pg_quorum.commit_mode = on_commit;
+        SELECT quorum.assert_token(pg_catalog.decode('${hexName}', 'hex'), ${token}::bigint)`;
+}
+
+function noTransactionError(options?: ErrorOptions): QuorumError {
+    const message = 'fence() needs a client that is in a transaction';
+    return errorWithState(SQLSTATE.noActiveSqlTransaction, message, options);
+}
+
+/** One acquisition of a lock, from the wait to the release */
+export class LockItem extends Item {
+    private readonly ttl: number;
+    private readonly capacity: number;
+    /** These three are in base64, ready for each request. */
+    private readonly encodedName: string;
+    private readonly encodedHolder: string;
+    private readonly encodedAddress?: string;
+
+    /** Is aborted, with a LockLost, when the lock is lost or released */
+    private readonly ended = new AbortController();
+    /** When the work must stop unless a renewal succeeds */
+    private deadline = -Infinity;
+    private deadlineTimer?: NodeJS.Timeout;
+    /** Whether the last request was sent after the timeout, so that its answer decides */
+    private isLastTry = false;
+    /** The requests that have got no answer, and so may have written a key */
+    private unansweredRequests = 0;
+
+    /** Throws a TypeError, RangeError or QuorumError for a wrong argument. */
     constructor(
-        private readonly loop: Loop,
+        private readonly poller: Poller,
         private readonly name: string,
         capacity: number,
         options: LockOptions,
     ) {
         super();
-        const ttl = duration('ttlMs', options.ttlMs ?? TTL);
-        // Release 1.1 has let the server convert it, as from an environment variable that may be unset.
-        capacity = Number(capacity ?? 1);
-        // What the server cannot parse would fail the poll of all items.
-        if (!/^[1-9]\d{0,8}$/.test(String(capacity)))
-            throw Object.assign(new QuorumError('capacity must be a small positive integer'), {
-                sqlstate: '22023',
-            });
-        this.fields = {
-            lock: encode('name', name),
-            holder: encode('name', loop.caller.uniqueName()),
-            ttl_ms: ttl,
-            capacity,
-            address: options.address ? encode('address', options.address) : undefined,
-        };
-        this.step = stepOf(ttl);
-        this.queue = `${capacity} ${name}`;
-        if (options.timeoutMs !== undefined)
-            this.until = performance.now() + duration('timeoutMs', options.timeoutMs);
+        this.ttl = checkDuration('ttlMs', options.ttlMs ?? DEFAULT_TTL);
+        this.capacity = checkCapacity(capacity);
+        this.encodedName = encode('name', name);
+        this.encodedHolder = encode('name', poller.caller.uniqueName());
+        if (options.address) this.encodedAddress = encode('address', options.address);
+
+        this.renewalInterval = renewalIntervalOf(this.ttl);
+        this.queue = `${this.capacity} ${name}`;
+        if (options.timeoutMs !== undefined) {
+            this.giveUpAt = performance.now() + checkDuration('timeoutMs', options.timeoutMs);
+        }
     }
 
+    /**
+     * Acquires the lock, calls the work, releases the lock, and returns the work's result. Throws
+     * LockLost if the lock was lost, and otherwise the work's error. Before the work it can throw
+     * LockTimeout, another QuorumError, or the reason of the signal.
+     */
     async run<T>(work: Work<T>, signal?: AbortSignal): Promise<T> {
         if (typeof work !== 'function') throw new TypeError('work must be a function');
         await this.acquire(signal);
-        onAbort(
-            this.lost.signal,
-            onAbort(this.loop.caller.closing.signal, () => this.end('the client is closed')),
-        );
-        this.checkDeadline();
-        const stop = follow(this.lost.signal, signal).signal;
-        const check = () => {
-            this.checkDeadline();
-            stop.throwIfAborted();
-        };
-        let result;
+        const held = this.beginWork(signal);
+
+        let result: T;
         try {
-            check();
-            result = await work({
-                token: BigInt(this.token!),
-                signal: stop,
-                check,
-                fence: (client) => this.fence(client),
-            });
+            held.check();
+            result = await work(held);
         } catch (error) {
             await this.release(error);
             throw error;
@@ -117,120 +142,184 @@ export class Hold extends Item {
         return result;
     }
 
-    request(due: boolean): object {
-        // Spreading the fields would be several times slower, and there can be thousands in a poll.
-        const {
-            token,
-            fields: { lock, holder, ttl_ms, capacity, address },
-        } = this;
-        this.unanswered++;
-        this.lastTry = performance.now() >= this.until;
+    request(isDue: boolean): object {
+        this.unansweredRequests++;
+        this.isLastTry = performance.now() >= this.giveUpAt;
+        // There can be thousands in a poll, and a spread would be several times slower than this
+        // literal. Flags that are false become undefined, which JSON leaves out.
         return {
-            lock,
-            holder,
-            ttl_ms,
-            capacity,
-            address,
-            token,
-            admitted: this.share === 'hold' || undefined,
-            peek: !due || undefined,
-            try: (this.lastTry && !token) || undefined,
+            lock: this.encodedName,
+            holder: this.encodedHolder,
+            ttl_ms: this.ttl,
+            capacity: this.capacity,
+            address: this.encodedAddress,
+            token: this.token,
+            admitted: this.isHolder || undefined,
+            peek: !isDue || undefined,
+            try: (this.isLastTry && !this.token) || undefined,
         };
     }
 
-    receive(answer: Answer, sent?: number): void {
-        if (this.share === 'hold') this.checkDeadline(); // a late reply revives nothing
-        if (sent !== undefined) this.unanswered--;
-        if (sent !== undefined && answer.ttl_ms) {
-            const step = Number(answer.ttl_ms) / 5;
-            this.deadline = sent + 4 * step;
-            this.due = sent + Math.min(step, this.step);
+    receive(answer: Answer, sentAt?: number): void {
+        // A renewal that arrives after the deadline must not revive the hold.
+        if (this.isHolder) this.checkDeadline();
+
+        const isFromPoll = sentAt !== undefined;
+        if (isFromPoll) {
+            this.unansweredRequests--;
+            if (answer.ttl_ms) this.recordRenewal(sentAt, Number(answer.ttl_ms));
         }
-        if (this.share === 'hold') {
+
+        if (this.isHolder) {
             if (answer.lost) this.end('it has expired or was revoked');
-        } else if (sent !== undefined || answer.token === this.token) {
-            this.advance(answer);
+        } else if (isFromPoll || answer.token === this.token) {
+            // A notification with another token is about an earlier place in the queue.
+            this.advanceWaiter(answer);
         }
     }
 
     override fail(error: Error): void {
         super.fail(error);
-        if (this.share === 'hold') this.end(error.message);
+        if (this.isHolder) this.end(error.message);
     }
 
-    private advance({ admitted, lost }: Answer): void {
-        const ready =
-            admitted && this.deadline - performance.now() > (this.lastTry ? 0 : 2 * this.step);
-        this.share = ready ? 'hold' : lost ? 'enter' : 'wait';
-        this.follows = this.share === 'wait';
-        this.rank = Number(this.token);
-        if (lost) this.token = undefined;
-        if (ready) this.until = Infinity;
-        else if (lost || admitted) this.due = 0;
-        if (this.lastTry && !ready)
-            this.loop.remove(this, new LockTimeout(`lock "${this.name}" is held by others`));
-        this.due = Math.min(this.due, this.until);
+    private get isHolder(): boolean {
+        return this.itemClass === 'holding';
     }
 
+    private recordRenewal(sentAt: number, grantedTtl: number): void {
+        // The last fifth of the granted time is for the work to stop in.
+        const fifth = grantedTtl / RENEWALS_PER_TTL;
+        this.deadline = sentAt + 4 * fifth;
+        this.dueAt = sentAt + Math.min(fifth, this.renewalInterval);
+    }
+
+    /** Decides whether a waiter becomes the holder, goes on, or gives up. */
+    private advanceWaiter({ admitted, lost }: Answer): void {
+        // The work begins only with time to spare before the deadline, unless the wait is over.
+        const timeNeeded = this.isLastTry ? 0 : 2 * this.renewalInterval;
+        const hasTimeToWork = this.deadline - performance.now() > timeNeeded;
+        // A queue is served in the order of its tokens.
+        this.queueOrder = Number(this.token);
+
+        if (admitted && hasTimeToWork) {
+            this.itemClass = 'holding';
+            this.subscribes = false;
+            this.giveUpAt = Infinity;
+            return;
+        }
+
+        if (lost) {
+            // The waiter has no place in the queue, so it enters at the end.
+            this.itemClass = 'new';
+            this.subscribes = false;
+            this.token = undefined;
+            this.dueAt = 0;
+        } else {
+            this.itemClass = 'waiting';
+            this.subscribes = true;
+            if (admitted) this.dueAt = 0; // its last renewal was too long ago, so it renews first
+        }
+
+        if (this.isLastTry) {
+            this.poller.remove(this, new LockTimeout(`lock "${this.name}" is held by others`));
+        }
+        // The waiter needs one more poll at the end of its wait.
+        this.dueAt = Math.min(this.dueAt, this.giveUpAt);
+    }
+
+    /** Waits until the item is the holder. After an error, it leaves the queue. */
     private async acquire(signal?: AbortSignal): Promise<void> {
-        this.loop.add(this);
+        this.poller.add(this);
         try {
-            await this.waitFor(() => this.share === 'hold', signal);
+            await this.waitFor(() => this.isHolder, signal);
         } catch (error) {
-            // A try that found no room has written nothing, unless another request is still on its way.
-            if (error instanceof LockTimeout && !this.token && this.unanswered === 0) throw error;
-            const left = this.loop.leave(this, `a place in the queue of "${this.name}"`);
-            // A program that gives up often exits next.
-            if (error instanceof LockTimeout) await unless(signal, left);
+            const timedOut = error instanceof LockTimeout;
+            // A try that has found no room has written nothing, but an unanswered request may have.
+            const mayHaveKey = this.token || this.unansweredRequests !== 0;
+            if (timedOut && !mayHaveKey) throw error;
+
+            const hasLeft = this.poller.leave(this, `a place in the queue of "${this.name}"`);
+            // A program that gives up often exits next, which would leave its key until the TTL.
+            if (timedOut) await abortable(hasLeft, signal);
             throw error;
         }
     }
 
-    /** End the hold if the deadline has passed, or else look again then. */
+    /** Makes the deadline and close() end the hold, and returns what the work gets. */
+    private beginWork(cancel?: AbortSignal): Held {
+        const { signal: closing } = this.poller.caller.closing;
+        const stopListening = onAbort(closing, () => this.end('the client is closed'));
+        onAbort(this.ended.signal, stopListening);
+        this.checkDeadline();
+
+        const { signal } = linkedController(this.ended.signal, cancel);
+        return {
+            token: BigInt(this.token!),
+            signal,
+            check: () => {
+                this.checkDeadline();
+                signal.throwIfAborted();
+            },
+            fence: (client) => this.fence(client),
+        };
+    }
+
+    /** Ends the hold if the deadline has passed, or else sets a timer to check again then. */
     private checkDeadline(): void {
-        clearTimeout(this.timer);
-        if (performance.now() >= this.deadline) this.end('it could not be renewed in time');
-        else if (!this.lost.signal.aborted)
-            this.timer = at(this.deadline, () => this.checkDeadline());
+        clearTimeout(this.deadlineTimer);
+        if (performance.now() >= this.deadline) {
+            this.end('it could not be renewed in time');
+        } else if (!this.ended.signal.aborted) {
+            this.deadlineTimer = timerAt(this.deadline, () => this.checkDeadline());
+        }
     }
 
+    /** Tells the work to stop, and ends the renewals. Only the first reason counts. */
     private end(reason: string): void {
-        if (!this.lost.signal.aborted) this.lost.abort(new LockLost(this.name, reason));
-        clearTimeout(this.timer);
-        this.loop.remove(this);
+        if (!this.ended.signal.aborted) this.ended.abort(new LockLost(this.name, reason));
+        clearTimeout(this.deadlineTimer);
+        this.poller.remove(this);
     }
 
-    /** The query is sent before the first await, so a COMMIT cannot overtake it. */
+    /** Held.fence(). The query is sent before the first await, so a COMMIT cannot overtake it. */
     private async fence(client: Pick<ClientBase, 'query'>): Promise<void> {
-        if (typeof client?.query !== 'function')
+        if (typeof client?.query !== 'function') {
             throw new TypeError('fence() needs a client of node-postgres');
+        }
         // A pool may give each query to another connection.
-        if ('idleCount' in client) throw noTransaction();
-        const reply = client.query(fenceQuery(this.name, BigInt(this.token!)));
-        if (typeof reply?.then !== 'function')
+        const isPool = 'idleCount' in client;
+        if (isPool) throw noTransactionError();
+
+        const result = client.query(fenceQuery(this.name, BigInt(this.token!)));
+        if (typeof result?.then !== 'function') {
             throw new TypeError('fence() needs a client whose query() returns a promise');
+        }
         try {
-            await reply;
+            await result;
         } catch (cause) {
-            if (sqlstate(cause) === '25P01') throw noTransaction({ cause });
-            if (!refusesToken(cause)) throw cause;
+            if (sqlstate(cause) === SQLSTATE.noActiveSqlTransaction) {
+                throw noTransactionError({ cause });
+            }
+            if (!isStaleToken(cause)) throw cause;
             this.end('its token was refused');
             throw new LockLost(this.name, 'its token was refused', { cause });
         }
     }
 
-    /** Throws if the lock was lost before. */
-    private async release(cause?: unknown): Promise<void> {
+    /** Removes the key. If the lock was lost before, throws LockLost with the work's error. */
+    private async release(workError?: unknown): Promise<void> {
         this.checkDeadline();
-        let lost = this.lost.signal.reason as LockLost | undefined;
+        let loss = this.ended.signal.reason as LockLost | undefined;
         this.end('it was released');
-        const answer = await this.loop.leave(
-            this,
-            `lock "${this.name}"`,
-            this.deadline - performance.now(),
-        );
-        if (answer?.lost) lost ??= new LockLost(this.name, 'it has expired or was revoked');
-        if (lost && cause !== lost) lost.cause = cause;
-        if (lost) throw lost;
+
+        // In an outage, it is worth waiting for as long as the key would block others.
+        const timeLeft = this.deadline - performance.now();
+        const answer = await this.poller.leave(this, `lock "${this.name}"`, timeLeft);
+        if (!loss && answer?.lost) loss = new LockLost(this.name, 'it has expired or was revoked');
+        if (!loss) return;
+
+        if (workError !== loss) loss.cause = workError;
+        throw loss;
     }
 }

@@ -1,11 +1,12 @@
-// Who leads, and where.
+// Observers, which follow who holds a leadership.
 
 import { isDeepStrictEqual } from 'node:util';
-import { Follower } from './follower';
-import type { Loop } from './loop';
-import { decode, encode } from './protocol';
+import type { Poller } from './poller';
+import { type Answer, decode, encode } from './protocol';
 import type { CallOptions } from './waiting';
+import { Watcher } from './watcher';
 
+/** The holder of a leadership */
 export interface Leader {
     /** The holder, as in quorum.locks */
     readonly name: string;
@@ -14,55 +15,62 @@ export interface Leader {
     readonly token: bigint;
 }
 
+function leaderOf({ token, holder, address }: Answer): Leader | undefined {
+    if (token === undefined) return undefined;
+    return {
+        name: decode(holder).toString(),
+        address: decode(address).toString(),
+        token: BigInt(token),
+    };
+}
+
+/** Follows who leads. It can skip leaders, but does not go back. */
 export class Observer {
     private leader?: Leader;
-    private readonly follower: Follower;
+    private readonly watcher: Watcher;
 
-    private constructor(loop: Loop, name: string) {
-        this.follower = new Follower(
-            loop,
-            'state',
-            { leader: encode('name', name) },
-            ({ token, holder, address }) => {
-                const leader =
-                    token === undefined
-                        ? undefined
-                        : {
-                              name: decode(holder).toString(),
-                              address: decode(address).toString(),
-                              token: BigInt(token),
-                          };
-                if (!isDeepStrictEqual(leader, this.leader)) this.leader = leader;
-            },
-        );
+    private constructor(poller: Poller, name: string) {
+        const fields = { leader: encode('name', name) };
+        this.watcher = new Watcher(poller, 'state', fields, (answer) => this.applyAnswer(answer));
     }
 
-    /** @internal */
-    static async start(loop: Loop, name: string, signal?: AbortSignal): Promise<Observer> {
-        const observer = new Observer(loop, name);
-        await observer.follower.start(signal);
+    /** @internal Returns an observer that has read the leader. Throws as Watcher.start() does. */
+    static async start(poller: Poller, name: string, signal?: AbortSignal): Promise<Observer> {
+        const observer = new Observer(poller, name);
+        await observer.watcher.start(signal);
         return observer;
     }
 
+    /** Return the leader, or undefined if there is none. */
     current(): Leader | undefined {
         return this.leader;
     }
 
     /** The observer knows of every change that was committed longer ago than this. */
     get ageMs(): number {
-        return performance.now() - this.follower.verified;
+        return performance.now() - this.watcher.verifiedAt;
     }
 
-    /** Wait until the leader or its address is another one, and return it. */
+    /**
+     * Wait until the leader or its address is another one, and return it. Throws a QuorumError if
+     * the observer is closed first.
+     */
     async changed(
         seen: Leader | undefined,
         { signal }: CallOptions = {},
     ): Promise<Leader | undefined> {
-        await this.follower.waitFor(() => !isDeepStrictEqual(seen, this.leader), signal);
+        await this.watcher.waitFor(() => !isDeepStrictEqual(seen, this.leader), signal);
         return this.leader;
     }
 
+    /** Stop following. */
     close(): void {
-        this.follower.close('observer');
+        this.watcher.close('observer');
+    }
+
+    private applyAnswer(answer: Answer): void {
+        // While the leader stays, current() returns the same object.
+        const leader = leaderOf(answer);
+        if (!isDeepStrictEqual(leader, this.leader)) this.leader = leader;
     }
 }

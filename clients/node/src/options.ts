@@ -1,34 +1,45 @@
-// Options that a call does not have. Without TypeScript, nothing else would notice them.
+// Checks for options that a call does not have. Without TypeScript, nothing else would notice a
+// misspelt one.
 
-const warned = new Set<string>();
+/** The warnings that this process has emitted */
+const emittedWarnings = new Set<string>();
 
-function flawOf(call: string, options: unknown = {}, known: string[]): string | undefined {
-    if (typeof options !== 'object' || options === null)
+/** Returns a message about the first thing that is wrong with the options, or undefined. */
+function findProblem(call: string, options: unknown, known: string[]): string | undefined {
+    if (options === undefined) return undefined;
+    if (typeof options !== 'object' || options === null) {
         return `the options of ${call}() must be an object`;
-    const unknown = Object.entries(options).find(
-        ([name, value]) => value !== undefined && !known.includes(name),
-    );
-    return unknown && `${call}() has no option "${unknown[0]}", only ${known.join(', ')}`;
+    }
+    for (const [name, value] of Object.entries(options)) {
+        if (value !== undefined && !known.includes(name)) {
+            return `${call}() has no option "${name}", only ${known.join(', ')}`;
+        }
+    }
+    return undefined;
 }
 
+/** Throws a TypeError if the options of this call are no object, or have one that is not known. */
 export function refuseUnknown<T>(
     call: string,
     options: T | undefined,
     ...known: (keyof T & string)[]
 ): void {
-    const flaw = flawOf(call, options, known);
-    if (flaw) throw new TypeError(flaw);
+    const problem = findProblem(call, options, known);
+    if (problem) throw new TypeError(problem);
 }
 
-/** For the calls that have ignored them in a release */
+/**
+ * Is like refuseUnknown(), but only emits a warning, once in a process. It is for calls that have
+ * ignored unknown options in a release, so that programs written for it keep working.
+ */
 export function warnOfUnknown<T>(
     call: string,
     options: T | undefined,
     ...known: (keyof T & string)[]
 ): void {
-    const flaw = flawOf(call, options, known);
-    if (flaw && !warned.has(flaw)) {
-        warned.add(flaw);
-        process.emitWarning(`pg-quorum: ${flaw}`);
+    const problem = findProblem(call, options, known);
+    if (problem && !emittedWarnings.has(problem)) {
+        emittedWarnings.add(problem);
+        process.emitWarning(`pg-quorum: ${problem}`);
     }
 }

@@ -1,101 +1,132 @@
-// Connections from the application's pool.
+// The source of a client that uses the application's pool. While the application has all of its
+// connections, the poller gets an overflow connection, so that renewals go on.
 
 import { Pool, type PoolClient } from 'pg';
-import { classify, isOtherCluster, QuorumError } from './errors';
-import type { Reply } from './protocol';
-import { IDLE, isBroken, type Loan, REPLY, socketOf, type Source, within } from './source';
+import { classifyFailure, isOtherCluster, QuorumError } from './errors';
+import {
+    type BorrowedConnection,
+    breaksConnection,
+    IDLE_TIMEOUT,
+    LOGIN_TIMEOUT,
+    type Outcome,
+    socketOf,
+    type Source,
+    withTimeout,
+} from './source';
 import { ignore } from './waiting';
 
-/** After so many milliseconds, a poll no longer waits only for a pool that is exhausted. */
-const EXHAUSTED = 500;
+/** Milliseconds for which a poll waits for an exhausted pool before it tries the overflow too */
+const OVERFLOW_DELAY = 500;
 
-export class SharedPool implements Source {
-    readonly servers = 1;
-    readonly spare: number;
-    onReplaced?: () => void;
-    /** One more connection, for renewals while the application uses all of its own */
-    private reserve?: Pool;
+/** With a pool there is no other member to ask, so a refusal is not transient. */
+function makeRefusalFinal(outcome: Outcome): void {
+    if (outcome instanceof QuorumError && outcome.refusal) outcome.transient = false;
+}
+
+/** Source describes the public members. */
+export class PoolSource implements Source {
+    readonly serverCount = 1;
+    readonly statementSlots: number;
+    onClusterReplaced?: () => void;
+    /** Has the overflow connection; is made when that is first needed */
+    private overflowPool?: Pool;
 
     constructor(private readonly pool: Pool) {
-        this.spare = pool.options?.max <= 2 ? 1 : 2;
+        this.statementSlots = pool.options?.max <= 2 ? 1 : 2;
     }
 
-    async borrow(signal: AbortSignal, slowness: number, urgent: boolean): Promise<Loan> {
-        const client = await this.take(signal, slowness, urgent);
+    async borrow(
+        signal: AbortSignal,
+        timeoutFactor: number,
+        urgent: boolean,
+    ): Promise<BorrowedConnection> {
+        const client = await this.takeConnection(signal, timeoutFactor, urgent);
+        // The statement gets the error too. Without a listener, the event would end the process.
         client.on('error', ignore);
-        const end = (outcome: Reply | Error) => {
-            if (isOtherCluster(outcome)) this.onReplaced?.();
-            const broken = isBroken(SharedPool.judge(outcome));
-            client.release(broken);
-            // The pool would wait for the other side to close.
-            if (broken) socketOf(client)?.destroy();
-            else client.off('error', ignore);
-        };
-        return { client, end };
+        return { client, release: (outcome) => this.release(client, outcome) };
     }
 
     closeIdle(): void {
-        void this.reserve?.end();
-        this.reserve = undefined;
+        void this.overflowPool?.end();
+        this.overflowPool = undefined;
     }
 
-    private get exhausted(): boolean {
+    private get isExhausted(): boolean {
         return this.pool.idleCount === 0 && this.pool.totalCount >= this.pool.options?.max;
     }
 
-    private async take(
+    /** Returns the first connection that the pool or the overflow offers. */
+    private async takeConnection(
         signal: AbortSignal,
-        slowness: number,
+        timeoutFactor: number,
         urgent: boolean,
     ): Promise<PoolClient> {
         if (this.pool.ending && !urgent) throw new QuorumError('the pool has been ended');
-        // A program may end its pool without waiting for close().
-        const unfit = urgent && (this.pool.ending || (this.exhausted && !!this.reserve?.idleCount));
-        const offers = [(unfit ? this.reservePool() : this.pool).connect()];
-        let client: PoolClient | undefined;
+        // A program may end its pool without waiting for close(), which still has keys to remove.
+        const overflowIsReady = Boolean(this.overflowPool?.idleCount);
+        const skipsPool = urgent && (this.pool.ending || (this.isExhausted && overflowIsReady));
+        const firstPool = skipsPool ? this.ensureOverflowPool() : this.pool;
+        const firstOffer = firstPool.connect();
+
+        const offers = [firstOffer];
+        let taken: PoolClient | undefined;
         try {
-            if (
-                urgent &&
-                !unfit &&
-                !(await within(EXHAUSTED, signal, offers[0]).catch(ignore)) &&
-                this.exhausted
-            ) {
-                signal.throwIfAborted();
-                offers.push(this.reservePool().connect());
+            if (urgent && !skipsPool) {
+                const prompt = await withTimeout(firstOffer, OVERFLOW_DELAY, signal).catch(ignore);
+                if (!prompt && this.isExhausted) {
+                    signal.throwIfAborted();
+                    offers.push(this.ensureOverflowPool().connect());
+                }
             }
-            return (client = await within(
-                REPLY * slowness,
-                signal,
-                Promise.any(offers).catch(() => offers[0]),
-            ));
+            // If all offers fail, the error is that of the first.
+            const fastest = Promise.any(offers).catch(() => firstOffer);
+            taken = await withTimeout(fastest, LOGIN_TIMEOUT * timeoutFactor, signal);
+            return taken;
         } catch (cause) {
-            throw SharedPool.judge(classify(cause, 'login'));
+            const error = classifyFailure(cause, 'login');
+            makeRefusalFinal(error);
+            throw error;
         } finally {
-            for (const offer of offers)
-                offer.then((late) => late === client || late.release(), ignore);
+            // A request to a pool cannot be withdrawn, so unused offers go back when they arrive.
+            const releaseIfUnused = (client: PoolClient) => {
+                if (client !== taken) client.release();
+            };
+            for (const offer of offers) offer.then(releaseIfUnused, ignore);
         }
     }
 
-    /** The application's listeners may set a role or a prefix. */
-    private reservePool(): Pool {
+    private release(client: PoolClient, outcome: Outcome): void {
+        if (isOtherCluster(outcome)) this.onClusterReplaced?.();
+        makeRefusalFinal(outcome);
+
+        const isBroken = breaksConnection(outcome);
+        client.release(isBroken);
+        if (isBroken) {
+            // The pool would wait for the other side to close.
+            socketOf(client)?.destroy();
+        } else {
+            client.off('error', ignore);
+        }
+    }
+
+    /** Returns a pool of one connection, with the settings of the application's pool. */
+    private ensureOverflowPool(): Pool {
+        if (this.overflowPool) return this.overflowPool;
         const { pool } = this;
-        return (this.reserve ??= new Pool({
+        const overflowPool = new Pool({
             ...pool.options,
-            password: pool.options.password,
+            password: pool.options.password, // is not enumerable
             Client: (pool as Pick<Pool['options'], 'Client'>).Client,
             max: 1,
             min: 0,
-            idleTimeoutMillis: IDLE,
-            connectionTimeoutMillis: REPLY,
+            idleTimeoutMillis: IDLE_TIMEOUT,
+            connectionTimeoutMillis: LOGIN_TIMEOUT,
             allowExitOnIdle: true,
-        })
-            .on('error', ignore)
-            .on('connect', (client) => pool.emit('connect', client)));
-    }
-
-    /** There is no other member to ask. */
-    private static judge<T>(outcome: T): T {
-        if (outcome instanceof QuorumError && outcome.refusal) outcome.transient = false;
-        return outcome;
+        });
+        overflowPool.on('error', ignore);
+        // The application's listeners may set a role or a prefix.
+        overflowPool.on('connect', (client) => pool.emit('connect', client));
+        this.overflowPool = overflowPool;
+        return overflowPool;
     }
 }

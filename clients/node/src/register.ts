@@ -1,10 +1,18 @@
-// The key of an instance, for as long as it is healthy.
+// Service discovery. An instance is listed by a leased key below services/SERVICE/, with its
+// address as the value. Only a successful health check renews the key, so it expires if one hangs.
 
-import { stepOf, TTL } from './item';
-import { LeasedKey } from './key';
-import type { Loop } from './loop';
+import { DEFAULT_TTL, renewalIntervalOf } from './item';
+import { LeasedKey } from './leased-key';
+import type { Poller } from './poller';
 import { requireText } from './protocol';
-import { type CallOptions, duration, follow, onAbort, sleep, unless } from './waiting';
+import {
+    abortable,
+    type CallOptions,
+    checkDuration,
+    linkedController,
+    onAbort,
+    sleep,
+} from './waiting';
 
 export interface RegisterOptions extends CallOptions {
     /** The instance is listed while this returns true. */
@@ -13,73 +21,91 @@ export interface RegisterOptions extends CallOptions {
     ttlMs?: number;
 }
 
+/** An instance that is listed whenever it is healthy */
 export interface Registration {
     /** Remove the instance from the list. */
     close(): Promise<void>;
 }
 
+/** Returns the prefix of a service's keys. Throws a TypeError or RangeError for a wrong name. */
 export function servicePrefix(service: string): string {
     requireText('service', service);
-    if (!service || service.includes('/'))
+    if (!service || service.includes('/')) {
         throw new RangeError('the name of a service must not be empty or contain a slash');
+    }
     return `services/${service}/`;
 }
 
+/**
+ * Runs the first health check, waits for the first write if the instance is healthy, and returns
+ * while the checks go on. Throws the error of that write, or the reason of the option `signal`.
+ */
 export async function register(
-    loop: Loop,
+    poller: Poller,
     service: string,
     address: string,
-    { healthy = () => true, ttlMs = TTL, signal: cancel }: RegisterOptions,
+    { healthy = () => true, ttlMs = DEFAULT_TTL, signal: cancel }: RegisterOptions,
 ): Promise<Registration> {
-    const { caller } = loop;
-    const name = servicePrefix(service) + caller.uniqueName();
+    const { caller } = poller;
+    const keyName = servicePrefix(service) + caller.uniqueName();
     requireText('address', address);
-    const ttl = duration('ttlMs', ttlMs);
-    const closing = follow(caller.closing.signal);
-    const { signal } = closing;
-    let key: LeasedKey | undefined;
-    let withdrawn: Promise<unknown> | undefined;
+    const ttl = checkDuration('ttlMs', ttlMs);
 
-    function withdraw(): void {
-        withdrawn = key?.close() ?? withdrawn;
+    // This is aborted when the registration or the client is closed.
+    const closing = linkedController(caller.closing.signal);
+    // The key is undefined while the instance is not listed.
+    let key: LeasedKey | undefined;
+    let lastRemoval: Promise<void> | undefined;
+
+    function removeKey(): void {
+        if (key) lastRemoval = key.close();
         key = undefined;
     }
 
-    async function report(): Promise<void> {
-        const good = await unless(
-            signal,
-            Promise.resolve()
-                .then(healthy)
-                .catch((cause: unknown) => {
-                    caller.warn(new Error('health check failed', { cause }));
-                    return false;
-                }),
-        );
-        signal.throwIfAborted();
-        if (good) (key ??= new LeasedKey(loop, name, ttl, 'on demand')).put(address);
-        else withdraw();
+    function warnOfFailedCheck(cause: unknown): boolean {
+        caller.warn(new Error('health check failed', { cause }));
+        return false;
     }
 
-    async function keep(): Promise<never> {
-        for (;;) {
-            await sleep(stepOf(ttl), signal);
-            await report();
+    /** Runs one health check, and has the key written, renewed or removed. Throws when closed. */
+    async function checkHealth(): Promise<void> {
+        // In a promise chain, a check that throws is the same as one that rejects.
+        const check = Promise.resolve().then(healthy).catch(warnOfFailedCheck);
+        const isHealthy = await abortable(check, closing.signal);
+        closing.signal.throwIfAborted();
+        if (isHealthy) {
+            key ??= new LeasedKey(poller, keyName, ttl, 'on demand');
+            key.put(address);
+        } else {
+            removeKey();
         }
     }
 
-    onAbort(signal, withdraw);
+    async function checkHealthUntilClosed(): Promise<void> {
+        try {
+            for (;;) {
+                await sleep(renewalIntervalOf(ttl), closing.signal);
+                await checkHealth();
+            }
+        } catch (error) {
+            if (!closing.signal.aborted) caller.warn(error as Error);
+        }
+    }
+
+    onAbort(closing.signal, removeKey);
     try {
-        await unless(cancel, report());
-        await key?.written(cancel);
+        await abortable(checkHealth(), cancel);
+        await key?.waitUntilWritten(cancel);
     } catch (error) {
         closing.abort();
         throw error;
     }
-    keep().catch((error: Error) => signal.aborted || caller.warn(error));
+    void checkHealthUntilClosed();
+
     return {
         async close() {
-            closing.abort();
-            await withdrawn;
+            closing.abort(); // calls removeKey()
+            await lastRemoval;
         },
     };
 }

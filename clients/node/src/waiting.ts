@@ -1,4 +1,5 @@
-// Signals, timers and promises.
+// Helpers for abort signals, timers and promises. Times are those of performance.now(), and
+// durations are milliseconds.
 
 import { setMaxListeners } from 'node:events';
 
@@ -7,67 +8,94 @@ export interface CallOptions {
     signal?: AbortSignal;
 }
 
+/** The result of close(): a promise that is also void, the type that release 1.1 has declared */
+export type Closing = Promise<void> & void;
+
+/** The longest delay of setTimeout(). With a longer one, the timer would fire at once. */
+export const MAX_TIMER_DELAY = 2 ** 31 - 1;
+
+/** Does nothing. It handles errors that do not matter. */
 export function ignore(): void {}
 
-export function duration(name: string, ms: number): number {
-    if (!Number.isFinite(ms) || ms < 0)
+/**
+ * Returns the application's option `name` in whole milliseconds. Throws a RangeError if it is
+ * negative or no finite number.
+ */
+export function checkDuration(name: string, ms: number): number {
+    if (!Number.isFinite(ms) || ms < 0) {
         throw new RangeError(`${name} must be a number of milliseconds`);
+    }
     return Math.min(Math.ceil(ms), Number.MAX_SAFE_INTEGER);
 }
 
-/** A longer delay would make a timer fire at once. */
-export const LONGEST_TIMER = 2 ** 31 - 1;
-
-/** A timer for a time of performance.now(). It can fire early. */
-export function at(time: number, action: () => void): NodeJS.Timeout {
-    return setTimeout(
-        action,
-        Math.max(0, Math.min(Math.ceil(time - performance.now()), LONGEST_TIMER)),
-    );
+/** Returns a timer for a time. It can fire early, so an action that cares must read the clock. */
+export function timerAt(time: number, action: () => void): NodeJS.Timeout {
+    const delay = Math.ceil(time - performance.now());
+    return setTimeout(action, Math.max(0, Math.min(delay, MAX_TIMER_DELAY)));
 }
 
-const listeners = new WeakMap<AbortSignal, Set<(reason: Error) => void>>();
+type AbortListener = (reason: Error) => void;
 
-function tellListeners(this: AbortSignal): void {
-    listeners.get(this)?.forEach((listener) => listener(this.reason as Error));
+/**
+ * The library's listeners of each signal. Thousands of calls can share a signal, and Node's own
+ * list of listeners takes linear time and warns at the eleventh. So that list gets only
+ * callAbortListeners.
+ */
+const abortListeners = new WeakMap<AbortSignal, Set<AbortListener>>();
+
+function callAbortListeners(this: AbortSignal): void {
+    for (const listener of abortListeners.get(this) ?? []) {
+        listener(this.reason as Error);
+    }
 }
 
-/** Returns a function that ends the listening. Node's own list takes linear time, and warns at the eleventh entry. */
-export function onAbort(
-    signal: AbortSignal | undefined,
-    listener: (reason: Error) => void,
-): () => void {
-    if (signal?.aborted) listener(signal.reason as Error);
-    if (!signal || signal.aborted) return ignore;
-    const all = listeners.get(signal) ?? new Set();
-    listeners.set(signal, all.add(listener));
-    if (all.size === 1) signal.addEventListener('abort', tellListeners);
+/**
+ * Calls the listener when the signal is aborted, or at once if it is already. Returns a function
+ * that removes the listener.
+ */
+export function onAbort(signal: AbortSignal | undefined, listener: AbortListener): () => void {
+    if (!signal) return ignore;
+    if (signal.aborted) {
+        listener(signal.reason as Error);
+        return ignore;
+    }
+
+    const listeners = abortListeners.get(signal) ?? new Set();
+    abortListeners.set(signal, listeners);
+    listeners.add(listener);
+    if (listeners.size === 1) signal.addEventListener('abort', callAbortListeners);
+
     return () => {
-        if (all.delete(listener) && all.size === 0)
-            signal.removeEventListener('abort', tellListeners);
+        const wasListening = listeners.delete(listener);
+        if (wasListening && listeners.size === 0) {
+            signal.removeEventListener('abort', callAbortListeners);
+        }
     };
 }
 
-/** A controller that follows other signals until it is aborted. AbortSignal.any would leak in Node 20. */
-export function follow(...signals: (AbortSignal | undefined)[]): AbortController {
+/**
+ * Returns a controller that is aborted together with any of these signals. Abort it after use, so
+ * that it stops listening to them. AbortSignal.any() would leak memory in Node 20.
+ */
+export function linkedController(...signals: (AbortSignal | undefined)[]): AbortController {
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
-    for (const signal of signals)
-        onAbort(
-            controller.signal,
-            onAbort(signal, (reason) => controller.abort(reason)),
-        );
+    for (const signal of signals) {
+        const stopListening = onAbort(signal, (reason) => controller.abort(reason));
+        onAbort(controller.signal, stopListening);
+    }
     return controller;
 }
 
-/** Wait for a promise, or throw the reason of the signal. */
-export function unless<T>(signal: AbortSignal | undefined, promise: PromiseLike<T>): Promise<T> {
+/** Waits for a promise, or throws the reason of the signal. The promise's work goes on. */
+export function abortable<T>(promise: PromiseLike<T>, signal: AbortSignal | undefined): Promise<T> {
     return new Promise((resolve, reject) => {
-        const stop = onAbort(signal, reject);
-        promise.then(resolve, reject).then(stop, stop);
+        const stopListening = onAbort(signal, reject);
+        promise.then(resolve, reject).then(stopListening, stopListening);
     });
 }
 
+/** Waits for so long, or throws the reason of the signal. */
 export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
     await new Condition().wait(signal, ms);
 }
@@ -76,36 +104,45 @@ export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
 export class Condition {
     private readonly waiters = new Set<() => void>();
 
-    /** Returns false if the time is over. */
-    wait(signal?: AbortSignal, ms = Infinity): Promise<boolean> {
+    /** Returns true when woken, and false after the timeout. Throws the reason of the signal. */
+    wait(signal?: AbortSignal, timeout = Infinity): Promise<boolean> {
         return new Promise((resolve, reject) => {
             signal?.throwIfAborted();
-            const end = (woken = true) => {
-                this.waiters.delete(end);
+            let timer: NodeJS.Timeout | undefined;
+            const cleanUp = () => {
+                this.waiters.delete(wake);
                 clearTimeout(timer);
-                stop();
-                resolve(woken);
+                stopListening();
             };
-            const timer = ms < Infinity ? at(performance.now() + ms, () => end(false)) : undefined;
-            const stop = onAbort(signal, (reason) => {
+            const wake = () => {
+                cleanUp();
+                resolve(true);
+            };
+
+            if (timeout < Infinity) {
+                timer = timerAt(performance.now() + timeout, () => {
+                    cleanUp();
+                    resolve(false);
+                });
+            }
+            const stopListening = onAbort(signal, (reason) => {
+                cleanUp();
                 reject(reason);
-                end();
             });
-            this.waiters.add(end);
+            this.waiters.add(wake);
         });
     }
 
-    /** Returns false if nobody waits. */
+    /** Wakes the oldest waiter. Returns false if there is none. */
     wakeOne(): boolean {
-        const [first] = this.waiters;
-        first?.();
-        return !!first;
+        const [wakeOldest] = this.waiters;
+        if (!wakeOldest) return false;
+        wakeOldest();
+        return true;
     }
 
+    /** Wakes all waiters. None of them goes on during this call. */
     wakeAll(): void {
-        this.waiters.forEach((wake) => wake());
+        for (const wake of this.waiters) wake();
     }
 }
-
-/** A promise that programs may also take for no result, as release 1.1 has declared it */
-export type Closing = Promise<void> & void;

@@ -1,14 +1,14 @@
-// The changes of a key or a prefix, each once and in order.
+// Watches, which buffer the changes of a key or a prefix until the application reads them.
 
-import { Follower } from './follower';
-import type { Loop } from './loop';
-import { type Answer, decode, encode, int64, type WireEvent } from './protocol';
+import type { Poller } from './poller';
+import { type Answer, decode, encode, encodeInt64, type WireEvent } from './protocol';
 import type { RangeOptions } from './txn';
 import { type CallOptions, ignore, onAbort } from './waiting';
+import { Watcher } from './watcher';
 
-/** With so much unread, the events wait in the store. */
-const MOST_EVENTS = 1000;
-const MOST_BYTES = 4 << 20;
+/** While so much is unread, a watch is paused, and further events wait in the store. */
+const MAX_UNREAD_EVENTS = 1000;
+const MAX_UNREAD_BYTES = 4 * 1024 * 1024;
 
 export interface WatchOptions extends RangeOptions {
     /** Begin after this revision. */
@@ -17,6 +17,7 @@ export interface WatchOptions extends RangeOptions {
     signal?: AbortSignal;
 }
 
+/** A change of a key. A deletion has no value. The events of a transaction have one revision. */
 export interface WatchEvent {
     readonly type: 'PUT' | 'DELETE';
     readonly key: string;
@@ -26,67 +27,75 @@ export interface WatchEvent {
     readonly revision: bigint;
 }
 
+/** Returns the size of the key and the value as they are buffered, in base64. */
 function sizeOf({ kv }: WireEvent): number {
     return kv.key.length + (kv.value?.length ?? 0);
 }
 
-function eventOf({ type = 'PUT', kv }: WireEvent): WatchEvent {
+function decodeEvent({ type = 'PUT', kv }: WireEvent): WatchEvent {
     const keyBytes = decode(kv.key);
     const valueBytes = type === 'PUT' ? decode(kv.value) : undefined;
-    const revision = BigInt(kv.mod_revision);
     return {
         type,
         key: keyBytes.toString(),
         value: valueBytes?.toString(),
         keyBytes,
         valueBytes,
-        revision,
+        revision: BigInt(kv.mod_revision),
     };
 }
 
+/** Yields each change once and in order. */
 export class Watch implements AsyncIterableIterator<WatchEvent> {
-    private readonly follower: Follower;
+    private readonly watcher: Watcher;
     private readonly unread: WireEvent[] = [];
-    private bytes = 0;
+    private unreadBytes = 0;
     /** All events up to this revision have arrived. */
-    private complete = 0n;
-    private closed = false;
-    private detach = ignore;
+    private receivedRevision = 0n;
+    private isClosed = false;
+    private stopListeningToSignal = ignore;
 
     private constructor(
-        loop: Loop,
+        poller: Poller,
         key: string,
         private readonly options: WatchOptions,
     ) {
-        const since = options.since === undefined ? undefined : int64('since', options.since);
-        const watch = { key: encode('key', key), prefix: !!options.prefix, since };
-        this.follower = new Follower(loop, 'events', { watch }, (answer) => this.append(answer));
+        const since = options.since === undefined ? undefined : encodeInt64('since', options.since);
+        const watch = { key: encode('key', key), prefix: Boolean(options.prefix), since };
+        this.watcher = new Watcher(poller, 'events', { watch }, (answer) => this.append(answer));
     }
 
-    /** @internal */
-    static async start(loop: Loop, key: string, options: WatchOptions): Promise<Watch> {
-        const watch = new Watch(loop, key, options);
-        await watch.follower.start(options.signal);
-        watch.detach = onAbort(options.signal, () => watch.close());
+    /** @internal Returns a watch whose first event is fixed. Throws as Watcher.start() does. */
+    static async start(poller: Poller, key: string, options: WatchOptions): Promise<Watch> {
+        const watch = new Watch(poller, key, options);
+        await watch.watcher.start(options.signal);
+        watch.stopListeningToSignal = onAbort(options.signal, () => watch.close());
         return watch;
     }
 
     /** All events up to this revision have been read. Another watch can go on from it. */
     get revision(): bigint {
-        return this.unread.length > 0 ? BigInt(this.unread[0].kv.mod_revision) - 1n : this.complete;
+        if (this.unread.length === 0) return this.receivedRevision;
+        return BigInt(this.unread[0].kv.mod_revision) - 1n;
     }
 
-    /** A read that its signal ends loses no event. */
+    /**
+     * Wait for the next event, or for close(). A read that its signal ends loses no event. After
+     * the last event that has arrived, it throws the watch's error, such as HistoryLost.
+     */
     async next({ signal }: CallOptions = {}): Promise<IteratorResult<WatchEvent, undefined>> {
-        const ready = () => this.closed || this.unread.length > 0;
-        do await this.follower.waitFor(ready, signal);
-        while (!ready()); // another reader was first
+        const isReady = () => this.isClosed || this.unread.length > 0;
+        // Another reader can take the event before this one goes on after the await.
+        do {
+            await this.watcher.waitFor(isReady, signal);
+        } while (!isReady());
         this.options.signal?.throwIfAborted();
-        if (this.closed) return { done: true, value: undefined };
+        if (this.isClosed) return { done: true, value: undefined };
+
         const event = this.unread.shift()!;
-        this.bytes -= sizeOf(event);
-        this.throttle();
-        return { done: false, value: eventOf(event) };
+        this.unreadBytes -= sizeOf(event);
+        this.pauseIfFull();
+        return { done: false, value: decodeEvent(event) };
     }
 
     /** Leaving a `for await` closes the watch. */
@@ -99,22 +108,26 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
         return this;
     }
 
+    /** End the iteration, also if events are unread. */
     close(): void {
-        this.closed = true;
-        this.detach();
-        this.follower.close('watch');
+        this.isClosed = true;
+        this.stopListeningToSignal();
+        this.watcher.close('watch');
     }
 
     private append({ events = [], revision = '0' }: Answer): void {
         for (const event of events) {
             this.unread.push(event);
-            this.bytes += sizeOf(event);
+            this.unreadBytes += sizeOf(event);
         }
-        this.complete = BigInt(revision);
-        this.throttle();
+        this.receivedRevision = BigInt(revision);
+        this.pauseIfFull();
     }
 
-    private throttle(): void {
-        this.follower.pause(this.unread.length >= MOST_EVENTS || this.bytes >= MOST_BYTES);
+    /** Also ends the pause when there is room again. */
+    private pauseIfFull(): void {
+        const isFull =
+            this.unread.length >= MAX_UNREAD_EVENTS || this.unreadBytes >= MAX_UNREAD_BYTES;
+        this.watcher.setPaused(isFull);
     }
 }

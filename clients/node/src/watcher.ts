@@ -1,0 +1,104 @@
+// Watchers: items that only read. Config, Watch and Observer each have one, which passes them the
+// answers in order. A watcher subscribes while it is up to date, and goes to the loader while more
+// pages are waiting.
+
+import { QuorumError } from './errors';
+import { Item } from './item';
+import type { Poller } from './poller';
+import type { Answer } from './protocol';
+
+/** Milliseconds after which a watcher of a state tries again after an error */
+const RETRY_DELAY = 1000;
+
+export class Watcher extends Item {
+    /** The time before the last read that has left nothing out */
+    verifiedAt = -Infinity;
+    /** From the last answer; tells the server where to go on */
+    private position?: string;
+    private hasStarted = false;
+    private isPaused = false;
+
+    /**
+     * @param kind a watcher of a state can catch up after any error; one of events must report it
+     * @param fields the PollItem, without its id and position
+     * @param consume gets each answer
+     */
+    constructor(
+        private readonly poller: Poller,
+        private readonly kind: 'state' | 'events',
+        private readonly fields: object,
+        private readonly consume: (answer: Answer) => void,
+    ) {
+        super();
+    }
+
+    /**
+     * Adds the item, and waits for the whole state, or for the first answer, which fixes where the
+     * events begin. Throws a QuorumError, or the reason of the signal.
+     */
+    async start(signal?: AbortSignal): Promise<void> {
+        this.giveUpAt = performance.now() + this.poller.caller.retryTimeout;
+        this.poller.add(this);
+        try {
+            await this.waitFor(() => this.hasStarted, signal);
+        } catch (error) {
+            this.poller.remove(this);
+            throw error;
+        }
+    }
+
+    /** Ends the item. waitFor() then throws a QuorumError that names it by the description. */
+    close(description: string): void {
+        this.poller.remove(this, new QuorumError(`the ${description} is closed`));
+    }
+
+    /** A paused watcher is left out of polls, so further events wait in the store. */
+    setPaused(isPaused: boolean): void {
+        if (isPaused === this.isPaused) return;
+        this.isPaused = isPaused;
+        this.planNextPoll();
+        // Notifications were dropped during the pause.
+        if (!isPaused) this.dueAt = 0;
+        this.poller.wake();
+    }
+
+    request(): object {
+        return { ...this.fields, position: this.position };
+    }
+
+    receive(answer: Answer, sentAt?: number): void {
+        // A notification counts only if it goes on from the position. A refresh brings the rest.
+        const isNotification = sentAt === undefined;
+        if (isNotification && (!this.subscribes || answer.from !== this.position)) return;
+
+        const isUpToDate = !answer.more;
+        this.position = answer.position;
+        this.itemClass = isUpToDate ? 'waiting' : 'loading';
+        if (isUpToDate && !isNotification) this.verifiedAt = sentAt;
+        if (isUpToDate || this.kind === 'events') this.hasStarted = true;
+
+        // A first read of many pages may take longer than the retry timeout, if it makes progress.
+        const { retryTimeout } = this.poller.caller;
+        this.giveUpAt = this.hasStarted ? Infinity : performance.now() + retryTimeout;
+        this.planNextPoll();
+        this.consume(answer);
+    }
+
+    /** A watcher of a state that has started only warns, and tries again. */
+    override fail(error: Error): void {
+        if (!this.hasStarted || this.kind === 'events') {
+            super.fail(error);
+            return;
+        }
+        this.poller.caller.warn(error);
+        this.itemClass = 'new';
+        this.subscribes = false;
+        this.dueAt = performance.now() + RETRY_DELAY;
+    }
+
+    private planNextPoll(): void {
+        const isBehind = this.itemClass === 'loading';
+        this.subscribes = !this.isPaused && !isBehind;
+        this.dueAt = !this.isPaused && isBehind ? performance.now() : Infinity;
+    }
+}
