@@ -1,3 +1,5 @@
+// The options of pgx that a test can choose by name, and the worker's client with those of WORKER_OPTIONS.
+
 package main
 
 import (
@@ -15,8 +17,8 @@ import (
 	"pgquorum"
 )
 
-// The options of pgx that are parameters of a URL
-var parameters = map[string]string{
+// urlParameters has the options that are parameters of a URL.
+var urlParameters = map[string]string{
 	"cache_describe":  "default_query_exec_mode=cache_describe",
 	"describe_exec":   "default_query_exec_mode=describe_exec",
 	"simple_protocol": "default_query_exec_mode=simple_protocol",
@@ -28,8 +30,8 @@ var parameters = map[string]string{
 	"connect_timeout": "connect_timeout=10",
 }
 
-// Those that need the application's pool
-var hooks = map[string]func(*pgxpool.Config){
+// poolHooks has the options that need the application's pool.
+var poolHooks = map[string]func(*pgxpool.Config){
 	"cancel_requests": func(c *pgxpool.Config) {
 		c.ConnConfig.BuildContextWatcherHandler = func(conn *pgconn.PgConn) ctxwatch.Handler {
 			return &pgconn.CancelRequestContextWatcherHandler{Conn: conn, DeadlineDelay: time.Hour}
@@ -44,40 +46,65 @@ var hooks = map[string]func(*pgxpool.Config){
 	"late_password": func(c *pgxpool.Config) {
 		password := c.ConnConfig.Password
 		c.ConnConfig.Password = ""
-		c.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error { config.Password = password; return nil }
+		c.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
+			config.Password = password
+			return nil
+		}
 	},
 	"no_ping": func(c *pgxpool.Config) {
 		c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	},
 }
 
-func listOptions(way string) {
-	fmt.Println("cache_describe describe_exec simple_protocol\nno_cache\npool_of_1 pool_of_2\nshort_lives\nlatin1\nconnect_timeout")
-	if way == "pool" {
-		fmt.Println("cancel_requests\ncodecs\nlate_password\nno_ping")
+// listOptions prints the names for the mode "members" or "pool".  Those on one line exclude each other.
+func listOptions(mode string) {
+	lines := []string{
+		"cache_describe describe_exec simple_protocol",
+		"no_cache",
+		"pool_of_1 pool_of_2",
+		"short_lives",
+		"latin1",
+		"connect_timeout",
 	}
+	if mode == "pool" {
+		lines = append(lines, "cancel_requests", "codecs", "late_password", "no_ping")
+	}
+	fmt.Println(strings.Join(lines, "\n"))
 }
 
-func connect(way string, given []string) (*pgquorum.Client, error) {
+// withParameters appends to a URL those of the chosen options that are parameters.
+func withParameters(url string, chosen []string) string {
+	for _, name := range chosen {
+		parameter, isParameter := urlParameters[name]
+		if !isParameter {
+			continue
+		}
+		separator := "?"
+		if strings.Contains(url, "?") {
+			separator = "&"
+		}
+		url += separator + parameter
+	}
+	return url
+}
+
+// newClient returns a client for the members at these URLs, or in the mode "pool" for a pool of the first.
+func newClient(mode string, givenURLs []string) (*pgquorum.Client, error) {
 	chosen := strings.Fields(os.Getenv("WORKER_OPTIONS"))
 	var urls []string
-	for _, url := range given {
-		for _, name := range chosen {
-			if parameter := parameters[name]; parameter != "" {
-				url += map[bool]string{false: "?", true: "&"}[strings.Contains(url, "?")] + parameter
-			}
-		}
-		urls = append(urls, url)
+	for _, url := range givenURLs {
+		urls = append(urls, withParameters(url, chosen))
 	}
-	if way != "pool" {
+	if mode != "pool" {
 		return pgquorum.Open(urls...)
 	}
+
 	config, err := pgxpool.ParseConfig(urls[0])
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range chosen {
-		if hook := hooks[name]; hook != nil {
+		if hook := poolHooks[name]; hook != nil {
 			hook(config)
 		}
 	}

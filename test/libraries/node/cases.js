@@ -5,7 +5,7 @@ const assert = require('node:assert/strict');
 const { execFile } = require('node:child_process');
 const { getEventListeners, once } = require('node:events');
 const { connect, createServer } = require('node:net');
-const { setImmediate: turn, setTimeout: sleep } = require('node:timers/promises');
+const { setImmediate: nextTurn, setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');
 const { Client, Pool } = require('pg');
 const {
@@ -22,110 +22,161 @@ const { urlsOf } = require('pg-quorum/dist/conninfo');
 const { Members } = require('pg-quorum/dist/members');
 
 const HOUR = 3_600_000;
+// No lock or registration with these options expires during a case.
 const LONG = { ttlMs: HOUR };
+const WAIT_TIMEOUT = 240_000;
 const admin = new Pool({ max: 1 });
-const sql = async (text, ...values) =>
-    (await admin.query({ text, values, rowMode: 'array' })).rows[0][0];
-const count = (prefix) => sql('SELECT quorum.count($1::text, prefix => true)::int', prefix);
-const client = (database) => new Quorum(database, { timeoutMs: 120_000, onError() {} });
+
+function ignore() {}
+
+function newClient(database) {
+    return new Quorum(database, { timeoutMs: 120_000, onError: ignore });
+}
+
+// Returns the first column of the first row.
+async function sql(text, ...values) {
+    const result = await admin.query({ text, values, rowMode: 'array' });
+    return result.rows[0][0];
+}
+
+function countKeys(prefix) {
+    return sql('SELECT quorum.count($1::text, prefix => true)::int', prefix);
+}
 
 let seed = Number(process.env.PGQ_FAULT_SEED ?? 1);
-const random = (n) =>
-    Math.floor(((seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0) / 2 ** 32) * n);
 
-async function until(condition) {
-    for (const end = Date.now() + 240_000; !(await condition()); await sleep(100))
-        assert.ok(Date.now() < end, String(condition));
+// Returns an integer from 0 to n - 1.  Unlike Math.random(), this generator can be seeded.
+function random(n) {
+    seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0;
+    return Math.floor((seed / 2 ** 32) * n);
 }
 
-// A way to the member that counts its connections, and can lose the replies to some requests
-async function relay() {
-    const way = { open: 0, most: 0, loses: () => false };
-    const server = createServer({ noDelay: true }, (near) => {
-        const far = connect({ host: process.env.PGHOST, port: process.env.PGPORT, noDelay: true });
-        way.most = Math.max(way.most, ++way.open);
-        near.on(
-            'data',
-            (data) =>
-                way.loses(data) &&
-                far
-                    .unpipe()
-                    .once('data', () => near.destroy())
-                    .resume(),
-        );
-        near.on('error', () => {}).on('close', () => (way.open--, far.destroy()));
-        near.pipe(far.on('error', () => near.destroy())).pipe(near);
-    }).unref();
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    return Object.assign(way, { address: `127.0.0.1:${server.address().port}` });
+function pick(choices) {
+    return choices[random(choices.length)];
 }
 
+// Fails, with the source text of the condition, if that does not become true.
+async function waitUntil(condition) {
+    const giveUpAt = Date.now() + WAIT_TIMEOUT;
+    while (!(await condition())) {
+        assert.ok(Date.now() < giveUpAt, String(condition));
+        await sleep(100);
+    }
+}
+
+function waitForKeys(prefix, count) {
+    return waitUntil(async () => (await countKeys(prefix)) === count);
+}
+
+// Starts a TCP relay to the member, which counts its connections.  If losesReplyTo() returns true
+// for the data of a request, the member gets that, but its reply only ends the connection.
+async function startRelay() {
+    const relay = { address: undefined, open: 0, maxOpen: 0, losesReplyTo: () => false };
+    const server = createServer({ noDelay: true }, (client) => {
+        const { PGHOST, PGPORT } = process.env;
+        const member = connect({ host: PGHOST, port: PGPORT, noDelay: true });
+        relay.open++;
+        relay.maxOpen = Math.max(relay.maxOpen, relay.open);
+
+        client.on('data', (data) => {
+            if (!relay.losesReplyTo(data)) return;
+            member.unpipe();
+            member.once('data', () => client.destroy());
+            member.resume();
+        });
+        client.on('error', ignore);
+        client.on('close', () => {
+            relay.open--;
+            member.destroy();
+        });
+        member.on('error', () => client.destroy());
+        client.pipe(member);
+        member.pipe(client);
+    });
+    server.unref();
+    server.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    relay.address = `127.0.0.1:${server.address().port}`;
+    return relay;
+}
+
+// Each case gets a new client, which is closed afterwards.
 const cases = {
     async 'snapshots are real Maps that do not change'(quorum) {
         const config = await quorum.config('maps/');
-        const empty = config.snapshot(),
-            model = new Map(),
-            history = [];
-        const changed = config.changed(empty);
+        const empty = config.snapshot();
+        const firstChange = config.changed(empty);
+        const model = new Map();
+        const history = [];
         for (let round = 0; round < 30; round++) {
-            const key = `k${random(4)}`,
-                value = ['', 'x'][random(2)],
-                before = config.revision;
-            if (random(2) && model.delete(key)) await quorum.delete(`maps/${key}`);
-            else await quorum.put(`maps/${key}`, model.set(key, value).get(key));
-            if (round === 0) assert.deepEqual(structuredClone(await changed), model);
+            const key = `k${random(4)}`;
+            const value = pick(['', 'x']);
+            const before = config.revision;
+            if (random(2) && model.has(key)) {
+                model.delete(key);
+                await quorum.delete(`maps/${key}`);
+            } else {
+                model.set(key, value);
+                await quorum.put(`maps/${key}`, value);
+            }
+            if (round === 0) assert.deepEqual(structuredClone(await firstChange), model);
+
             const revision = await config.changedSince(before);
             assert.equal(config.snapshot(), config.snapshot());
-            history.push([config.snapshot(), Object.assign(new Map(model), { revision })]);
+            const expected = Object.assign(new Map(model), { revision });
+            history.push({ snapshot: config.snapshot(), expected });
         }
-        for (const [snapshot, map] of history)
-            assert.deepEqual([snapshot, structuredClone(snapshot)], [map, new Map(map)]);
+        for (const { snapshot, expected } of history) {
+            assert.deepEqual(snapshot, expected);
+            assert.deepEqual(structuredClone(snapshot), new Map(expected));
+        }
 
+        // A write of the same value gives a new revision, but does not end changed().
         await quorum.put('maps/same', 'x');
-        const seen = await config.changed(history.at(-1)[0]);
-        const next = config.changed(seen);
+        const seen = await config.changed(history.at(-1).snapshot);
+        const nextChange = config.changed(seen);
         await quorum.put('maps/same', 'x');
         await config.changedSince(seen.revision);
         await quorum.put('maps/same', 'y');
-        assert.deepEqual([(await next).get('same'), empty.size], ['y', 0]);
+        const next = await nextChange;
+        assert.equal(next.get('same'), 'y');
+        assert.equal(empty.size, 0);
     },
 
     async 'a capacity can be an environment variable, also one that is unset'(quorum) {
-        const twice = (capacity) =>
-            quorum.semaphore(
-                'env',
-                capacity,
-                () => quorum.semaphore('env', capacity, () => count('env/'), LONG),
-                LONG,
-            );
-        assert.equal(await twice(' 2\n'), 2);
-        assert.equal(await quorum.semaphore('env', undefined, () => count('env/'), LONG), 1);
-        await assert.rejects(twice('many'), { sqlstate: '22023' });
+        const countHolders = () => countKeys('env/');
+        const acquire = (capacity, work) => quorum.semaphore('env', capacity, work, LONG);
+        const acquireTwice = (capacity) => acquire(capacity, () => acquire(capacity, countHolders));
+        assert.equal(await acquireTwice(' 2\n'), 2);
+        assert.equal(await acquire(undefined, countHolders), 1);
+        await assert.rejects(acquireTwice('many'), { sqlstate: '22023' });
     },
 
     'members are learned with the options of the URL, but not through a tunnel'() {
         const members = new Members(['postgresql://app:secret@127.0.0.1:1/db?sslmode=verify-full']);
-        const first = members.next;
-        const learn = (...ports) =>
-            members.learn(
-                ports.map((port) => ({ host: btoa('127.0.0.1'), port })),
-                first,
-                '127.0.0.1 1',
-            );
-        learn(2, 3);
+        const given = members.next;
+        const report = (...ports) => {
+            const list = ports.map((port) => ({ host: btoa('127.0.0.1'), port }));
+            members.learn(list, given, '127.0.0.1 1');
+        };
+        // The client has reached port 1.  If that is not in the list, it is a tunnel.
+        report(2, 3);
         assert.equal(members.count, 1);
-        learn(1, 2, 3);
-        learn(1, 3);
-        members.failed(first, false);
-        assert.deepEqual([members.count, members.next.address], [2, '127.0.0.1 3']);
+
+        report(1, 2, 3);
+        report(1, 3);
+        members.failed(given, false);
+        assert.equal(members.count, 2);
+        assert.equal(members.next.address, '127.0.0.1 3');
         assert.match(members.next.config.connectionString, /app:secret.*verify-full/);
     },
 
     async 'connection strings and URLs can have several hosts'() {
         const read = (text) =>
-            urlsOf(text)
-                .map((url) => new Client(url))
-                .map((c) => [c.host, c.port, c.database, c.password]);
+            urlsOf(text).map((url) => {
+                const { host, port, database, password } = new Client(url);
+                return [host, port, database, password];
+            });
         assert.deepEqual(read(String.raw`host=a,::1 port = 7 dbname='d b' password='x\' &%://'`), [
             ['a', 7, 'd b', "x' &%://"],
             ['::1', 7, 'd b', "x' &%://"],
@@ -134,57 +185,55 @@ const cases = {
             ['a', 1, 'd', 'p,q'],
             ['b', 2, 'd', 'p,q'],
         ]);
-        for (const text of [
+        const wrongTexts = [
             "password='secret",
             'password=a secret',
             'host=a port=1,2',
             'service=a',
-        ])
-            assert.throws(
-                () => client(text),
-                (error) => !error.message.includes('secret'),
-            );
+        ];
+        const hidesPassword = (error) => !error.message.includes('secret');
+        for (const text of wrongTexts) assert.throws(() => newClient(text), hidesPassword);
 
         const { PGHOST, PGPORT } = process.env;
         delete process.env.PGAPPNAME;
-        const quorum = client(
-            `host=${PGHOST},${PGHOST} port=${PGPORT} connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2`,
-        );
+        const libpqOptions = 'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2';
+        const quorum = newClient(`host=${PGHOST},${PGHOST} port=${PGPORT} ${libpqOptions}`);
         await quorum.observe('named');
-        await until(() =>
-            sql(
-                "SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'pg-quorum-node'",
-            ),
-        );
+        const hasDefaultName =
+            "SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'pg-quorum-node'";
+        await waitUntil(() => sql(hasDefaultName));
         await quorum.close();
     },
 
     async 'a wrong type or option is named'(quorum) {
+        const callsAndMessages = [
+            [quorum.put('typed', ['a']), /^value /],
+            [quorum.put('typed', 5), /^value /],
+            [quorum.get(5), /^key /],
+            [quorum.cas('typed', 'old', 'new'), /^revision /],
+            [quorum.config(['a']), /^prefix /],
+            [quorum.lock(['a'], assert.fail), /^name /],
+            [quorum.lock('typed'), /^work /],
+            [quorum.register('typed', 80), /^address /],
+            [quorum.discover(['a']), /^service /],
+            [quorum.txn([opPut('typed', '')], []), /^compare /],
+            [quorum.txn([], opPut('typed', '')), /^success /],
+            [quorum.put('typed', '', { ttl: 5 }), /"ttl"/],
+            [quorum.watch('typed', { from: 1 }), /"from"/],
+            [quorum.delete('typed', true), /options of delete/],
+        ];
         await Promise.all(
-            [
-                [quorum.put('typed', ['a']), /^value /],
-                [quorum.put('typed', 5), /^value /],
-                [quorum.get(5), /^key /],
-                [quorum.cas('typed', 'old', 'new'), /^revision /],
-                [quorum.config(['a']), /^prefix /],
-                [quorum.lock(['a'], assert.fail), /^name /],
-                [quorum.lock('typed'), /^work /],
-                [quorum.register('typed', 80), /^address /],
-                [quorum.discover(['a']), /^service /],
-                [quorum.txn([opPut('typed', '')], []), /^compare /],
-                [quorum.txn([], opPut('typed', '')), /^success /],
-                [quorum.put('typed', '', { ttl: 5 }), /"ttl"/],
-                [quorum.watch('typed', { from: 1 }), /"from"/],
-                [quorum.delete('typed', true), /options of delete/],
-            ].map(([call, message]) => assert.rejects(call, { message })),
+            callsAndMessages.map(([call, message]) => assert.rejects(call, { message })),
         );
-        assert.equal(await count('typed'), 0);
+        assert.equal(await countKeys('typed'), 0);
+
+        // lock() has ignored unknown options in a release, so it only warns, and only once.
         const warnings = [];
-        process
-            .removeAllListeners('warning')
-            .on('warning', ({ message }) => warnings.push(message));
-        for (const i of [1, 2])
+        process.removeAllListeners('warning');
+        process.on('warning', ({ message }) => warnings.push(message));
+        for (const i of [1, 2]) {
             assert.equal(await quorum.lock('typed', () => i, { ...LONG, ttl: 5 }), i);
+        }
         assert.deepEqual(warnings, [
             'pg-quorum: lock() has no option "ttl", only ttlMs, timeoutMs, address, signal',
         ]);
@@ -197,107 +246,119 @@ const cases = {
             query_timeout: 1,
             types: { getTypeParser: () => () => null },
         });
-        const quorum = client(pool);
-        assert.deepEqual([await quorum.once('o/once'), await quorum.once('o/once')], [true, false]);
+        const quorum = newClient(pool);
+        assert.equal(await quorum.once('o/once'), true);
+        assert.equal(await quorum.once('o/once'), false);
+
         const revision = await quorum.lock('o/lock', () => quorum.put('o/é', '\0\u2603'), LONG);
-        assert.deepEqual(
-            [await quorum.cas('o/é', 0, ''), await quorum.cas('o/é', revision, '\u2603')],
-            [false, true],
-        );
+        assert.equal(await quorum.cas('o/é', 0, ''), false);
+        assert.equal(await quorum.cas('o/é', revision, '\u2603'), true);
+
         const { responses } = await quorum.txn(
             [ifExists('o/é'), ifAbsent('o')],
             [opGet('o/é'), opDelete('o/', { prefix: true })],
         );
-        assert.deepEqual(
-            [responses[0].kvs[0].value, responses[1].deleted, await quorum.get('o/é')],
-            ['\u2603', 2, undefined],
-        );
+        assert.equal(responses[0].kvs[0].value, '\u2603');
+        assert.equal(responses[1].deleted, 2);
+        assert.equal(await quorum.get('o/é'), undefined);
         await quorum.close();
         await pool.end();
     },
 
     async 'locks work while the pool is exhausted, and are left after its end'() {
         const pool = new Pool({ max: 1 });
-        const quorum = client(pool);
-        const busy = await pool.connect();
-        assert.equal(await quorum.lock('busy', () => count('busy/'), LONG), 1);
-        busy.release();
+        const quorum = newClient(pool);
+        const onlyConnection = await pool.connect();
+        assert.equal(await quorum.lock('busy', () => countKeys('busy/'), LONG), 1);
+        onlyConnection.release();
+
         await quorum.register('busy', 'here', LONG);
         await Promise.all([quorum.close(), pool.end()]);
-        await until(async () => (await count('busy/')) + (await count('services/busy/')) === 0);
+        await waitForKeys('busy/', 0);
+        await waitForKeys('services/busy/', 0);
     },
 
     async 'a crowd is served in order on three connections'() {
-        const way = await relay();
-        const quorum = client(way.address);
+        const relay = await startRelay();
+        const quorum = newClient(relay.address);
         const { signal } = new AbortController();
-        const numbers = [...Array(process.env.PGQ_SOAK ? 10_000 : 250).keys()],
-            served = [];
-        const [crowd] = await quorum.lock(
-            'crowd',
-            async () => {
-                const all = Promise.all(
-                    numbers.map((i) =>
-                        quorum.lock('crowd', () => served.push(i), { ...LONG, signal }),
-                    ),
-                );
-                await Promise.all(numbers.slice(0, 50).map(() => quorum.get('crowd')));
-                await until(async () => (await count('crowd/')) > numbers.length);
-                await assert.rejects(
-                    quorum.lock('crowd', assert.fail, { timeoutMs: 50 }),
-                    LockTimeout,
-                );
-                return [all];
-            },
-            LONG,
-        );
-        await crowd;
-        assert.deepEqual([served, getEventListeners(signal, 'abort')], [numbers, []]);
-        assert.ok(way.most <= 3, `${way.most} connections`);
+        const waiterCount = process.env.PGQ_SOAK ? 10_000 : 250;
+        const numbers = [...Array(waiterCount).keys()];
+        const served = [];
+        const enqueue = (number) =>
+            quorum.lock('crowd', () => served.push(number), { ...LONG, signal });
+
+        let allServed;
+        const enqueueAll = async () => {
+            allServed = Promise.all(numbers.map(enqueue));
+            // Calls compete with the polls for the connections.
+            await Promise.all(numbers.slice(0, 50).map(() => quorum.get('crowd')));
+            await waitUntil(async () => (await countKeys('crowd/')) > waiterCount);
+            await assert.rejects(quorum.lock('crowd', assert.fail, { timeoutMs: 50 }), LockTimeout);
+        };
+        await quorum.lock('crowd', enqueueAll, LONG);
+        await allServed;
+
+        assert.deepEqual(served, numbers);
+        assert.deepEqual(getEventListeners(signal, 'abort'), []);
+        assert.ok(relay.maxOpen <= 3, `${relay.maxOpen} connections`);
         await quorum.close();
-        await until(() => way.open === 0);
+        await waitUntil(() => relay.open === 0);
     },
 
     async 'a renewal does not depend on the polls for a crowd'() {
-        const pool = new Pool().on('connect', (connection) => {
+        // This pool never answers a large poll, and counts the other requests that renew a holder.
+        let largePollsHang = true;
+        let renewals = 0;
+        const pool = new Pool();
+        pool.on('connect', (connection) => {
             const query = connection.query.bind(connection);
             connection.query = (config) => {
-                if (isStuck && JSON.parse(config.values[0]).items.length > 100)
-                    return new Promise(() => {});
-                renewals += config.values[0].includes('admitted');
+                const [requestJson] = config.values;
+                if (largePollsHang && JSON.parse(requestJson).items.length > 100) {
+                    return new Promise(ignore);
+                }
+                if (requestJson.includes('admitted')) renewals++;
                 return query(config);
             };
         });
-        const quorum = client(pool),
-            cancel = new AbortController();
-        let renewals = 0,
-            isStuck = true;
-        await quorum.lock(
-            'stuck',
-            async ({ check }) => {
-                const crowd = Array.from({ length: 101 }, () =>
-                    quorum.lock('stuck', assert.fail, { signal: cancel.signal }),
-                );
-                await until(() => (check(), renewals > 0)).finally(() => {
-                    isStuck = false;
-                    cancel.abort();
-                    return Promise.allSettled(crowd);
+
+        const quorum = newClient(pool);
+        const cancel = new AbortController();
+        const enqueue = () => quorum.lock('stuck', assert.fail, { signal: cancel.signal });
+        const waitForRenewal = async (held) => {
+            const waiters = Array.from({ length: 101 }, enqueue);
+            try {
+                await waitUntil(() => {
+                    held.check();
+                    return renewals > 0;
                 });
-            },
-            { ttlMs: 40_000 },
-        );
+            } finally {
+                largePollsHang = false;
+                cancel.abort();
+                await Promise.allSettled(waiters);
+            }
+        };
+        await quorum.lock('stuck', waitForRenewal, { ttlMs: 40_000 });
         await Promise.all([quorum.close(), pool.end()]);
     },
 
     async 'a lost reply repeats a lock, but no write'() {
-        const way = await relay();
-        const quorum = client(way.address);
-        const words = new Set(['request_put', 'request_range', '"lock"', '"leave"']);
-        way.loses = (data) => [...words].some((word) => data.includes(word) && words.delete(word));
+        const relay = await startRelay();
+        const quorum = newClient(relay.address);
+        // The first request with each of these words loses its reply.
+        const unseenWords = new Set(['request_put', 'request_range', '"lock"', '"leave"']);
+        relay.losesReplyTo = (data) => {
+            const word = [...unseenWords].find((unseen) => data.includes(unseen));
+            unseenWords.delete(word);
+            return word !== undefined;
+        };
+
         await assert.rejects(quorum.put('reply', 'x'), { maybeExecuted: true });
-        assert.equal((await quorum.get('reply')).version, 1n);
-        assert.equal(await quorum.lock('reply', () => count('reply/'), LONG), 1);
-        assert.equal(words.size, 0);
+        const kv = await quorum.get('reply');
+        assert.equal(kv.version, 1n);
+        assert.equal(await quorum.lock('reply', () => countKeys('reply/'), LONG), 1);
+        assert.equal(unseenWords.size, 0);
         await quorum.close();
     },
 
@@ -307,89 +368,87 @@ const cases = {
             name: 'TimeoutError',
         });
         const keys = Array.from({ length: 2000 }, (_, i) => `pages/${i}`);
-        let revision;
-        for (let i = 0; i < keys.length; i += 100)
-            ({ revision } = await quorum.txn(
-                [],
-                keys.slice(i, i + 100).map((key) => opPut(key, 'x'.repeat(400))),
-            ));
+        let lastRevision;
+        for (let i = 0; i < keys.length; i += 100) {
+            const puts = keys.slice(i, i + 100).map((key) => opPut(key, 'x'.repeat(400)));
+            const result = await quorum.txn([], puts);
+            lastRevision = result.revision;
+        }
         const config = await quorum.config('pages/');
         const before = config.snapshot();
-        for (const key of keys) assert.equal((await watch.next()).value.key, key);
-        assert.ok(watch.revision >= revision);
+
+        for (const key of keys) {
+            const { value: event } = await watch.next();
+            assert.equal(event.key, key);
+        }
+        assert.ok(watch.revision >= lastRevision);
+
         await quorum.delete('pages/', { prefix: true });
-        assert.deepEqual([(await config.changed(before)).size, before.size], [0, keys.length]);
+        const after = await config.changed(before);
+        assert.equal(after.size, 0);
+        assert.equal(before.size, keys.length);
     },
 
     async 'a wrong argument fails only its own call'(quorum) {
-        await quorum.lock(
-            'right',
-            async ({ token }) => {
-                await Promise.all(
-                    [
-                        ...[0, 1.5, NaN, 1001, 1e30].map((capacity) =>
-                            quorum.semaphore('wrong', capacity, assert.fail),
-                        ),
-                        ...[0, -1, 1e30].map((ttlMs) =>
-                            quorum.lock('wrong', assert.fail, { ttlMs }),
-                        ),
-                        ...[-1, 0.5, 2n ** 62n, 2n ** 63n].map((since) =>
-                            quorum.watch('wrong', { since }),
-                        ),
-                        quorum.lock('x'.repeat(5000), assert.fail),
-                        quorum.put('wrong'),
-                        quorum.register('wrong'),
-                        quorum.observe(),
-                    ].map((call) => assert.rejects(call, { name: /^(Quorum|Range|Type)Error$/ })),
-                );
-                const leader = (await quorum.observe('right')).current();
-                assert.deepEqual([leader.token, leader.address], [token, 'here']);
-            },
-            { ...LONG, address: 'here' },
-        );
+        const makeWrongCalls = async ({ token }) => {
+            const calls = [
+                ...[0, 1.5, NaN, 1001, 1e30].map((capacity) =>
+                    quorum.semaphore('wrong', capacity, assert.fail),
+                ),
+                ...[0, -1, 1e30].map((ttlMs) => quorum.lock('wrong', assert.fail, { ttlMs })),
+                ...[-1, 0.5, 2n ** 62n, 2n ** 63n].map((since) => quorum.watch('wrong', { since })),
+                quorum.lock('x'.repeat(5000), assert.fail),
+                quorum.put('wrong'),
+                quorum.register('wrong'),
+                quorum.observe(),
+            ];
+            const expected = { name: /^(Quorum|Range|Type)Error$/ };
+            await Promise.all(calls.map((call) => assert.rejects(call, expected)));
+
+            const observer = await quorum.observe('right');
+            const leader = observer.current();
+            assert.equal(leader.token, token);
+            assert.equal(leader.address, 'here');
+        };
+        await quorum.lock('right', makeWrongCalls, { ...LONG, address: 'here' });
     },
 
     async 'nothing stays after a cancellation or close at any moment'() {
-        for (let round = 0; round < (process.env.PGQ_SOAK ? 500 : 20); round++) {
-            const quorum = client();
+        const rounds = process.env.PGQ_SOAK ? 500 : 20;
+        const delays = [ignore, nextTurn, () => sleep(random(20))];
+        const waitForStop = ({ signal }) => once(signal, 'abort');
+        for (let round = 0; round < rounds; round++) {
+            const quorum = newClient();
             await quorum.get('connect');
             const cancel = new AbortController();
+            // No other case has this TTL, so the leases can be recognized at the end.
             const options = { ttlMs: 2 * HOUR, signal: cancel.signal };
             const calls = Promise.allSettled([
-                ...[1, 2].map(() =>
-                    quorum.lock(
-                        'services/gone/lock',
-                        ({ signal }) => once(signal, 'abort'),
-                        options,
-                    ),
-                ),
+                quorum.lock('services/gone/lock', waitForStop, options),
+                quorum.lock('services/gone/lock', waitForStop, options),
                 quorum.register('gone', 'here', options),
                 quorum.config('none/', { signal: cancel.signal, confirm: 'services/gone/seen' }),
             ]);
-            for (let i = random(8); i > 0; i--)
-                await [() => {}, turn, () => sleep(random(20))][random(3)]();
+            for (let i = random(8); i > 0; i--) {
+                const delay = pick(delays);
+                await delay();
+            }
             if (random(2)) cancel.abort();
             await Promise.all([quorum.close(), calls]);
-            await until(async () => (await count('services/gone/')) === 0);
+            await waitForKeys('services/gone/', 0);
         }
         assert.equal(await sql("SELECT count(*)::int FROM quorum.leases WHERE granted = '2h'"), 0);
     },
 
     async 'close keeps a lock until its work has ended'(quorum) {
-        let during;
-        await assert.rejects(
-            quorum.lock(
-                'closing',
-                async ({ signal }) => {
-                    await quorum.close();
-                    during = [signal.aborted, await count('closing/')];
-                },
-                LONG,
-            ),
-            LockLost,
-        );
-        assert.deepEqual(during, [true, 1]);
-        await until(async () => (await count('closing/')) === 0);
+        let afterClose;
+        const closeClient = async ({ signal }) => {
+            await quorum.close();
+            afterClose = { aborted: signal.aborted, keys: await countKeys('closing/') };
+        };
+        await assert.rejects(quorum.lock('closing', closeClient, LONG), LockLost);
+        assert.deepEqual(afterClose, { aborted: true, keys: 1 });
+        await waitForKeys('closing/', 0);
     },
 
     async 'a process runs for as long as it waits, and needs no close'() {
@@ -401,23 +460,24 @@ const cases = {
             })`;
         const { stdout } = await promisify(execFile)(process.execPath, ['-e', program], {
             cwd: __dirname,
-            timeout: 240_000,
+            timeout: WAIT_TIMEOUT,
         });
         assert.equal(stdout, 'now\n');
     },
 };
 
 async function main() {
-    const names = Object.keys(cases).filter((name) => name.includes(process.argv[2] ?? ''));
-    for (const [i, name] of names.entries()) {
-        const quorum = client();
-        const result = await Promise.resolve(quorum)
-            .then(cases[name])
-            .then(
-                () => 'ok',
-                (error) => `${error.stack}\nnot ok`,
-            );
-        console.log(`${result} ${i + 1} - ${name}`);
+    const filter = process.argv[2] ?? '';
+    const names = Object.keys(cases).filter((name) => name.includes(filter));
+    for (const [index, name] of names.entries()) {
+        const quorum = newClient();
+        try {
+            await cases[name](quorum);
+            console.log(`ok ${index + 1} - ${name}`);
+        } catch (error) {
+            console.log(error.stack);
+            console.log(`not ok ${index + 1} - ${name}`);
+        }
         await quorum.close();
     }
     console.log(`1..${names.length}`);

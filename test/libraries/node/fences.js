@@ -1,4 +1,6 @@
-// Fences through every kind of client, for t/clients/library_fences.pl. ../README.md has the output.
+// Inserts rows in fenced transactions, through every kind of client of node-postgres, and prints a
+// line of JSON for each.  t/clients/library_fences.pl then looks for the rows.  "Fences" in
+// ../README.md explains the fields, among them a transaction's `use` and its lock's `fate`.
 
 const { Client, Pool } = require('pg');
 const { LockLost, Quorum, reasonOf } = require('pg-quorum');
@@ -6,9 +8,9 @@ const { LockLost, Quorum, reasonOf } = require('pg-quorum');
 const HOUR = 3_600_000;
 const admin = new Pool();
 const quorum = new Quorum(admin, { timeoutMs: HOUR });
-let count = 0;
+let rowCount = 0;
 
-const OPTIONS = {
+const DRIVER_OPTIONS = {
     plain: {},
     binary: { binary: true },
     pipeline: { pipeline: true },
@@ -16,18 +18,26 @@ const OPTIONS = {
     timeouts: { query_timeout: HOUR, statement_timeout: HOUR },
 };
 
-function inOrder(begin, end, target = (client) => client) {
-    return async ({ client, pool, insert, fence, fenced }) => {
+// A transaction is a function that gets an object with these fields:
+//   client, pool   its connection, and a pool with the same options
+//   insert         the statement that inserts its row
+//   fence          Held.fence()
+//   afterFence     revokes the lock if that is its fate
+// A `target` gets the client and the pool, and returns the argument for fence().
+
+// Returns a transaction that awaits each of its steps.
+function sequential(begin, end, target = (client) => client) {
+    return async ({ client, pool, insert, fence, afterFence }) => {
         await client.query(begin);
         await fence(target(client, pool));
-        await fenced();
+        await afterFence();
         await client.query(insert);
         await client.query(end);
     };
 }
 
-// As in release 1.1, fence() rejects, and never throws.
-function refused(target) {
+// Returns a transaction whose fence() must reject.  As in release 1.1, it must not throw.
+function withWrongTarget(target) {
     return async ({ client, pool, insert, fence }) => {
         await client.query(`BEGIN; ${insert}`);
         let result;
@@ -41,100 +51,103 @@ function refused(target) {
     };
 }
 
-async function unawaited({ client, insert, fence }) {
+async function fenceNotAwaited({ client, insert, fence }) {
     await client.query(`BEGIN; ${insert}`);
     await Promise.all([fence(client), client.query('COMMIT')]);
 }
 
-const USES = {
+async function nothingAwaited({ client, insert, fence }) {
+    await Promise.all([
+        client.query('BEGIN'),
+        client.query(insert),
+        fence(client),
+        client.query('COMMIT'),
+    ]);
+}
+
+const TRANSACTIONS_BY_USE = {
     right: {
-        awaited: inOrder('BEGIN', 'COMMIT'),
-        serializable: inOrder('BEGIN ISOLATION LEVEL SERIALIZABLE', 'COMMIT'),
-        'in a savepoint': inOrder('BEGIN; SAVEPOINT pg_quorum', 'RELEASE pg_quorum; COMMIT'),
-        'before a savepoint': inOrder('BEGIN', 'SAVEPOINT a; ROLLBACK TO a; COMMIT'),
-        wrapped: inOrder('BEGIN', 'COMMIT', (client) => ({
+        awaited: sequential('BEGIN', 'COMMIT'),
+        serializable: sequential('BEGIN ISOLATION LEVEL SERIALIZABLE', 'COMMIT'),
+        'in a savepoint': sequential('BEGIN; SAVEPOINT pg_quorum', 'RELEASE pg_quorum; COMMIT'),
+        'before a savepoint': sequential('BEGIN', 'SAVEPOINT a; ROLLBACK TO a; COMMIT'),
+        wrapped: sequential('BEGIN', 'COMMIT', (client) => ({
             query: (text, values) => client.query(text, values),
         })),
     },
     careless: {
-        'not awaited': unawaited,
-        'nothing awaited': ({ client, insert, fence }) =>
-            Promise.all([
-                client.query('BEGIN'),
-                client.query(insert),
-                fence(client),
-                client.query('COMMIT'),
-            ]),
+        'not awaited': fenceNotAwaited,
+        'nothing awaited': nothingAwaited,
     },
     unfit: {
-        'no transaction': inOrder('SELECT', 'SELECT'),
-        'a pool': refused((_, pool) => pool),
-        'a promise of a client': refused((client) => Promise.resolve(client)),
-        'no client': refused(() => undefined),
-        'no promise': refused((client) => ({ query: (text) => client.query(text, () => {}) })),
+        'no transaction': sequential('SELECT', 'SELECT'),
+        'a pool': withWrongTarget((_, pool) => pool),
+        'a promise of a client': withWrongTarget((client) => Promise.resolve(client)),
+        'no client': withWrongTarget(() => undefined),
+        'no promise': withWrongTarget((client) => ({
+            query: (text) => client.query(text, () => {}),
+        })),
     },
 };
-const FATES = { right: ['held', 'before', 'after'], careless: ['held', 'before'], unfit: ['held'] };
+const FATES_BY_USE = {
+    right: ['held', 'before', 'after'],
+    careless: ['held', 'before'],
+    unfit: ['held'],
+};
 
-async function attempt(name, use, fate, transact, client, pool) {
-    const row = `node ${++count}`;
-    const lock = `${row} '\\ $1 \u2603`;
-    await quorum
-        .lock(
-            lock,
-            async ({ token, fence }) => {
-                const reach = (moment) =>
-                    fate === moment &&
-                    admin.query('SELECT quorum.release($1::text, $2::bigint)', [lock, token]);
-                await reach('before');
-                const insert = `INSERT INTO fenced VALUES ('${row}')`;
-                const error = await transact({
-                    client,
-                    pool,
-                    insert,
-                    fence,
-                    fenced: () => reach('after'),
-                }).then(
-                    () => '',
-                    (cause) => cause,
-                );
-                await client.query('ROLLBACK');
-                console.log(
-                    JSON.stringify({
-                        name,
-                        use,
-                        fate,
-                        row,
-                        error: String(error),
-                        reason: reasonOf(error),
-                    }),
-                );
-            },
-            { ttlMs: HOUR },
-        )
-        .catch((error) => {
-            if (!(error instanceof LockLost)) throw error;
-        });
+// Runs one transaction under a lock of its own, and prints its line.
+async function runCase({ name, use, fate, transaction }, client, pool) {
+    rowCount++;
+    const row = `node ${rowCount}`;
+    const insert = `INSERT INTO fenced VALUES ('${row}')`;
+    const lockName = `${row} '\\ $1 \u2603`; // needs quoting in every way
+
+    async function work({ token, fence }) {
+        async function revokeIfFateIs(moment) {
+            if (fate !== moment) return;
+            await admin.query('SELECT quorum.release($1::text, $2::bigint)', [lockName, token]);
+        }
+        const afterFence = () => revokeIfFateIs('after');
+
+        await revokeIfFateIs('before');
+        let error = '';
+        try {
+            await transaction({ client, pool, insert, fence, afterFence });
+        } catch (cause) {
+            error = cause;
+        }
+        await client.query('ROLLBACK');
+        const report = { name, use, fate, row, error: String(error), reason: reasonOf(error) };
+        console.log(JSON.stringify(report));
+    }
+
+    try {
+        await quorum.lock(lockName, work, { ttlMs: HOUR });
+    } catch (error) {
+        if (!(error instanceof LockLost)) throw error;
+    }
 }
 
-async function attemptAll(kind, client, pool) {
-    for (const [use, ways] of Object.entries(USES)) {
-        for (const [way, transact] of Object.entries(ways)) {
-            for (const fate of FATES[use])
-                await attempt(`${kind}, ${way}`, use, fate, transact, client, pool);
+async function runAllCases(clientName, client, pool) {
+    for (const [use, transactions] of Object.entries(TRANSACTIONS_BY_USE)) {
+        for (const [transactionName, transaction] of Object.entries(transactions)) {
+            const name = `${clientName}, ${transactionName}`;
+            for (const fate of FATES_BY_USE[use]) {
+                await runCase({ name, use, fate, transaction }, client, pool);
+            }
         }
     }
 }
 
 async function main() {
-    for (const [kind, options] of Object.entries(OPTIONS)) {
+    for (const [name, options] of Object.entries(DRIVER_OPTIONS)) {
         const pool = new Pool(options);
-        const own = new Client(options);
-        const [lent] = await Promise.all([pool.connect(), own.connect()]);
-        await attemptAll(kind, own, pool);
-        await attemptAll(`${kind}, from a pool`, lent, pool);
-        lent.release();
-        await Promise.all([own.end(), pool.end()]);
+        const client = new Client(options);
+        const [pooledClient] = await Promise.all([pool.connect(), client.connect()]);
+        await runAllCases(name, client, pool);
+        await runAllCases(`${name}, from a pool`, pooledClient, pool);
+        pooledClient.release();
+        await Promise.all([client.end(), pool.end()]);
     }
     await admin.end();
 }

@@ -1,6 +1,7 @@
-// The Node library under the control of the tests in t/clients.  ../README.md has the commands.
+// A worker for the tests in t/clients: it reads commands, and turns each into calls of the Node
+// library.  "Workers" in ../README.md has the commands and their output.
 
-const { once: event } = require('node:events');
+const { once } = require('node:events');
 const { createInterface } = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
 const pg = require('pg');
@@ -15,7 +16,7 @@ const {
     QuorumError,
 } = require('pg-quorum');
 
-// Those in one object exclude each other.  With a list of members, they are the driver's defaults.
+// The driver's options that a test can choose, by name.  Those in one object exclude each other.
 const CLIENT_OPTIONS = [
     { binary: { binary: true } },
     { query_timeout: { query_timeout: 20 } },
@@ -39,188 +40,304 @@ const OPTIONS = {
     ],
 };
 
-const [way, ...members] = process.argv.slice(2);
-if (way === 'options') {
-    console.log(OPTIONS[members[0]].map((group) => Object.keys(group).join(' ')).join('\n'));
-    process.exit();
+// Longer than any outage that a test causes
+const LONG_TIMEOUT = 300_000;
+const WORK_INTERVAL = 200;
+
+// The mode is "members" or "pool", or "options" with one of these in place of the URLs.
+const [mode, ...urls] = process.argv.slice(2);
+const jobs = new Map();
+let quorum;
+
+function ignore() {}
+
+function milliseconds(seconds) {
+    return Number(seconds) * 1000;
 }
-const known = Object.assign({}, ...OPTIONS[way]);
-const chosen = Object.assign(
-    {},
-    ...(process.env.WORKER_OPTIONS ?? '').split(' ').map((name) => known[name]),
-);
-if (way === 'members') Object.assign(pg.defaults, chosen);
-const database =
-    way === 'pool'
-        ? new pg.Pool({ connectionString: members[0], ...chosen }).on('error', () => {})
-        : members;
-const quorum = new Quorum(database, { timeoutMs: 300_000 });
-const jobs = [];
-const ends = {},
-    cancels = {},
-    holds = {},
-    configs = {},
-    sick = {};
 
-const say = (...words) => console.log(words.join(' '));
-const aborted = (signal) => signal.aborted || event(signal, 'abort');
-const cancellable = (job, options) => ({ ...options, signal: cancels[job].signal });
-const stopped = (job) => Promise.race([aborted(ends[job].signal), aborted(cancels[job].signal)]);
+async function waitForAbort(signal) {
+    if (!signal.aborted) await once(signal, 'abort');
+}
 
-async function work(job, held) {
-    holds[job] = held;
-    say(job, 'held', held.token);
-    held.signal.addEventListener('abort', () => say(job, 'signal', held.token));
-    if (job.startsWith('quiet')) await aborted(held.signal);
-    while (!ends[job].signal.aborted) {
-        const now = Number(process.hrtime.bigint()) / 1e9;
-        held.check();
-        say(job, 'work', held.token, now);
-        await sleep(200);
+// One command, which runs in the background
+class Job {
+    // The commands "end" and "cancel" abort these.
+    ending = new AbortController();
+    cancelling = new AbortController();
+    // The command "toggle" sets this.
+    isSick = false;
+    // For the commands "fence" and "age", which name another job
+    held;
+    config;
+
+    constructor(name) {
+        this.name = name;
+    }
+
+    // The option `signal` of each call
+    get signal() {
+        return this.cancelling.signal;
+    }
+
+    get hasEnded() {
+        return this.ending.signal.aborted;
+    }
+
+    say(...words) {
+        console.log([this.name, ...words].join(' '));
+    }
+
+    waitForEndOrCancel() {
+        return Promise.race([waitForAbort(this.ending.signal), waitForAbort(this.signal)]);
     }
 }
 
-async function track(job, follower, first, print) {
-    const closed = stopped(job).then(() => follower.close());
+// The work under a lock.  Each step reads the clock before it checks the lock, so that its time is
+// before the deadline.
+async function work(job, held) {
+    job.held = held;
+    job.say('held', held.token);
+    held.signal.addEventListener('abort', () => job.say('signal', held.token));
+    if (job.name.startsWith('quiet')) await waitForAbort(held.signal);
+    while (!job.hasEnded) {
+        const now = Number(process.hrtime.bigint()) / 1e9;
+        held.check();
+        job.say('work', held.token, now);
+        await sleep(WORK_INTERVAL);
+    }
+}
+
+// Prints the first state of a configuration or observer, and each later one, until the job ends.
+async function printStates(job, watcher, first, print) {
+    const closed = job.waitForEndOrCancel().then(() => watcher.close());
     try {
-        for (let seen = first; ; seen = await follower.changed(seen, cancellable(job))) print(seen);
+        let seen = first;
+        for (;;) {
+            print(seen);
+            seen = await watcher.changed(seen, { signal: job.signal });
+        }
     } catch (error) {
-        if (!ends[job].signal.aborted) throw error;
+        // After "end", the error only says that the watcher is closed.
+        if (!job.hasEnded) throw error;
         await closed;
     }
 }
 
-function show(job, config, words) {
-    configs[job] = config;
-    return track(job, config, config.snapshot(), (seen) =>
-        say(job, 'has', seen.revision, [...seen].map(words).sort().join(',')),
-    );
+function printSnapshots(job, config, formatEntry) {
+    job.config = config;
+    return printStates(job, config, config.snapshot(), (snapshot) => {
+        const entries = [...snapshot].map(formatEntry).sort();
+        job.say('has', snapshot.revision, entries.join(','));
+    });
 }
 
+// Each gets its job, and the words after the job's name.
 const commands = {
-    lock(job, name, capacity, ttl, timeout) {
-        const options = cancellable(job, {
-            ttlMs: ttl * 1000,
-            timeoutMs: timeout && timeout * 1000,
-        });
-        return capacity === '1'
-            ? quorum.lock(name, (held) => work(job, held), options)
-            : quorum.semaphore(name, Number(capacity), (held) => work(job, held), options);
+    async lock(job, name, capacity, ttl, timeout) {
+        const options = { ttlMs: milliseconds(ttl), signal: job.signal };
+        if (timeout !== undefined) options.timeoutMs = milliseconds(timeout);
+        if (capacity === '1') {
+            await quorum.lock(name, (held) => work(job, held), options);
+        } else {
+            await quorum.semaphore(name, Number(capacity), (held) => work(job, held), options);
+        }
     },
-    lead: (job, name, ttl, address) =>
-        quorum.leader(
-            name,
-            (held) => work(job, held),
-            cancellable(job, { ttlMs: ttl * 1000, address }),
-        ),
+
+    async lead(job, name, ttl, address) {
+        const options = { ttlMs: milliseconds(ttl), address, signal: job.signal };
+        await quorum.leader(name, (held) => work(job, held), options);
+    },
+
     async observe(job, name) {
-        const observer = await quorum.observe(name, cancellable(job));
-        await track(job, observer, observer.current(), (seen) =>
-            say(job, 'leader', ...(seen ? [seen.token, seen.address] : ['-'])),
-        );
+        const observer = await quorum.observe(name, { signal: job.signal });
+        await printStates(job, observer, observer.current(), (leader) => {
+            if (leader) {
+                job.say('leader', leader.token, leader.address);
+            } else {
+                job.say('leader', '-');
+            }
+        });
     },
+
     async get(job, key) {
-        const kv = await quorum.get(key, cancellable(job));
-        say(job, 'result', ...(kv ? [kv.value, kv.modRevision] : ['-']));
+        const kv = await quorum.get(key, { signal: job.signal });
+        if (kv) {
+            job.say('result', kv.value, kv.modRevision);
+        } else {
+            job.say('result', '-');
+        }
     },
-    put: async (job, key, value) =>
-        say(job, 'result', await quorum.put(key, value, cancellable(job))),
-    delete: async (job, key) => say(job, 'result', await quorum.delete(key, cancellable(job))),
-    cas: async (job, key, revision, value) =>
-        say(job, 'result', +(await quorum.cas(key, BigInt(revision), value, cancellable(job)))),
-    async txn(job, key, old, value, other) {
-        const { succeeded, revision, responses } = await quorum.txn(
-            [ifValue(key, '=', old)],
-            [opPut(key, value), opPut(other, value)],
+
+    async put(job, key, value) {
+        const revision = await quorum.put(key, value, { signal: job.signal });
+        job.say('result', revision);
+    },
+
+    async delete(job, key) {
+        const count = await quorum.delete(key, { signal: job.signal });
+        job.say('result', count);
+    },
+
+    async cas(job, key, modRevision, value) {
+        const written = await quorum.cas(key, BigInt(modRevision), value, { signal: job.signal });
+        job.say('result', Number(written));
+    },
+
+    async txn(job, key, oldValue, newValue, otherKey) {
+        const result = await quorum.txn(
+            [ifValue(key, '=', oldValue)],
+            [opPut(key, newValue), opPut(otherKey, newValue)],
             [opGet(key)],
-            cancellable(job),
+            { signal: job.signal },
         );
-        say(job, 'result', +succeeded, succeeded ? revision : (responses[0].kvs[0]?.value ?? '-'));
+        if (result.succeeded) {
+            job.say('result', 1, result.revision);
+        } else {
+            const [kv] = result.responses[0].kvs;
+            job.say('result', 0, kv?.value ?? '-');
+        }
     },
+
     async watch(job, prefix, since) {
-        const watch = await quorum.watch(
-            prefix,
-            cancellable(job, { prefix: true, since: BigInt(since) }),
-        );
-        stopped(job).then(() => watch.close());
-        for await (const { revision, key, value } of watch)
-            say(job, 'event', revision, key, value ?? '-');
+        const options = { prefix: true, since: BigInt(since), signal: job.signal };
+        const watch = await quorum.watch(prefix, options);
+        job.waitForEndOrCancel().then(() => watch.close());
+        for await (const { revision, key, value } of watch) {
+            job.say('event', revision, key, value ?? '-');
+        }
     },
-    async fence(job, other, how) {
+
+    async fence(job, holderName, how) {
         const client = new pg.Client({
-            connectionString: members.at(-1),
-            query_timeout: 300_000,
-        }).on('error', () => {});
+            connectionString: urls.at(-1),
+            query_timeout: LONG_TIMEOUT,
+        });
+        client.on('error', ignore);
         await client.connect();
         try {
             if (how !== 'outside') {
                 await client.query('BEGIN');
-                await client.query('INSERT INTO fenced VALUES ($1)', [job]);
+                await client.query('INSERT INTO fenced VALUES ($1)', [job.name]);
             }
-            await holds[other].fence(client);
-            say(job, 'fenced');
-            if (how === 'pause') await stopped(job);
+            await jobs.get(holderName).held.fence(client);
+            job.say('fenced');
+            if (how === 'pause') await job.waitForEndOrCancel();
             await client.query('COMMIT');
         } finally {
             await client.end();
         }
     },
-    once: async (job, key) =>
-        say(job, (await quorum.once(key, cancellable(job))) ? 'first' : 'later'),
-    async probe(job, key, timeout, ...urls) {
-        const client = new Quorum(urls, { timeoutMs: timeout * 1000 });
-        await client.once(key, cancellable(job)).finally(() => client.close());
+
+    async once(job, key) {
+        const isFirst = await quorum.once(key, { signal: job.signal });
+        job.say(isFirst ? 'first' : 'later');
     },
-    config: async (job, prefix, confirm) =>
-        show(job, await quorum.config(prefix, cancellable(job, { confirm })), (pair) =>
-            pair.join('='),
-        ),
-    discover: async (job, service) =>
-        show(job, await quorum.discover(service, cancellable(job)), (pair) => pair[1]),
-    age: async (job, other) => say(job, 'age', configs[other].ageMs / 1000),
+
+    async probe(job, key, timeout, ...members) {
+        const client = new Quorum(members, { timeoutMs: milliseconds(timeout) });
+        try {
+            await client.once(key, { signal: job.signal });
+        } finally {
+            await client.close();
+        }
+    },
+
+    async config(job, prefix, topic) {
+        const config = await quorum.config(prefix, { confirm: topic, signal: job.signal });
+        await printSnapshots(job, config, ([key, value]) => `${key}=${value}`);
+    },
+
+    async discover(job, service) {
+        const config = await quorum.discover(service, { signal: job.signal });
+        await printSnapshots(job, config, ([, address]) => address);
+    },
+
+    async age(job, configName) {
+        job.say('age', jobs.get(configName).config.ageMs / 1000);
+    },
+
     async register(job, service, address, ttl) {
-        const registration = await quorum.register(
-            service,
-            address,
-            cancellable(job, { healthy: () => !sick[job], ttlMs: ttl * 1000 }),
-        );
-        await stopped(job);
+        const healthy = () => !job.isSick;
+        const options = { healthy, ttlMs: milliseconds(ttl), signal: job.signal };
+        const registration = await quorum.register(service, address, options);
+        await job.waitForEndOrCancel();
         await registration.close();
     },
 };
 
-function outcome(error) {
+// Returns the words after "ended" for a job that has failed.
+function describeError(error) {
     if (error instanceof LockLost) return 'lost';
     if (error instanceof LockTimeout) return 'timeout';
     if (error instanceof HistoryLost) return 'compacted';
-    if (error instanceof QuorumError)
-        return `${error.maybeExecuted ? 'unknown' : 'failed'} ${error.sqlstate ?? '-'}`;
-    return error.name === 'AbortError' ? 'cancelled' : `driver ${error.code ?? error.stack}`;
+    if (error instanceof QuorumError) {
+        const outcome = error.maybeExecuted ? 'unknown' : 'failed';
+        return `${outcome} ${error.sqlstate ?? '-'}`;
+    }
+    if (error.name === 'AbortError') return 'cancelled';
+    return `driver ${error.code ?? error.stack}`;
 }
 
-say('ready');
-createInterface(process.stdin)
-    .on('line', (line) => {
-        const [command, job, ...args] = line.split(' ');
+async function runJob(job, command, args) {
+    let outcome = 'ok';
+    try {
+        await commands[command](job, ...args);
+    } catch (error) {
+        outcome = describeError(error);
+    }
+    job.say('ended', outcome);
+}
+
+// Returns the list of members or a pool, with the options that WORKER_OPTIONS names.
+function openDatabase() {
+    const optionsByName = Object.assign({}, ...OPTIONS[mode]);
+    const chosen = {};
+    for (const name of (process.env.WORKER_OPTIONS ?? '').split(' ')) {
+        Object.assign(chosen, optionsByName[name]);
+    }
+    if (mode === 'members') {
+        // The library makes its own connections, so only the driver's defaults reach them.
+        Object.assign(pg.defaults, chosen);
+        return urls;
+    }
+    const pool = new pg.Pool({ connectionString: urls[0], ...chosen });
+    pool.on('error', ignore);
+    return pool;
+}
+
+function serveCommands() {
+    const database = openDatabase();
+    quorum = new Quorum(database, { timeoutMs: LONG_TIMEOUT });
+    const running = [];
+    console.log('ready');
+
+    const input = createInterface(process.stdin);
+    input.on('line', (line) => {
+        const [command, name, ...args] = line.split(' ');
         if (command === 'end') {
-            ends[job].abort();
+            jobs.get(name).ending.abort();
         } else if (command === 'cancel') {
-            cancels[job].abort();
+            jobs.get(name).cancelling.abort();
         } else if (command === 'toggle') {
-            sick[job] = !sick[job];
+            const job = jobs.get(name);
+            job.isSick = !job.isSick;
         } else {
-            ends[job] = new AbortController();
-            cancels[job] = new AbortController();
-            jobs.push(
-                commands[command](job, ...args)
-                    .then(() => 'ok', outcome)
-                    .then((result) => say(job, 'ended', result)),
-            );
+            const job = new Job(name);
+            jobs.set(name, job);
+            running.push(runJob(job, command, args));
         }
-    })
-    .on('close', async () => {
-        await quorum.close();
-        Object.values(ends).forEach((end) => end.abort());
-        await Promise.all(jobs);
-        if (way === 'pool') database.end();
     });
+    input.on('close', async () => {
+        // The client is closed while the jobs still run.
+        await quorum.close();
+        for (const job of jobs.values()) job.ending.abort();
+        await Promise.all(running);
+        if (mode === 'pool') database.end();
+    });
+}
+
+if (mode === 'options') {
+    for (const group of OPTIONS[urls[0]]) console.log(Object.keys(group).join(' '));
+} else {
+    serveCommands();
+}

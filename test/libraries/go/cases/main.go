@@ -1,5 +1,5 @@
-// What the commands of a worker do not reach, as TAP, for t/clients/go_library.pl.
-// PGPORT is one member of two, and the argument is the port of the other.
+// Tests of the Go library that the commands of a worker do not reach.  t/clients/go_library.pl runs this program,
+// and reads its output as TAP.  PGPORT is one member of two, and the argument is the port of the other.
 package main
 
 import (
@@ -18,98 +18,136 @@ import (
 )
 
 var (
-	ctx   = context.Background()
-	db    = must(pgxpool.New(ctx, "pool_max_conns=1"))
-	other = must(pgxpool.New(ctx, "port="+os.Args[1]))
-	long  = TTL(time.Hour)
-	tests int
+	ctx          = context.Background()
+	firstMember  = must(pgxpool.New(ctx, "pool_max_conns=1"))
+	secondMember = must(pgxpool.New(ctx, "port="+os.Args[1]))
+	// With longTTL, no key expires during the tests.
+	longTTL   = TTL(time.Hour)
+	testCount int
 )
 
-func must[T any](value T, err error) T {
+func check(err error) {
 	if err != nil {
 		panic(err)
 	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
 	return value
 }
 
+// is prints the line of one test, which passes if the two values are printed alike.
 func is(got, want any, name string) {
-	tests++
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		fmt.Printf("# got %v, and not %v\nnot ", got, want)
+	testCount++
+	if fmt.Sprint(got) == fmt.Sprint(want) {
+		fmt.Println("ok", testCount, "-", name)
+		return
 	}
-	fmt.Println("ok", tests, "-", name)
+	fmt.Printf("# got %v, and not %v\n", got, want)
+	fmt.Println("not ok", testCount, "-", name)
 }
 
-func number(pool *pgxpool.Pool, sql string) (n int) {
-	must(0, pool.QueryRow(ctx, sql).Scan(&n))
+// eventuallyIs is a test that passes if get returns the wanted value within a minute.
+func eventuallyIs(get func() any, want any, name string) {
+	giveUpAt := time.Now().Add(time.Minute)
+	got := get()
+	for got != want && time.Now().Before(giveUpAt) {
+		time.Sleep(50 * time.Millisecond)
+		got = get()
+	}
+	is(got, want, name)
+}
+
+func eventuallyHasKeys(prefix string, want int, name string) {
+	countKeys := func() any { return queryInt(firstMember, "SELECT quorum.count('"+prefix+"', prefix => true)") }
+	eventuallyIs(countKeys, want, name)
+}
+
+func queryInt(member *pgxpool.Pool, sql string) int {
+	var n int
+	check(member.QueryRow(ctx, sql).Scan(&n))
 	return n
 }
 
-func sessions(pool *pgxpool.Pool, name string) int {
-	return number(pool, "SELECT count(*) FROM pg_stat_activity WHERE application_name = '"+name+"'")
+func countSessions(member *pgxpool.Pool, applicationName string) int {
+	return queryInt(member, "SELECT count(*) FROM pg_stat_activity WHERE application_name = '"+applicationName+"'")
 }
 
-func becomes(got func() any, want any, name string) {
-	last := got()
-	for began := time.Now(); last != want && time.Since(began) < time.Minute; last = got() {
-		time.Sleep(50 * time.Millisecond)
-	}
-	is(last, want, name)
+func countAllSessions(applicationName string) int {
+	return countSessions(firstMember, applicationName) + countSessions(secondMember, applicationName)
 }
 
-func hasKeys(prefix string, want int, name string) {
-	becomes(func() any { return number(db, "SELECT quorum.count('"+prefix+"', prefix => true)") }, want, name)
-}
+func noWork(context.Context, *Held) error { return nil }
 
-func idle(context.Context, *Held) error { return nil }
-
-func keys(q *Client) {
+func testKeys(q *Client) {
+	// With 0xff as its last byte, this is a hard case for the end of a prefix's range, which is "go/keys0".
 	const key = "go/keys/\xff"
 	revision := must(q.Put(ctx, key+"\x00", "\xfe"))
 	must(q.Put(ctx, "go/keys0", ""))
-	is(*must(q.Get(ctx, key+"\x00")), KeyValue{Key: key + "\x00", Value: "\xfe", CreateRevision: revision, ModRevision: revision, Version: 1}, "any bytes are kept")
-	result := must(q.Txn(ctx, []Compare{IfAbsent(key), IfExists("go/keys0"), IfValue("go/keys0", "=", ""), IfVersion("go/keys0", "<", 2)},
-		[]Op{OpGet("go/keys", Prefix()), OpDelete(key, Prefix())}, nil))
-	is([]any{len(result.Responses[0].KVs), result.Responses[1].Deleted}, []int{2, 1}, "a transaction compares, reads and deletes")
-	is([]bool{must(q.CAS(ctx, key, 0, "a")), must(q.CAS(ctx, key, 0, "b"))}, []bool{true, false}, "revision 0 is a missing key")
+	want := KeyValue{Key: key + "\x00", Value: "\xfe", CreateRevision: revision, ModRevision: revision, Version: 1}
+	is(*must(q.Get(ctx, key+"\x00")), want, "any bytes are kept")
 
-	_, operator := q.Txn(ctx, []Compare{IfValue(key, "<=", "")}, nil, nil)
-	_, empty := q.Put(ctx, "", "")
-	_, since := q.Watch(ctx, key, Since(-1))
-	for _, err := range []error{operator, empty, since, q.Lock(ctx, "", idle), q.Lock(ctx, key, idle, TTL(0))} {
+	compare := []Compare{
+		IfAbsent(key), IfExists("go/keys0"), IfValue("go/keys0", "=", ""), IfVersion("go/keys0", "<", 2),
+	}
+	result := must(q.Txn(ctx, compare, []Op{OpGet("go/keys", Prefix()), OpDelete(key, Prefix())}, nil))
+	readAndDeleted := []any{len(result.Responses[0].KVs), result.Responses[1].Deleted}
+	is(readAndDeleted, []int{2, 1}, "a transaction compares, reads and deletes")
+
+	created := must(q.CAS(ctx, key, 0, "a"))
+	createdAgain := must(q.CAS(ctx, key, 0, "b"))
+	is([]bool{created, createdAgain}, []bool{true, false}, "revision 0 is a missing key")
+
+	_, operatorErr := q.Txn(ctx, []Compare{IfValue(key, "<=", "")}, nil, nil)
+	_, emptyKeyErr := q.Put(ctx, "", "")
+	_, sinceErr := q.Watch(ctx, key, Since(-1))
+	emptyNameErr := q.Lock(ctx, "", noWork)
+	ttlErr := q.Lock(ctx, key, noWork, TTL(0))
+	for _, err := range []error{operatorErr, emptyKeyErr, sinceErr, emptyNameErr, ttlErr} {
 		var failure *Error
-		is(errors.As(err, &failure) && !failure.MaybeExecuted && strings.HasPrefix(failure.SQLState, "22"), true, fmt.Sprint("refused: ", err))
+		isDataException := errors.As(err, &failure) && strings.HasPrefix(failure.SQLState, "22")
+		is(isDataException && !failure.MaybeExecuted, true, fmt.Sprint("refused: ", err))
 	}
 }
 
-func manyWaiters(q *Client) {
+func testManyWaiters(q *Client) {
 	const count = 300
-	var group sync.WaitGroup
-	var tokens []int64
-	must(0, q.Lock(ctx, "go/queue", func(context.Context, *Held) error {
+	var waiters sync.WaitGroup
+	var tokens []int64 // protected by the lock under test
+	recordToken := func(_ context.Context, held *Held) error {
+		tokens = append(tokens, held.Token)
+		return nil
+	}
+
+	check(q.Lock(ctx, "go/queue", func(context.Context, *Held) error {
 		for range count {
-			group.Go(func() {
-				must(q.Get(ctx, "go/none"))
-				must(0, q.Lock(ctx, "go/queue", func(_ context.Context, h *Held) error { tokens = append(tokens, h.Token); return nil }, long))
+			waiters.Go(func() {
+				must(q.Get(ctx, "go/none")) // calls compete with the polls for the connections
+				check(q.Lock(ctx, "go/queue", recordToken, longTTL))
 			})
 		}
-		hasKeys("go/queue/", count+1, "each waiter has a place")
-		becomes(func() any { return sessions(db, "cases")+sessions(other, "cases") <= 3 }, true, "on at most three connections")
-		is(errors.Is(q.Lock(ctx, "go/queue", idle, long, Wait(50*time.Millisecond)), ErrBusy), true, "a wait has its limit")
+		eventuallyHasKeys("go/queue/", count+1, "each waiter has a place")
+		eventuallyIs(func() any { return countAllSessions("cases") <= 3 }, true, "on at most three connections")
+		err := q.Lock(ctx, "go/queue", noWork, longTTL, Wait(50*time.Millisecond))
+		is(errors.Is(err, ErrBusy), true, "a wait has its limit")
 		return nil
-	}, long))
-	group.Wait()
+	}, longTTL))
+
+	waiters.Wait()
 	is(len(tokens) == count && slices.IsSorted(tokens), true, "all are served in order")
 }
 
-func cancellations(q *Client) {
+func testCancellations(q *Client) {
 	var group sync.WaitGroup
 	for range 4 {
 		group.Go(func() {
 			for range 15 {
-				brief, cancel := context.WithTimeout(ctx, rand.N(time.Microsecond<<rand.N(17)))
-				_ = q.Lock(brief, "services/go", idle, long)
-				if withdraw, err := q.Register(brief, "go", "a", long); err == nil {
+				// Each order of magnitude from 1 microsecond to 65 ms is as likely.
+				maxTimeout := time.Microsecond << rand.N(17)
+				briefCtx, cancel := context.WithTimeout(ctx, rand.N(maxTimeout))
+				_ = q.Lock(briefCtx, "services/go", noWork, longTTL)
+				if withdraw, err := q.Register(briefCtx, "go", "a", longTTL); err == nil {
 					withdraw()
 				}
 				cancel()
@@ -117,101 +155,124 @@ func cancellations(q *Client) {
 		})
 	}
 	group.Wait()
-	hasKeys("services/go/", 0, "cancelled calls leave nothing")
+	eventuallyHasKeys("services/go/", 0, "cancelled calls leave nothing")
 }
 
-func closing(q *Client) {
-	must(q.Register(ctx, "go", "a", long))
+// testClose has a registration, a confirmation, a holder and a waiter below one prefix.
+func testClose(q *Client) {
+	must(q.Register(ctx, "go", "a", longTTL))
 	must(q.Config(ctx, "go/none/", Confirm("services/go/topic")))
-	waiter := make(chan error)
-	err := q.Lock(ctx, "services/go/lock", func(work context.Context, _ *Held) error {
-		go func() { waiter <- q.Lock(ctx, "services/go/lock", idle, long) }()
-		hasKeys("services/go/", 4, "a client keeps four keys")
+	waiterErr := make(chan error)
+	err := q.Lock(ctx, "services/go/lock", func(workCtx context.Context, _ *Held) error {
+		go func() { waiterErr <- q.Lock(ctx, "services/go/lock", noWork, longTTL) }()
+		eventuallyHasKeys("services/go/", 4, "a client keeps four keys")
 		q.Close()
-		<-work.Done()
-		is(errors.Is(<-waiter, ErrClosed), true, "Close ends a wait")
-		hasKeys("services/go/", 1, "and leaves only the lock whose work runs")
+		<-workCtx.Done()
+		is(errors.Is(<-waiterErr, ErrClosed), true, "Close ends a wait")
+		eventuallyHasKeys("services/go/", 1, "and leaves only the lock whose work runs")
 		return nil
-	}, long)
+	}, longTTL)
 	is(errors.Is(err, ErrLost), true, "which counts as lost")
-	hasKeys("services/go/", 0, "and is released after the work")
+	eventuallyHasKeys("services/go/", 0, "and is released after the work")
 }
 
-func pages(q *Client) {
-	const batches, width = 24, 100
-	watch, early := must(q.Watch(ctx, "go/big/", Prefix())), must(q.Config(ctx, "go/big/"))
-	before := early.Snapshot()
-	var written, read []string
-	var revision int64
-	for range batches {
+// testPages writes more than fits into one response, or into the buffer of a watch.
+func testPages(q *Client) {
+	const transactions, putsPerTransaction = 24, 100
+	watch := must(q.Watch(ctx, "go/big/", Prefix()))
+	earlyConfig := must(q.Config(ctx, "go/big/"))
+	emptySnapshot := earlyConfig.Snapshot()
+
+	var written []string
+	var lastRevision int64
+	for range transactions {
 		var ops []Op
-		for range width {
+		for range putsPerTransaction {
 			key := fmt.Sprint("go/big/", len(written))
-			ops, written = append(ops, OpPut(key, strings.Repeat("x", 700))), append(written, key)
+			ops = append(ops, OpPut(key, strings.Repeat("x", 700)))
+			written = append(written, key)
 		}
-		revision = must(q.Txn(ctx, nil, ops, nil)).Revision
+		lastRevision = must(q.Txn(ctx, nil, ops, nil)).Revision
 	}
-	is(len(must(q.Config(ctx, "go/big/")).Values()), len(written), "a configuration loads in pages")
-	for seen := before.Revision; seen < revision; {
-		seen = must(early.ChangedSince(ctx, seen))
+
+	lateConfig := must(q.Config(ctx, "go/big/"))
+	is(len(lateConfig.Values()), len(written), "a configuration loads in pages")
+	seen := emptySnapshot.Revision
+	for seen < lastRevision {
+		seen = must(earlyConfig.ChangedSince(ctx, seen))
 	}
-	is([]int{len(before.Values), len(early.Values())}, []int{0, len(written)}, "and follows, but not in an old snapshot")
+	sizes := []int{len(emptySnapshot.Values), len(earlyConfig.Values())}
+	is(sizes, []int{0, len(written)}, "and follows, but not in an old snapshot")
+
+	var read []string
 	for len(read) < len(written)-1 {
 		read = append(read, must(watch.Next(ctx)).Key)
 	}
-	is(watch.Revision() < revision, true, "a revision is not consumed before its last event")
-	is(slices.Equal(append(read, must(watch.Next(ctx)).Key), written), true, "a slow reader gets each event once and in order")
+	is(watch.Revision() < lastRevision, true, "a revision is not consumed before its last event")
+	read = append(read, must(watch.Next(ctx)).Key)
+	is(slices.Equal(read, written), true, "a slow reader gets each event once and in order")
 }
 
-func exhaustedPool(*Client) {
-	q := New(db)
+func testExhaustedPool() {
+	q := New(firstMember)
 	defer q.Close()
-	defer must(db.Acquire(ctx)).Release()
-	is(q.Lock(ctx, "go/pool", idle, long, Wait(time.Minute)), nil, "a lock needs no free connection of the pool")
+	onlyConnection := must(firstMember.Acquire(ctx))
+	defer onlyConnection.Release()
+	is(q.Lock(ctx, "go/pool", noWork, longTTL, Wait(time.Minute)), nil, "a lock needs no free connection of the pool")
 }
 
-func spreading(*Client) {
+func testSpreadOverMembers() {
 	const count = 24
 	for range count {
 		q := must(Open("application_name=spread"))
 		defer q.Close()
 		must(q.Observe(ctx, "go/none"))
 	}
-	becomes(func() any {
-		here, there := sessions(db, "spread"), sessions(other, "spread")
-		return here > 0 && there > 0 && here+there == count
-	}, true, "clients that know one member spread over both, with one connection each")
+	areSpread := func() any {
+		onFirst := countSessions(firstMember, "spread")
+		onSecond := countSessions(secondMember, "spread")
+		return onFirst > 0 && onSecond > 0 && onFirst+onSecond == count
+	}
+	eventuallyIs(areSpread, true, "clients that know one member spread over both, with one connection each")
 }
 
-func connectionString(*Client) {
-	must(0, os.Unsetenv("PGAPPNAME"))
-	q := must(Open(os.ExpandEnv("host=$PGHOST,$PGHOST port=$PGPORT,") + os.Args[1] +
-		" connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"))
+func testConnectionString() {
+	check(os.Unsetenv("PGAPPNAME"))
+	members := os.ExpandEnv("host=$PGHOST,$PGHOST port=$PGPORT,") + os.Args[1]
+	q := must(Open(members + " connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"))
 	defer q.Close()
 	must(q.Observe(ctx, "go/none"))
-	becomes(func() any { return sessions(db, "pg-quorum-go") + sessions(other, "pg-quorum-go") }, 1,
+	eventuallyIs(func() any { return countAllSessions("pg-quorum-go") }, 1,
 		"a connection string can have the options of libpq, and needs no name")
 }
 
-func noPool(*Client) {
+func testNoPool() {
 	q := New(nil)
 	defer q.Close()
-	_, once := q.Once(ctx, "go/none")
-	_, config := q.Config(ctx, "go/none")
-	_, register := q.Register(ctx, "none", "")
-	for _, err := range []error{once, config, register, q.Lock(ctx, "go/none", idle)} {
+	_, onceErr := q.Once(ctx, "go/none")
+	_, configErr := q.Config(ctx, "go/none")
+	_, registerErr := q.Register(ctx, "none", "")
+	lockErr := q.Lock(ctx, "go/none", noWork)
+	for _, err := range []error{onceErr, configErr, registerErr, lockErr} {
 		is(err, "pg_quorum: the client has no pool", "a client without a pool says so at a call")
 	}
 }
 
 func main() {
+	// This client is never closed.  Its idle timeout passes during the other tests.
 	unused := must(Open("application_name=unused"))
 	must(unused.Config(ctx, "go/none/")).Close()
-	for _, test := range []func(*Client){manyWaiters, keys, cancellations, closing, pages, exhaustedPool, spreading, connectionString, noPool} {
+
+	for _, test := range []func(*Client){testManyWaiters, testKeys, testCancellations, testClose, testPages} {
 		q := must(Open("application_name=cases"))
 		test(q)
 		q.Close()
 	}
-	becomes(func() any { return sessions(db, "unused") + sessions(other, "unused") }, 0, "an idle connection is closed")
-	fmt.Printf("1..%d\n", tests)
+	testExhaustedPool()
+	testSpreadOverMembers()
+	testConnectionString()
+	testNoPool()
+
+	eventuallyIs(func() any { return countAllSessions("unused") }, 0, "an idle connection is closed")
+	fmt.Printf("1..%d\n", testCount)
 }

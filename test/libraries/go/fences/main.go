@@ -1,4 +1,6 @@
-// Fences through every kind of transaction, for t/clients/library_fences.pl.  ../../README.md has the output.
+// Inserts rows in fenced transactions, through every kind of transaction of pgx, and prints a line of JSON for each.
+// t/clients/library_fences.pl then looks for the rows.  "Fences" in ../../README.md explains the fields, among them
+// a transaction's use and its lock's fate.
 package main
 
 import (
@@ -14,31 +16,29 @@ import (
 	"pgquorum"
 )
 
-type body = func(pgx.Tx) error
+// A runner begins a transaction, calls the body, and commits unless that fails.
+type runner func(pool *pgxpool.Pool, body func(pgx.Tx) error) error
 
-type way struct {
-	name, use string
-	transact  func(*pgxpool.Pool, body) error
+type transactionKind struct {
+	name string
+	use  string
+	run  runner
 }
 
 var ctx = context.Background()
 
-var fates = map[string][]string{"right": {"held", "before", "after"}, "unfit": {"held"}}
+var fatesByUse = map[string][]string{"right": {"held", "before", "after"}, "unfit": {"held"}}
 
-var ways = []way{
-	{"of a pool", "right", with(pgx.TxOptions{})},
-	{"serializable", "right", with(pgx.TxOptions{IsoLevel: pgx.Serializable})},
-	{"of a connection", "right", func(pool *pgxpool.Pool, f body) error {
-		return pool.AcquireFunc(ctx, func(lent *pgxpool.Conn) error { return pgx.BeginFunc(ctx, lent.Conn(), f) })
-	}},
-	{"nested", "right", func(pool *pgxpool.Pool, f body) error {
-		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error { return pgx.BeginFunc(ctx, tx, f) })
-	}},
-	{"never begun", "unfit", with(pgx.TxOptions{BeginQuery: "SELECT"})},
-	{"ended by a statement", "unfit", after(func(tx pgx.Tx) { must(tx.Exec(ctx, "COMMIT")) })},
-	{"closed", "unfit", after(func(tx pgx.Tx) { check(tx.Commit(ctx)) })},
-	{"with unread rows", "unfit", after(func(tx pgx.Tx) { must(tx.Query(ctx, "SELECT 1")) })},
-	{"with an unread batch", "unfit", after(func(tx pgx.Tx) {
+var transactionKinds = []transactionKind{
+	{"of a pool", "right", withOptions(pgx.TxOptions{})},
+	{"serializable", "right", withOptions(pgx.TxOptions{IsoLevel: pgx.Serializable})},
+	{"of a connection", "right", onAcquiredConnection},
+	{"nested", "right", nested},
+	{"never begun", "unfit", withOptions(pgx.TxOptions{BeginQuery: "SELECT"})},
+	{"ended by a statement", "unfit", withFirstStep(func(tx pgx.Tx) { must(tx.Exec(ctx, "COMMIT")) })},
+	{"closed", "unfit", withFirstStep(func(tx pgx.Tx) { check(tx.Commit(ctx)) })},
+	{"with unread rows", "unfit", withFirstStep(func(tx pgx.Tx) { must(tx.Query(ctx, "SELECT 1")) })},
+	{"with an unread batch", "unfit", withFirstStep(func(tx pgx.Tx) {
 		tx.SendBatch(ctx, &pgx.Batch{QueuedQueries: []*pgx.QueuedQuery{{SQL: "SELECT 1"}}})
 	})},
 }
@@ -54,45 +54,67 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func with(options pgx.TxOptions) func(*pgxpool.Pool, body) error {
-	return func(pool *pgxpool.Pool, f body) error { return pgx.BeginTxFunc(ctx, pool, options, f) }
-}
-
-func after(step func(pgx.Tx)) func(*pgxpool.Pool, body) error {
-	return func(pool *pgxpool.Pool, f body) error {
-		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error { step(tx); return f(tx) })
+func withOptions(options pgx.TxOptions) runner {
+	return func(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
+		return pgx.BeginTxFunc(ctx, pool, options, body)
 	}
 }
 
-func attempt(quorum *pgquorum.Client, pool *pgxpool.Pool, name string, w way, fate string) {
+// withFirstStep returns a runner that does something to the transaction before the body gets it.
+func withFirstStep(step func(pgx.Tx)) runner {
+	return func(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
+		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+			step(tx)
+			return body(tx)
+		})
+	}
+}
+
+func onAcquiredConnection(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
+	return pool.AcquireFunc(ctx, func(pooled *pgxpool.Conn) error { return pgx.BeginFunc(ctx, pooled.Conn(), body) })
+}
+
+func nested(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
+	return pgx.BeginFunc(ctx, pool, func(outer pgx.Tx) error { return pgx.BeginFunc(ctx, outer, body) })
+}
+
+// runCase runs one transaction under a lock of its own, and prints its line.
+func runCase(quorum *pgquorum.Client, pool *pgxpool.Pool, name string, kind transactionKind, fate string) {
 	row := fmt.Sprintf("go %s, %s", name, fate)
-	lock := row + " '\\ $1 \u2603"
-	err := quorum.Lock(ctx, lock, func(work context.Context, held *pgquorum.Held) error {
-		reach := func(moment string) {
+	lockName := row + " '\\ $1 \u2603" // needs quoting in every way
+
+	work := func(workCtx context.Context, held *pgquorum.Held) error {
+		revokeIfFateIs := func(moment string) {
 			if fate == moment {
-				must(pool.Exec(ctx, "SELECT quorum.release($1::text, $2::bigint)", lock, held.Token))
+				must(pool.Exec(ctx, "SELECT quorum.release($1::text, $2::bigint)", lockName, held.Token))
 			}
 		}
-		write := func(tx pgx.Tx) error {
-			if err := held.Fence(work, tx); err != nil {
+		fenceAndInsert := func(tx pgx.Tx) error {
+			if err := held.Fence(workCtx, tx); err != nil {
 				return err
 			}
-			reach("after")
+			revokeIfFateIs("after")
 			_, err := tx.Exec(ctx, "INSERT INTO fenced VALUES ($1)", row)
 			return err
 		}
-		reach("before")
-		err := w.transact(pool, write)
-		if errors.Is(err, pgquorum.ErrLost) { // a holder that knows of its loss must get the same error
-			<-work.Done()
-			err = w.transact(pool, write)
+
+		revokeIfFateIs("before")
+		err := kind.run(pool, fenceAndInsert)
+		if errors.Is(err, pgquorum.ErrLost) {
+			// A holder that knows of its loss must get the same error.
+			<-workCtx.Done()
+			err = kind.run(pool, fenceAndInsert)
 		}
-		report := map[string]string{"name": name, "use": w.use, "fate": fate, "row": row, "error": ""}
+
+		report := map[string]string{"name": name, "use": kind.use, "fate": fate, "row": row, "error": ""}
 		if err != nil {
-			report["error"], report["reason"] = err.Error(), pgquorum.ReasonOf(err)
+			report["error"] = err.Error()
+			report["reason"] = pgquorum.ReasonOf(err)
 		}
 		return json.NewEncoder(os.Stdout).Encode(report)
-	}, pgquorum.TTL(time.Hour))
+	}
+
+	err := quorum.Lock(ctx, lockName, work, pgquorum.TTL(time.Hour))
 	if !errors.Is(err, pgquorum.ErrLost) {
 		check(err)
 	}
@@ -102,9 +124,9 @@ func main() {
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
 		pool := must(pgxpool.New(ctx, "default_query_exec_mode="+mode))
 		quorum := pgquorum.New(pool)
-		for _, w := range ways {
-			for _, fate := range fates[w.use] {
-				attempt(quorum, pool, mode+", "+w.name, w, fate)
+		for _, kind := range transactionKinds {
+			for _, fate := range fatesByUse[kind.use] {
+				runCase(quorum, pool, mode+", "+kind.name, kind, fate)
 			}
 		}
 	}
