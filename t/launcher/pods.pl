@@ -16,14 +16,15 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Container;
+use Dice;
 use FaultSeed 'fault_seed';
 use IO::Socket::IP;
 use JSON::XS;
 use MIME::Base64;
-use Operator::Dice;
 use Releases;
 use Test::More;
 use Time::HiRes 'sleep';
+use Timeout 'wait_until';
 
 my $bed = Hosts->new;
 my $host = $bed->add('node');
@@ -149,7 +150,8 @@ sub insist
 {
 	my ($member, @call) = @_;
 	my $text;
-	Hosts::System::await(120, sub { ($text = answer(ask(@call))) || !$member->is_running });
+	wait_until('an answer of the member',
+		sub { ($text = answer(ask(@call))) || !$member->is_running });
 	return $text && decode_json($text);
 }
 
@@ -255,8 +257,8 @@ sub pod
 	fill($pod{full}, 0) if $pod{full};
 
 	my $member = start(%pod);
-	Hosts::System::await(180,
-		sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ });
+	wait_until('the start of the member',
+		sub { !$member->is_running || $member->output =~ /ready to serve|$CRASH/ }, 180);
 	my $is_right = $member->output !~ $CRASH
 	  && (
 		$says
@@ -280,8 +282,8 @@ sub interrupted
 {
 	my ($user, $condition) = @_;
 	my $member = start(user => $user);
-	Hosts::System::await(180,
-		sub { !$member->is_running || $member->output =~ /ready to serve/ || $condition->() });
+	wait_until('the moment to interrupt the member',
+		sub { !$member->is_running || $member->output =~ /ready to serve/ || $condition->() }, 180);
 	$member->stop('KILL');
 	note("killed: user $user");
 	return;
@@ -324,7 +326,7 @@ pod(user => 1001,
 	meanwhile => 'load',
 	signal => 'KILL');
 pod(user => 'root', meanwhile => 'inodes');
-draw(Operator::Dice->new(fault_seed(), $_)) for 1 .. 3;
+draw(Dice->new(fault_seed(), $_)) for 1 .. 3;
 
 # As the init containers of some charts do
 $host->must('chmod -R a+rwX /srv/volume/etcd/pg_quorum && chmod a+rx /srv/volume/etcd');
@@ -338,11 +340,11 @@ is($host->must('stat -c %a /srv/volume/etcd'),
 
 for my $kind ($ENV{PGQ_SOAK} ? sort keys %VOLUMES : ())
 {
-	my $dice = Operator::Dice->new(fault_seed(), $kind);
+	my $dice = Dice->new(fault_seed(), $kind);
 	new_volume($kind);
 	pod(user => $dice->one_of(grep { $_ ne 'bare root' } @{ $volume->{users} }), release => 1)
 	  if $dice->chance(0.3);
-	draw(Operator::Dice->new(fault_seed(), $kind, $_)) for 1 .. 15;
+	draw(Dice->new(fault_seed(), $kind, $_)) for 1 .. 15;
 }
 
 # What runs out while it serves is named too, and nothing is lost.

@@ -16,14 +16,17 @@ package EtcdTrial;
 use strict;
 use warnings;
 use Carp;
+use Certificates 'certificate_command';
 use EtcdDraw;
 use File::Basename 'dirname';
-use Hosts::System qw(must await read_file write_file);
+use Hosts::System qw(must read_file write_file);
 use IO::Select;
 use IO::Socket::UNIX;
 use List::Util 'uniq';
 use POSIX 'WNOHANG';
+use Protobuf qw(field fields_of varint_field);
 use Socket qw(AF_INET AF_INET6 inet_ntop);
+use Timeout 'wait_until';
 
 use constant { PATIENCE => 120, PEER_PORT => 2380, FIRST_FREE_PORT => 32_768, MNT_DETACH => 2 };
 
@@ -38,11 +41,20 @@ printf '127.0.0.1 localhost\n::1 localhost\n10.77.0.1 member\n' >hosts
 echo 'nameserver 127.0.0.1' >resolv.conf
 mount --bind hosts /etc/hosts
 [ ! -e /etc/resolv.conf ] || mount --bind resolv.conf /etc/resolv.conf
-cd tls
-new='openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
-$new -subj /CN=ca -keyout ca.key -out ca.crt
-$new -subj /CN=member -keyout member.key -out member.crt -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE \
-	-addext subjectAltName=DNS:member,DNS:localhost,IP:127.0.0.1,IP:::1,IP:10.77.0.1
+SH
+
+my $CERTIFICATES = join(
+	"\n",
+	'cd /run/tls',
+	certificate_command('ca'),
+	certificate_command(
+		'member',
+		issuer => 'ca',
+		extensions => [
+			'basicConstraints=CA:FALSE',
+			'subjectAltName=DNS:member,DNS:localhost,IP:127.0.0.1,IP:::1,IP:10.77.0.1'
+		]),
+	<<'SH');
 printf '[ca]\ndatabase = index\ncrlnumber = number\n' >ca.cnf
 : >index
 echo 01 >number
@@ -75,9 +87,9 @@ sub prepare
 {
 	(%command) = @_;
 	Hosts::System::leave_machine();
-	must('sh', '-ec', $FILES, $uid);
+	must('sh', '-ec', $FILES . $CERTIFICATES, $uid);
 	write_file('/run/members', pack('x N/a', ''));
-	write_file('/run/put', pack('x N/a', "\x0a\x01k\x12\x04kept\x20\x01"));
+	write_file('/run/put', pack('x N/a', field(1, 'k') . field(2, 'kept') . varint_field(4, 1)));
 	isolate();
 
 	my $make =
@@ -158,13 +170,17 @@ sub run
 		  && defined $systemd->recv($news, 4096)
 		  && $news =~ /^READY=1/m;
 	};
-	if (await(PATIENCE, sub { $is_ready->() || $has_ended->() }) && !$has_ended->())
+	if (wait_until(
+			'the start or the end of the member',
+			sub { $is_ready->() || $has_ended->() },
+			PATIENCE)
+		&& !$has_ended->())
 	{
 		my $seen = look($who, scalar(EtcdDraw::as_text($drawn) =~ /https:/i));
 		# etcd is ready before it has loaded its certificates
 		$result{seen} = $seen
 		  if read_file('log') !~ /listener failed|setting up serving from embedded etcd failed/
-		  || !await(PATIENCE, $has_ended);
+		  || !wait_until('the end of the member', $has_ended, PATIENCE);
 	}
 	if (!$has_ended->())
 	{
@@ -252,7 +268,7 @@ sub look
 		  if $body eq ''
 		  || $codes[$i] !~ ($who eq 'etcd' && $names[$i] =~ /JSON/ ? qr/200|503/ : qr/200/);
 		push @seen, $names[$i],
-		  $names[$i] =~ /MemberList/ ? map { member($_) } fields(substr($body, 5), 2) : ();
+		  $names[$i] =~ /MemberList/ ? map { member($_) } values_of(substr($body, 5), 2) : ();
 		$has_key //= $body =~ /kept/ if $names[$i] =~ /Put/;
 	}
 	return [ sort { $a cmp $b } uniq @seen, $has_key ? 'the old key' : () ];
@@ -262,24 +278,16 @@ sub member
 {
 	my ($bytes) = @_;
 	return (
-		'member ' . join('', fields($bytes, 2)),
-		(map { "peer URL $_" } fields($bytes, 3)),
-		map { "client URL $_" } fields($bytes, 4));
+		'member ' . join('', values_of($bytes, 2)),
+		(map { "peer URL $_" } values_of($bytes, 3)),
+		map { "client URL $_" } values_of($bytes, 4));
 }
 
-# The strings with this number in a message of protobuf
-sub fields
+# The values of the field with this number in a message of protobuf
+sub values_of
 {
-	my ($bytes, $wanted) = @_;
-	my @found;
-	while ($bytes =~ s/\A(.)([\x80-\xff]*.)//s)
-	{
-		my ($tag, @digits) = unpack('C*', "$1$2");
-		next if $tag % 8 != 2;
-		my $field = substr($bytes, 0, $digits[0] % 128 + 128 * ($digits[1] // 0), '');
-		push @found, $field if $tag >> 3 == $wanted;
-	}
-	return @found;
+	my ($message, $number) = @_;
+	return @{ fields_of($message)->{$number} // [] };
 }
 
 1;

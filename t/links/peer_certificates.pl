@@ -10,11 +10,13 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Timeout 'wait_until';
 
 my $tls = PostgreSQL::Test::Utils::tempdir();
 
@@ -30,16 +32,11 @@ sub openssl
 sub issue
 {
 	my ($name, $issuer, @extensions) = @_;
-	openssl(
-		qw(req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj),
-		"/CN=$name",
-		($issuer ? ('-CA', "$tls/$issuer.crt", '-CAkey', "$tls/$issuer.key") : ()),
-		(map { ('-addext', $_) } @extensions),
-		'-keyout',
-		"$tls/$name.key",
-		'-out',
-		"$tls/$name.crt");
-	return;
+	return issue_certificate(
+		"$tls/$name",
+		issuer => $issuer && "$tls/$issuer",
+		days => 2,
+		extensions => \@extensions);
 }
 
 issue('root');
@@ -100,7 +97,7 @@ sub configure
 	  ->append_conf('postgresql.conf',
 		join('', map { "$_ = '$settings{$_}'\n" } keys %settings) . "test.mark = $mark");
 	$cluster->node($i)->reload;
-	QuorumCluster::poll($mark,
+	wait_until($mark,
 		sub { ($cluster->try_sql($i, "SELECT current_setting('test.mark', true)") // '') eq $mark })
 	  or BAIL_OUT('no reload');
 	return;

@@ -12,12 +12,14 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use FaultSeed 'fault_seed';
 use Hosts;
 use HostServers qw(be_patient pg_ctl);
 use List::Util qw(all any max shuffle);
 use Psql;
 use Test::More;
+use Timeout 'eventually';
 
 use constant { MB => 1024 * 1024, VOLUME => '/srv/volume', RESERVE => 48 };
 
@@ -44,8 +46,6 @@ be_patient(@hosts);
 $_->sql(
 	'CREATE TABLE noise AS SELECT string_agg(sha512(int4send(i)), NULL) AS bytes FROM generate_series(1, 24000) i'
 ) for @hosts;
-
-sub any_of { my (@list) = @_; return $list[ rand @list ] }
 
 sub others
 {
@@ -75,8 +75,6 @@ sub wal_mb
 }
 sub role { my ($host) = @_; return $host->try_sql('SELECT role FROM quorum.status') // '' }
 
-sub soon { my ($what, $test) = @_; return ok($bed->wait_until($what, $test), $what) }
-
 # Somebody else's file leaves so much free.
 sub fill
 {
@@ -96,7 +94,7 @@ sub statements
 	for (1 .. $mb / 4)
 	{
 		my ($key, $size) =
-		  (any_of('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
+		  (pick('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
 		my $count = int(4 * MB / $size) + 1;
 		$model{$key} = "substr(bytes, $count, $size)";
 		$sql .=
@@ -122,7 +120,7 @@ sub all_agree
 	  . ' FROM noise';
 	for my $host (@hosts)
 	{
-		soon("$when: " . $host->name . ' has all, and room',
+		eventually("$when: " . $host->name . ' has all, and room',
 			sub { ($host->try_sql($query) // '') eq 't' && free_mb($host) > RESERVE });
 		note(sprintf('%d MB free, WAL %d, log %d', free_mb($host), wal_mb($host), log_mb($host)));
 	}
@@ -136,7 +134,7 @@ my %faults = (
 			  $_->sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
 		} @hosts;
 		my $held = $bed->leader;
-		my @stopped = any_of(0, 1) ? @hosts : others($held);
+		my @stopped = pick(0, 1) ? @hosts : others($held);
 		for my $host (@stopped)
 		{
 			# it holds no lock while it is idle
@@ -167,7 +165,7 @@ my %faults = (
 	'a full volume' => sub {
 		my ($host) = @_;
 		HostServers::configure($host, disk_reserve => '1GB');
-		soon(
+		eventually(
 			'a reserve that is set holds, and the member frees what it can',
 			sub { role($host) eq 'suspended' && log_mb($host) <= 6 && wal_mb($host) <= 48 });
 		fill($host, 2 + int(rand(10)));
@@ -194,12 +192,12 @@ my %faults = (
 		note('the member with the smallest volume is ' . role($smallest));
 		my $shrink =
 		  "SELECT quorum.delete('grown/', prefix => true); SELECT quorum.compact(quorum.revision())";
-		soon(
+		eventually(
 			'but the keys can be deleted',
 			sub {
 				any { $_->try_sql($shrink) } @hosts;
 			});
-		soon(
+		eventually(
 			'and all get space back',
 			sub {
 				all { free_mb($_) >= RESERVE + 16 } @hosts;
@@ -209,7 +207,7 @@ my %faults = (
 		my ($host) = @_;
 		resize($host, 1024);
 		writes(56);
-		soon('the WAL uses the new room', sub { wal_mb($host) > 64 });
+		eventually('the WAL uses the new room', sub { wal_mb($host) > 64 });
 		resize($host, 1024 - free_mb($host) + 18 + int(rand(6)));
 		all_agree('with less than half of the reserve left');
 		resize($host, max(draw_size(), size_mb($host)));
@@ -218,7 +216,7 @@ my %faults = (
 writes($ENV{PGQ_SOAK} ? 400 : 8);
 for my $fault (shuffle(sort keys %faults))
 {
-	$faults{$fault}->(any_of(@hosts));
+	$faults{$fault}->(pick(@hosts));
 	all_agree("after \"$fault\"");
 }
 for my $host (@hosts)

@@ -17,11 +17,13 @@ use EtcdConsole;
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use Protobuf 'varint_field';
 use Psql;
 use QuorumCluster;
 use RawClient;
 use Test::More;
 use Time::HiRes qw(sleep time);
+use Timeout 'happens_within';
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
@@ -202,14 +204,12 @@ create($n, 'quiet', progress_notify => \1);
 create($n, 'busy', progress_notify => \1);
 $n->response for 1 .. 2;
 my $now = revision();
-my $deadline = time() + 120;
 my %progress;
-while (($progress{0} // 0) < ($progress{1} // 0) + 3 && time() < $deadline)
-{
-	sql("SELECT quorum.put('busy', 'x')");
-	while (my $r = $n->response(0)) { $progress{ $r->{watch_id} // 0 }++ unless $r->{events} }
-	sleep(0.05);
-}
+happens_within(120, sub {
+		sql("SELECT quorum.put('busy', 'x')");
+		while (my $r = $n->response(0)) { $progress{ $r->{watch_id} // 0 }++ unless $r->{events} }
+		return ($progress{0} // 0) >= ($progress{1} // 0) + 3;
+	}, first_pause => 0.05, last_pause => 0.05);
 cmp_ok($progress{0} // 0, '>=', 2, 'a quiet watch hears of its progress');
 # A put held up for longer than the interval earns the busy watch a notice too.
 cmp_ok(($progress{1} // 0) + 3, '<=', $progress{0} // 0, 'one that is told events hears less of it');
@@ -274,7 +274,7 @@ sql("SELECT quorum.delete('slow/', prefix => true); SELECT quorum.put('o', repea
 $compacted = revision();
 sql("SELECT quorum.compact($compacted)");
 $overtaken->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
-my $canceled = pack('C*', 4 << 3, 1, 5 << 3, 128 | $compacted & 127, $compacted >> 7);
+my $canceled = varint_field(4, 1) . varint_field(5, $compacted);
 1 while substr($overtaken->data(1), -5) ne $canceled && defined $overtaken->await(DATA, 1);
 is(substr($overtaken->data(1), -5), $canceled, 'who is overtaken by a compaction is told so');
 

@@ -9,6 +9,7 @@ package Fleet::Round;
 
 use strict;
 use warnings;
+use Dice;
 use Fleet::Calls;
 use Fleet::Faults;
 use Fleet::History;
@@ -18,16 +19,16 @@ use Fleet::Surroundings;
 use Fleet::Worker qw(now order said);
 use Hosts::System;
 use List::Util qw(any head tail uniq);
-use Operator::Dice;
 use Test::More;
 use Time::HiRes ();
+use Timeout 'wait_until';
 
 use constant { FAULTS => $ENV{PGQ_SOAK} ? 6 : 3, LIMIT => 120 };
 
 # What the libraries promise: the seconds for which close() tries, and the connections of a client
 use constant { CLOSING => 5, CONNECTIONS => 3 };
 
-sub dice { my ($self, @name) = @_; return Operator::Dice->new($self->{seed}, @name) }
+sub dice { my ($self, @name) = @_; return Dice->new($self->{seed}, @name) }
 sub workers { my ($self) = @_; return @{ $self->{workers} } }
 sub wants { my (undef, $kind) = @_; return !$ENV{PGQ_CASES} || $kind =~ /^(?:$ENV{PGQ_CASES})$/ }
 sub has_majority { my ($self) = @_; return @{ $self->{site}{sound} } > 1 }
@@ -124,8 +125,8 @@ sub await
 {
 	my ($self, $what, $complaints) = @_;
 	my ($began, @left) = now();
-	Hosts::System::await(
-		LIMIT,
+	wait_until(
+		$what,
 		sub {
 			$self->look;
 			$_->{is_closed}
@@ -133,7 +134,8 @@ sub await
 			  or die "$_->{name} has crashed\n"
 			  for $self->workers;
 			!(@left = $complaints->());
-		}) or die "waited in vain until $what: " . join('; ', @left) . "\n";
+		},
+		LIMIT) or die "waited in vain until $what: " . join('; ', @left) . "\n";
 	return $self->report(sprintf('after %.1f s, %s', now() - $began, $what));
 }
 
