@@ -1,6 +1,7 @@
 """Keys, watches, locks, leaders, configuration and service discovery with pg_quorum.
 
-This module is for threads and psycopg 3.  pg_quorum.aio is for asyncio and asyncpg.
+This module is for threads and psycopg 3.  pg_quorum.aio has the same calls for asyncio and asyncpg.  Begin with the
+class Quorum.  All other modules are private; clients/INTERNALS.md in the repository describes them.
 """
 
 from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, reason_of

@@ -1,7 +1,8 @@
-"""What the clients for threads and for asyncio share, and how they go on after a fork.
+"""What the clients for threads and for asyncio share: their engines, and the objects that they return.
 
-A child process starts nothing before it uses the client.  Many children never do, and others first close all
-files or load gevent.
+All of this runs in the application's threads.  It also lets a client go on after a fork, or in another event loop:
+each process and loop gets an engine of its own.  A child process starts nothing before it uses the client, because
+many children never do, and others first close all files or load gevent.
 """
 
 import os
@@ -13,67 +14,84 @@ from typing import Generic, TypeVar
 
 from ._driver import Source
 from ._engine import Engine
-from ._errors import CLOSED, QuorumError
-from ._followers import ConfigFollower, EventFollower, Follower, Leader, LeaderFollower
+from ._errors import CLIENT_CLOSED, QuorumError
+from ._followers import Leader
 from ._keyspace import Keyspace
-from ._locks import Place
+from ._locks import LockItem
 from ._loop import Loop, ThreadLoop
 from ._snapshot import Snapshot
-from ._wire import seconds
+from ._watchers import ConfigWatcher, EventWatcher, LeaderWatcher, Watcher
+from ._wire import to_seconds
 
-TTL = timedelta(seconds=15)
-KEEP = timedelta(days=7)
-PATIENCE = timedelta(seconds=30)
+DEFAULT_TTL = timedelta(seconds=15)
+DEFAULT_KEEP = timedelta(days=7)
+DEFAULT_RETRY_TIMEOUT = timedelta(seconds=30)
 
-F = TypeVar("F", bound=Follower)
+W = TypeVar("W", bound=Watcher)
 
 
 class Client:
+    """The state behind a Quorum.  It has no lock, which a fork could leave locked."""
+
     def __init__(self, sources: Sequence[Source], name: str | None, timeout: timedelta) -> None:
         if not sources:
             raise ValueError("the list of members is empty")
-        self.sources, self.name, self.patience = sources, name, seconds("timeout", timeout)
+        self.sources = sources
+        self.name = name
+        self.retry_timeout = to_seconds("timeout", timeout)
         self.keyspace = Keyspace()
-        self.pid = os.getpid()
-        self.engines: dict[tuple[int, Loop | None], Engine] = {}
+        self.creator_pid = os.getpid()
+        self.engines: dict[tuple[int, Loop | None], Engine] = {}  # by process ID and running_loop()
         self.is_closed = False
 
     def running_loop(self) -> Loop | None:
-        """The caller's loop, unless the client has its own."""
+        """Return the caller's event loop, or None if the client makes its own."""
         return None
 
-    def can_resume(self, follower: Follower) -> bool:
+    def can_resume(self, watcher: Watcher) -> bool:
+        """Return whether the caller can start the successor of an orphaned watcher."""
         return True
 
-    def catch_up(self, follower: Follower, since: float) -> None:
-        """Called before the first read of what was inherited."""
+    def catch_up(self, watcher: Watcher, resumed_at: float) -> None:
+        """Prepare the first read of a successor, whose state is still that of the orphan."""
         raise NotImplementedError
 
     def engine(self) -> Engine:
-        pid, loop = key = os.getpid(), self.running_loop()
-        engine = self.engines.get(key)
-        if engine is None or engine.is_gone():
-            for other_key, other in self.engines.copy().items():
-                if other.is_gone():
-                    self.engines.pop(other_key, None)
-            sources = (
-                self.sources
-                if pid == self.pid
-                else [source.after_fork() for source in self.sources]
-            )
-            name = (
-                self.name
-                if self.name and pid == self.pid
-                else f"{self.name or socket.gethostname()}:{pid}"
-            )
-            engine = Engine(loop or ThreadLoop(), sources, self.keyspace, name, self.patience)
-            engine = self.engines.setdefault(key, engine)
-        if self.is_closed:  # last, so that close() finds each engine that is given out
-            raise QuorumError(CLOSED)
+        """Return the engine for the caller's process and loop, which is created at need.
+
+        Raises QuorumError if the client is closed, or if its pool does not work in this child process.
+        """
+        pid = os.getpid()
+        loop = self.running_loop()
+        engine = self.engines.get((pid, loop))
+        if engine is None or engine.is_orphaned():
+            self._forget_orphaned_engines()
+            candidate = self._create_engine(pid, loop)
+            # Threads that race get the same one.
+            engine = self.engines.setdefault((pid, loop), candidate)
+        # This is checked last, so that a concurrent close() finds each engine that is given out.
+        if self.is_closed:
+            raise QuorumError(CLIENT_CLOSED)
         return engine
 
+    def _forget_orphaned_engines(self) -> None:
+        for key, engine in self.engines.copy().items():
+            if engine.is_orphaned():
+                self.engines.pop(key, None)
+
+    def _create_engine(self, pid: int, loop: Loop | None) -> Engine:
+        is_child = pid != self.creator_pid
+        sources = self.sources
+        if is_child:
+            sources = [source.for_child_process() for source in sources]
+        if self.name and not is_child:
+            name = self.name
+        else:
+            name = f"{self.name or socket.gethostname()}:{pid}"
+        return Engine(loop or ThreadLoop(), sources, self.keyspace, name, self.retry_timeout)
+
     def close(self) -> Engine | None:
-        """Return the engine that the caller can wait for."""
+        """Begin to close all engines.  Returns that of the caller's process and loop, if any, to wait for."""
         self.is_closed = True
         engines = self.engines.copy()
         for engine in engines.values():
@@ -82,72 +100,80 @@ class Client:
 
 
 class BaseHeld:
-    def __init__(self, place: Place) -> None:
-        self._place = place
+    """The part of Held that does not wait."""
+
+    def __init__(self, lock: LockItem) -> None:
+        self._lock = lock
 
     @property
     def token(self) -> int:
         """The fencing token: greater than that of every holder before."""
-        return self._place.token
+        return self._lock.token
 
     def check(self) -> None:
         """Raise LockLost if the work must stop.  This reads the clock, and uses no network."""
-        self._place.check()
+        self._lock.check()
 
 
-class View(Generic[F]):
-    def __init__(self, client: Client, follower: F) -> None:
-        self._client, self._last = client, follower
+class View(Generic[W]):
+    """The application's object for a watcher.  If that becomes an orphan, the next read starts its successor."""
+
+    def __init__(self, client: Client, watcher: W) -> None:
+        self._client = client
+        self._last = watcher  # the last in the line of successors
         self._is_closed = False
 
-    def _follower(self) -> F:
-        follower = self._last
-        if (
-            not follower.is_gone()
-            or self._is_closed
-            or self._client.is_closed
-            or follower.is_stopped
-        ):
-            return follower
-        if self._client.can_resume(follower):
-            heir = follower.heir(self._client.engine())
-            heir.is_ready, heir.verified, heir.inherited_at = True, follower.verified, monotonic()
-            follower.heirs.append(heir)
-            follower = follower.heirs[0]  # the same for all threads that get here
-            follower.engine.post(follower.begin)
-            self._last = follower
-        return follower
+    def _resume_if_orphaned(self) -> W:
+        """Return the watcher, or start its successor and return that.  If there can be none, return the orphan."""
+        watcher = self._last
+        if not watcher.is_orphaned():
+            return watcher
+        if self._is_closed or self._client.is_closed or watcher.is_stopped:
+            return watcher
+        if not self._client.can_resume(watcher):
+            return watcher
+        successor = watcher.resume_in(self._client.engine())
+        self._last = successor
+        return successor
 
-    def _following(self, what: str) -> F:
-        follower = self._follower()
-        if follower.is_stopped or follower.is_gone():
-            raise QuorumError(CLOSED if self._client.is_closed else f"the {what} is closed")
-        return follower
-
-    def _closing(self) -> F:
+    def _mark_closed(self) -> W:
+        """Start no more successors, and return the watcher that the caller must stop."""
         self._is_closed = True
         return self._last
 
 
-class StateView(View[F]):
-    def _fresh(self) -> F:
-        follower = self._follower()
-        if (since := follower.inherited_at) is not None:
-            self._client.catch_up(follower, since)
-            follower.inherited_at = None
-        return follower
+class StateView(View[W]):
+    """A view that has a state, which the application reads without waiting: a Config or an Observer."""
+
+    def _watcher_for_reading(self) -> W:
+        """Return the watcher with the state.  The first read of a successor lets it catch up."""
+        watcher = self._resume_if_orphaned()
+        resumed_at = watcher.resumed_at
+        if resumed_at is not None:
+            self._client.catch_up(watcher, resumed_at)
+            watcher.resumed_at = None
+        return watcher
+
+    def _watcher_for_waiting(self, noun: str) -> W:
+        """Return the watcher, or raise QuorumError if its state will not change.  `noun` names the view."""
+        watcher = self._resume_if_orphaned()
+        if watcher.is_stopped or watcher.is_orphaned():
+            raise QuorumError(CLIENT_CLOSED if self._client.is_closed else f"the {noun} is closed")
+        return watcher
 
     @property
     def age(self) -> timedelta:
-        """It has every change that was committed longer ago than this."""
-        verified = self._fresh().verified
-        return timedelta(seconds=monotonic() - verified)
+        """How old the state may be: it has every change that was committed longer ago than this."""
+        verified_at = self._watcher_for_reading().verified_at
+        return timedelta(seconds=monotonic() - verified_at)
 
 
-class BaseConfig(StateView[ConfigFollower], Mapping[str, str]):
+class BaseConfig(StateView[ConfigWatcher], Mapping[str, str]):
+    """The part of Config that does not wait.  Each read uses the newest snapshot."""
+
     def snapshot(self) -> Snapshot:
         """Return all keys at one revision, for a decision that depends on several."""
-        return self._fresh().snapshot
+        return self._watcher_for_reading().snapshot
 
     def __getitem__(self, key: str) -> str:
         return self.snapshot()[key]
@@ -158,31 +184,39 @@ class BaseConfig(StateView[ConfigFollower], Mapping[str, str]):
     def __len__(self) -> int:
         return len(self.snapshot())
 
-    # The inherited methods would look each key up again, perhaps after its deletion.
+    # Mapping's own items() and values() would look each key up in a later snapshot, perhaps after its deletion.
+
     def items(self) -> ItemsView[str, str]:
+        """Return the keys and values of the present snapshot."""
         return self.snapshot().items()
 
     def values(self) -> ValuesView[str]:
+        """Return the values of the present snapshot."""
         return self.snapshot().values()
 
     def __repr__(self) -> str:
         return repr(self.snapshot())
 
 
-class BaseObserver(StateView[LeaderFollower]):
+class BaseObserver(StateView[LeaderWatcher]):
+    """The part of Observer that does not wait."""
+
     def current(self) -> Leader | None:
         """Return the leader, or None if nobody leads.  This uses no network."""
-        return self._fresh().leader
+        return self._watcher_for_reading().leader
 
 
-class BaseWatch(View[EventFollower]):
+class BaseWatch(View[EventWatcher]):
+    """The part of Watch that does not wait."""
+
     @property
     def revision(self) -> int:
         """All events up to this revision have been read.  Another watch goes on with it as `since`."""
-        return self._last.consumed()
+        return self._last.read_revision()
 
-    def _reading(self) -> EventFollower:
-        follower = self._follower()
-        if follower.is_gone() and not follower.is_stopped:
-            raise QuorumError(CLOSED)
-        return follower
+    def _watcher_for_events(self) -> EventWatcher:
+        """Return the watcher, or raise QuorumError if it is an orphan that would let the reader wait for ever."""
+        watcher = self._resume_if_orphaned()
+        if watcher.is_orphaned() and not watcher.is_stopped:
+            raise QuorumError(CLIENT_CLOSED)
+        return watcher

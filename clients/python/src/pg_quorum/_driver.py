@@ -1,4 +1,7 @@
-"""What the library needs of a driver.  All methods are called in the loop, and none waits."""
+"""The interface between the library and a PostgreSQL driver.  _psycopg.py and _asyncpg.py implement it.
+
+The methods of Session and SessionListener are called in the client's event loop, and none of them waits.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -7,72 +10,102 @@ from typing import Protocol
 
 from ._statement import Row, Statement
 
-Address = tuple[str, int]
+Address = tuple[str, int]  # host and port
 
 APPLICATION_NAME = "pg-quorum-python"
 BAD_MEMBER = "a member must be a host, host:port, a URL or a connection string"
-LONGEST_LOGIN = 15  # seconds
-# Those who have all connections of a pool may be waiting for the client.  After this time it opens a spare one.
-POOL_WAIT = 0.5
+DEFAULT_PORT = 5432
+MAX_LOGIN_TIMEOUT = 15  # seconds
+
+# Those who have all connections of the application's pool may be waiting for this client.  So after this many
+# seconds, it opens an overflow connection: one with the pool's settings, but outside of the pool.
+POOL_TIMEOUT = 0.5
 
 
-class Receiver(Protocol):
-    def opened(self, pid: int) -> None: ...
+class SessionListener(Protocol):
+    """Gets the events of one session."""
 
-    def answered(self, row: Row) -> None: ...
+    def on_open(self, pid: int) -> None:
+        """The session can take a statement.  `pid` is the process ID that the server has sent at the login."""
 
-    def notified(self, text: str) -> None: ...
+    def on_row(self, row: Row) -> None:
+        """The statement has succeeded, under the client's prefix."""
 
-    def ended(self, cause: BaseException | None, sent: bool) -> None:
-        """The last call, after any error and after close().  `sent` says that a statement was on its way."""
+    def on_notification(self, payload: str) -> None:
+        """pg_quorum has sent a notification."""
+
+    def on_close(self, cause: BaseException | None, was_sent: bool) -> None:
+        """The session has ended, by any error or by close().  `was_sent` says that a statement was in flight."""
 
 
 class Session(Protocol):
-    """A connection.  That of a pool runs one statement, and is given back before the answer is reported."""
+    """A connection of the driver, which begins to log in when it is created.
 
-    def send(self, statement: Statement) -> None: ...
+    A session from a pool runs one statement, and releases its connection before it reports the row.
+    """
 
-    def close(self) -> None: ...
+    def send(self, statement: Statement) -> None:
+        """Start a statement.  The session must be open and idle."""
 
-    def fileno(self) -> int | None: ...
+    def close(self) -> None:
+        """End the session without waiting for a statement.  on_close() follows, perhaps during this call."""
+
+    def fileno(self) -> int | None:
+        """Return the descriptor of the socket, or None if there is none."""
 
 
-@dataclass(frozen=True, repr=False)  # it would show the password
+@dataclass(frozen=True, repr=False)  # repr() would show the password
 class Source:
-    """A member, or a pool with what a child process can use instead."""
+    """Where sessions come from: one member, or the application's pool."""
 
-    open: Callable[
-        ..., Session
-    ]  # takes the loop and the receiver; that of a member also a host and a port
+    # Takes the loop and the listener.  That of a member also takes `host` and `port` as keywords.
+    open_session: Callable[..., Session]
+    # None for a pool, and where the driver chooses the address
     address: Address | None = None
-    substitute: "Callable[[], Source] | None" = None
+    # Only a pool has it.  It returns what a child process uses instead, or raises QuorumError.
+    replace_after_fork: "Callable[[], Source] | None" = None
 
     @property
     def is_pool(self) -> bool:
-        return self.substitute is not None
+        return self.replace_after_fork is not None
 
-    def at(self, address: Address) -> "Source":
-        """Another member, with the same login and the same checks of TLS."""
-        return Source(partial(self.open, host=address[0], port=address[1]), address)
+    def with_address(self, address: Address) -> "Source":
+        """Return the source for another member, with the same login and the same checks of TLS."""
+        host, port = address
+        return Source(partial(self.open_session, host=host, port=port), address)
 
-    def after_fork(self) -> "Source":
-        return self.substitute() if self.substitute else self
-
-
-def each_host(opener: Callable[..., Session], found: list[Address]) -> list[Source]:
-    """Each host of a connection string is a member of its own: the driver would always begin with the first."""
-    whole = Source(opener, found[0] if found else None)
-    return [whole.at(address) for address in found] if len(found) > 1 else [whole]
+    def for_child_process(self) -> "Source":
+        """Return the source to use after a fork.  Raises QuorumError for a pool that has no replacement."""
+        if self.replace_after_fork is None:
+            return self
+        return self.replace_after_fork()
 
 
-def conninfo(member: str) -> str:
-    return member if "://" in member or "=" in member else f"postgresql://{member}"
+def source_per_host(open_session: Callable[..., Session], addresses: list[Address]) -> list[Source]:
+    """Return a source for each host of a connection string, because the driver would always begin with the first.
+
+    Without addresses, return one source that leaves the choice to the driver.
+    """
+    if not addresses:
+        return [Source(open_session)]
+    first = Source(open_session, addresses[0])
+    if len(addresses) == 1:
+        return [first]
+    return [first.with_address(address) for address in addresses]
 
 
-def addresses(hosts: list[str], ports: list[str]) -> list[Address]:
-    """Pair them as libpq does.  If that fails, the driver will tell why."""
-    ports = ports * len(hosts) if len(ports) == 1 else ports
+def to_conninfo(member: str) -> str:
+    """Return a URL for "host" or "host:port".  A URL or connection string is returned as it is."""
+    if "://" in member or "=" in member:
+        return member
+    return f"postgresql://{member}"
+
+
+def pair_addresses(hosts: list[str], ports: list[str]) -> list[Address]:
+    """Pair hosts and ports as libpq does.  Returns an empty list if their numbers differ, or a port is no number."""
+    if len(ports) == 1:
+        ports = ports * len(hosts)
     try:
-        return [(host, int(port or 5432)) for host, port in zip(hosts, ports, strict=True)]
+        return [(host, int(port or DEFAULT_PORT)) for host, port in zip(hosts, ports, strict=True)]
     except ValueError:
         return []

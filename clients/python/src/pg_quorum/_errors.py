@@ -1,15 +1,20 @@
-"""The errors of the library, and what those of the drivers mean."""
+"""The exceptions of the library, and the translation of the drivers' exceptions into them."""
 
 import logging
 import re
 
-TRANSIENT = ("08", "57", "25006", "40001", "40P01", "53300")
-REFUSALS = ("28", "3D000", "42501")  # of a login
-NO_POLL = ("42883", "3F000")  # the function is missing, or its schema
-CLOSED = "the client is closed"
+# These hold SQLSTATEs or their classes, for str.startswith().
+TRANSIENT_STATES = ("08", "57", "25006", "40001", "40P01", "53300")  # another attempt may succeed
+LOGIN_REFUSAL_STATES = ("28", "3D000", "42501")
+UNKNOWN_OUTCOME_STATES = ("08", "57", "XX")  # the statement may have been executed
+NOT_STARTED_STATES = ("57P03", "57P05")  # in class 57, but the statement was not executed
+# The function quorum.poll does not exist, or its schema does not.
+POLL_MISSING_STATES = ("42883", "3F000")
 
-# libpq drops the SQLSTATE of a login that has failed.
-LOGIN_MESSAGES = {
+CLIENT_CLOSED = "the client is closed"
+
+# libpq drops the SQLSTATE of a login that has failed, so it is found from the English message.
+LOGIN_ERROR_PATTERNS = {
     "28P01": r"password authentication failed for user|no password supplied",
     "28000": r'authentication failed for user|pg_hba\.conf|role ".*" (does not exist|is not permitted to log in)',
     "3D000": r'database ".*" does not exist',
@@ -20,9 +25,13 @@ log = logging.getLogger("pg_quorum")
 
 
 class QuorumError(Exception):
-    """A call has failed.  Unless maybe_executed is true, it had no effect and will have none."""
+    """A call has failed.  Unless `maybe_executed` is true, it had no effect and will have none.
 
-    constraint_name: str | None = None  # the reason, unless a driver's error has it
+    `sqlstate` is None if the server has given none.  `transient` says that another attempt may succeed.
+    """
+
+    # The reason, under the name that the drivers use for its field.  None if only __cause__ has it.
+    constraint_name: str | None = None
 
     def __init__(
         self,
@@ -39,11 +48,12 @@ class QuorumError(Exception):
 
     @property
     def reason(self) -> str | None:
+        """The stable word for the error, such as "stale_token", or None."""
         return reason_of(self)
 
 
 class LockLost(QuorumError):
-    """Another holder may have the lock with this name."""
+    """Another holder may have the lock that the attribute `name` gives."""
 
     name = ""
 
@@ -56,72 +66,107 @@ class HistoryLost(QuorumError):
     """A watch cannot go on without a gap: the history was compacted, or the cluster replaced."""
 
 
-def sqlstate(error: BaseException | None) -> str | None:
-    """Django and SQLAlchemy wrap the error of the driver."""
+def sqlstate_of(error: BaseException | None) -> str | None:
+    """Return the SQLSTATE of an exception, or None.  Its causes count, because frameworks wrap the driver's."""
     while error is not None:
-        if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
+        state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+        if state:
             return str(state)
         error = error.__cause__
     return None
 
 
 def reason_of(error: BaseException | None) -> str | None:
-    """The stable word for an error of pg_quorum, in an exception of this library, a driver or a framework."""
+    """Return the stable word for an error of pg_quorum, in an exception of this library, a driver or a framework.
+
+    Returns None for other errors.
+    """
     while error is not None:
-        fields = getattr(error, "diag", error)  # asyncpg has them in the error itself
-        # A real constraint has a schema.
-        if (reason := getattr(fields, "constraint_name", None)) and not getattr(
-            fields, "schema_name", None
-        ):
+        fields = getattr(error, "diag", error)  # asyncpg has the fields in the exception itself
+        # The server sends the reason as the name of a constraint.  A real constraint comes with a schema.
+        reason = getattr(fields, "constraint_name", None)
+        if reason and not getattr(fields, "schema_name", None):
             return str(reason)
         error = error.__cause__
     return None
 
 
-def refuses_token(error: BaseException, token: int) -> bool:
-    """In a pipeline, the error can be that of an earlier statement, even one about another token."""
-    if reason := reason_of(error):
+def is_stale_token(error: BaseException, token: int) -> bool:
+    """Return whether a driver's exception says that this fencing token is no longer valid.
+
+    The token is compared, because in a pipeline the exception can be that of an earlier fence.
+    """
+    reason = reason_of(error)
+    if reason:
         return reason == "stale_token" and str(token) in re.findall(r"\d+", str(error))
-    # Before 1.2.0, servers gave no reasons.
-    return sqlstate(error) == "40001" and f"token {token} " in str(error)
+    # Servers before release 1.2.0 give no reasons.
+    return sqlstate_of(error) == "40001" and f"token {token} " in str(error)
 
 
-def login_sqlstate(error: BaseException) -> str | None:
-    """libpq can try with TLS and without, in either order.  That pg_hba.conf refuses one of them means nothing."""
-    first, *rest = str(error).split("\n")
-    attempts = [
-        first,
-        *(line for line in rest if line.startswith(("connection to server", "FATAL"))),
-    ]
-    line = next((attempt for attempt in attempts if "pg_hba.conf" not in attempt), first)
-    return next((state for state, words in LOGIN_MESSAGES.items() if re.search(words, line)), None)
+def _login_sqlstate(error: BaseException) -> str | None:
+    """Return the SQLSTATE that belongs to libpq's message about a failed login, or None."""
+    first_line, *other_lines = str(error).split("\n")
+    attempts = [first_line]
+    attempts += [line for line in other_lines if line.startswith(("connection to server", "FATAL"))]
+
+    # libpq can try with TLS and without, in either order.  That pg_hba.conf refuses one of them means nothing.
+    past_hba = [attempt for attempt in attempts if "pg_hba.conf" not in attempt]
+    message = past_hba[0] if past_hba else first_line
+
+    for state, pattern in LOGIN_ERROR_PATTERNS.items():
+        if re.search(pattern, message):
+            return state
+    return None
 
 
-def from_driver(cause: BaseException, *, sent: bool) -> QuorumError:
-    state = sqlstate(cause) or (None if sent else login_sqlstate(cause))
-    # A bad certificate is a ValueError too, but may be that of one member.
-    mistake = isinstance(cause, TypeError | ValueError) and not isinstance(cause, OSError)
-    transient = not mistake and (state is None or state.startswith(TRANSIENT))
-    unknown = state is None or (
-        state.startswith(("08", "57", "XX")) and state not in ("57P03", "57P05")
-    )
+def from_driver(cause: BaseException, *, was_sent: bool) -> QuorumError:
+    """Return the QuorumError for a driver's exception.  `was_sent` says that a statement was in flight."""
+    state = sqlstate_of(cause)
+    if state is None and not was_sent:
+        state = _login_sqlstate(cause)
+
+    if state is None:
+        is_transient = True
+        is_outcome_unknown = True
+    else:
+        is_transient = state.startswith(TRANSIENT_STATES)
+        is_outcome_unknown = (
+            state.startswith(UNKNOWN_OUTCOME_STATES) and state not in NOT_STARTED_STATES
+        )
+
+    # A wrong option fails on all members.  A bad certificate is a ValueError too, but may be that of one member.
+    if isinstance(cause, TypeError | ValueError) and not isinstance(cause, OSError):
+        is_transient = False
+
     message = str(cause) or type(cause).__name__
-    if state in NO_POLL:
+    if state in POLL_MISSING_STATES:
         message = "the database needs version 1.2 of pg_quorum: run CREATE EXTENSION, or ALTER EXTENSION ... UPDATE"
     error = QuorumError(
-        message, sqlstate=state, maybe_executed=sent and unknown, transient=transient
+        message,
+        sqlstate=state,
+        maybe_executed=was_sent and is_outcome_unknown,
+        transient=is_transient,
     )
     error.__cause__ = cause
     return error
 
 
+def from_fields(message: str, sqlstate: str, reason: str | None) -> QuorumError:
+    """Return an error that no driver has raised: that of a poll's item, or one that the client foresees."""
+    error_class = HistoryLost if sqlstate == "72000" else QuorumError
+    error = error_class(message, sqlstate=sqlstate)
+    error.constraint_name = reason
+    return error
+
+
 def copy_of(error: QuorumError, *, maybe_executed: bool) -> QuorumError:
-    """One failure can end many calls, and each needs a traceback of its own."""
+    """Return a copy for one caller.  One failure can end many calls, and each needs a traceback of its own."""
     copy = QuorumError(
         str(error),
         sqlstate=error.sqlstate,
         maybe_executed=maybe_executed,
         transient=error.transient,
     )
-    copy.__cause__, copy.constraint_name = error.__cause__, error.constraint_name
+    copy.__cause__ = error.__cause__
+    copy.constraint_name = error.constraint_name
     return copy

@@ -1,4 +1,10 @@
-"""Answers a poll by the functions of SQL 1.1, for the calls of release 1.1.  All libraries have the same script."""
+"""The SQL script that stands in for quorum.poll where the server lacks that function, or the role may not call it.
+
+It answers a request by the SQL functions of version 1.1, and so serves only the calls of that release.  The response
+has the field `fallback`.  Once quorum.poll can be called, the script passes the request on, and the field is absent.
+
+Statement.fallback_script() replaces $REQUEST and $PREFIX.  A test checks that all libraries have the same script.
+"""
 
 SCRIPT = """
 SELECT pg_catalog.set_config('pg_quorum_client.poll', $REQUEST, true) IS NULL FROM $PREFIX;

@@ -1,18 +1,17 @@
-"""Reads, writes and transactions: the calls that are one statement of their own."""
+"""The arguments and results of a transaction on keys, and their conversion to and from etcd's TxnRequest.
 
-from collections.abc import Callable, Iterable
+The functions if_* make conditions, and op_* operations.  They raise TypeError for an argument of the wrong type,
+ValueError for an unknown operator, and QuorumError for a key that is too long or a number that is out of range.
+"""
+
+from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import timedelta
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
-from ._connections import REPLY, Limit, Request
-from ._engine import Activity, Engine
-from ._errors import QuorumError
-from ._wire import Json, decode, encode, encode_value, integer, key_range, milliseconds, number
+from ._wire import Json, encode, encode_range, encode_value, get_number, get_text, to_integer
 
-T = TypeVar("T")
 Operator = Literal["=", "!=", "<", ">"]
-OPERATORS = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
+ETCD_OPERATORS = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +28,7 @@ class KeyValue:
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """The keys that op_get has found, or the number that op_delete has deleted."""
+    """The result of one operation: the keys that op_get has found, or the number that op_delete has deleted."""
 
     kvs: list[KeyValue]
     deleted: int
@@ -37,7 +36,7 @@ class Response:
 
 @dataclass(frozen=True, slots=True)
 class TxnResult:
-    """There is a response for each operation of the branch that has run."""
+    """Whether all conditions held, and a response for each operation of the branch that has run."""
 
     succeeded: bool
     revision: int
@@ -59,146 +58,106 @@ class Op:
 
 
 def _compare(key: str, operator: Operator, target: str, **operand: object) -> Compare:
-    if operator not in OPERATORS:
+    if operator not in ETCD_OPERATORS:
         raise ValueError(f"the operator must be =, !=, < or >, not {operator!r}")
     return Compare(
-        {"key": encode("key", key), "result": OPERATORS[operator], "target": target, **operand}
+        {"key": encode("key", key), "result": ETCD_OPERATORS[operator], "target": target, **operand}
     )
 
 
 def if_value(key: str, operator: Operator, value: str) -> Compare:
-    """False for a missing key."""
+    """Return a condition on the value of a key.  It is false for a missing key."""
     return _compare(key, operator, "VALUE", value=encode_value(value))
 
 
 def if_version(key: str, operator: Operator, version: int) -> Compare:
-    return _compare(key, operator, "VERSION", version=integer("version", version))
+    """Return a condition on the number of writes since a key was created.  That is 0 for a missing key."""
+    return _compare(key, operator, "VERSION", version=to_integer("version", version))
 
 
 def if_create_revision(key: str, operator: Operator, create_revision: int) -> Compare:
+    """Return a condition on the revision at which a key was created.  That is 0 for a missing key."""
     return _compare(
-        key, operator, "CREATE", create_revision=integer("create_revision", create_revision)
+        key, operator, "CREATE", create_revision=to_integer("create_revision", create_revision)
     )
 
 
 def if_mod_revision(key: str, operator: Operator, mod_revision: int) -> Compare:
-    return _compare(key, operator, "MOD", mod_revision=integer("mod_revision", mod_revision))
+    """Return a condition on the revision at which a key was last written.  That is 0 for a missing key."""
+    return _compare(key, operator, "MOD", mod_revision=to_integer("mod_revision", mod_revision))
 
 
 def if_exists(key: str) -> Compare:
+    """Return the condition that a key exists."""
     return if_version(key, ">", 0)
 
 
 def if_absent(key: str) -> Compare:
+    """Return the condition that a key does not exist."""
     return if_version(key, "=", 0)
 
 
 def op_get(key: str, *, prefix: bool = False) -> Op:
-    return Op({"request_range": key_range(key, prefix)})
+    """Return an operation that reads a key, or all that begin with it."""
+    return Op({"request_range": encode_range(key, prefix)})
 
 
 def op_put(key: str, value: str) -> Op:
+    """Return an operation that writes a key."""
     return Op({"request_put": {"key": encode("key", key), "value": encode_value(value)}})
 
 
 def op_delete(key: str, *, prefix: bool = False) -> Op:
-    return Op({"request_delete_range": key_range(key, prefix)})
+    """Return an operation that deletes a key, or all that begin with it."""
+    return Op({"request_delete_range": encode_range(key, prefix)})
 
 
-class Call(Activity, Request, Generic[T]):
-    def __init__(
-        self,
-        engine: Engine,
-        message: Json,
-        parse: Callable[[Json], T],
-        *,
-        writes: bool,
-        repeats: bool,
-    ):
-        super().__init__(engine)
-        self.message, self.parse, self.writes, self.repeats = message, parse, writes, repeats
-        self.limit = Limit(5 if writes else REPLY, 80, 2)
-        self.is_sent = self.is_unknown = False
-        self.answer: Json = {}
-
-    def start(self) -> None:
-        self.engine.connections.submit(self)
-
-    def compose(self, pid: int | None) -> Json:
-        self.is_sent = True
-        return self.message if pid is None else self.message | {"pid": pid}
-
-    def answered(self, answer: Json) -> None:
-        if not self.is_stopped:
-            self.answer = answer
-            self.succeed()
-            self.stop()
-
-    def may_have_written(self) -> bool:
-        return self.writes and (self.is_sent or self.is_unknown)
-
-    def failed(self, error: QuorumError) -> None:
-        self.is_sent = False
-        self.is_unknown |= error.maybe_executed or error.reason == "done_result_too_large"
-        if self.is_unknown and not self.repeats:
-            self.give_up(error)
-        super().failed(error)
-        if not self.is_stopped:
-            self.start()
-
-    def tidy(self) -> None:
-        self.engine.connections.withdraw(self)
-        self.finish()
-
-    def result(self) -> T:
-        return self.parse(self.answer)
-
-
-def _fields(
-    name: str, parts: Iterable[Compare | Op], kind: type[Compare | Op], makers: str
-) -> list[Json]:
-    if isinstance(parts, Iterable):
-        parts = list(parts)
-    if not isinstance(parts, list) or not all(isinstance(part, kind) for part in parts):
-        raise TypeError(f"{name} must be a list of results of the functions {makers}")
-    return [part._fields for part in parts]
-
-
-def _key_value(kv: Json) -> KeyValue:
-    numbers = (
-        number(kv, field) for field in ("create_revision", "mod_revision", "version", "lease")
-    )
-    return KeyValue(decode(kv, "key"), decode(kv, "value"), *numbers)
-
-
-def _txn_result(answer: Json) -> TxnResult:
-    outcome = answer.get("txn", {})
-    responses = [
-        Response(
-            [_key_value(kv) for kv in response.get("response_range", {}).get("kvs", ())],
-            number(response.get("response_delete_range", {}), "deleted"),
-        )
-        for response in outcome.get("responses", ())
-    ]
-    return TxnResult(outcome.get("succeeded", False), number(answer, "revision"), responses)
-
-
-def txn(
-    engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]
-) -> Call[TxnResult]:
-    request = {
-        "compare": _fields("compare", compare, Compare, "if_*"),
-        "success": _fields("success", success, Op, "op_*"),
-        "failure": _fields("failure", failure, Op, "op_*"),
+def to_txn_request(
+    compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]
+) -> Json:
+    """Return etcd's TxnRequest.  Raises TypeError if an argument is no list of the right things."""
+    return {
+        "compare": _fields_of("compare", compare, Compare, "if_*"),
+        "success": _fields_of("success", success, Op, "op_*"),
+        "failure": _fields_of("failure", failure, Op, "op_*"),
     }
-    writes = any("request_range" not in op for op in request["success"] + request["failure"])
-    # A repeated write could undo a later one of somebody else.
-    return Call(engine, {"txn": request}, _txn_result, writes=writes, repeats=not writes)
 
 
-def once(engine: Engine, key: str, keep: timedelta) -> Call[bool]:
-    holder = encode("name", engine.unique_name())
-    request = {"key": encode("key", key), "holder": holder, "ttl_ms": milliseconds("keep", keep)}
-    return Call(
-        engine, {"once": request}, lambda answer: "first" in answer, writes=True, repeats=True
+def _fields_of(
+    name: str, entries: Iterable[Compare | Op], entry_class: type[Compare | Op], functions: str
+) -> list[Json]:
+    if isinstance(entries, Iterable):
+        entries = list(entries)
+        if all(isinstance(entry, entry_class) for entry in entries):
+            return [entry._fields for entry in entries]
+    raise TypeError(f"{name} must be a list of results of the functions {functions}")
+
+
+def is_read_only(txn_request: Json) -> bool:
+    """Return whether neither branch of a TxnRequest writes."""
+    operations = txn_request["success"] + txn_request["failure"]
+    return all("request_range" in operation for operation in operations)
+
+
+def to_txn_result(poll_response: Json) -> TxnResult:
+    """Return the result in the PollResponse to a txn."""
+    txn = poll_response.get("txn", {})
+    responses = [_to_response(response) for response in txn.get("responses", ())]
+    return TxnResult(txn.get("succeeded", False), get_number(poll_response, "revision"), responses)
+
+
+def _to_response(response_op: Json) -> Response:
+    found = response_op.get("response_range", {}).get("kvs", ())
+    deleted = get_number(response_op.get("response_delete_range", {}), "deleted")
+    return Response([_to_key_value(kv) for kv in found], deleted)
+
+
+def _to_key_value(kv: Json) -> KeyValue:
+    return KeyValue(
+        key=get_text(kv, "key"),
+        value=get_text(kv, "value"),
+        create_revision=get_number(kv, "create_revision"),
+        mod_revision=get_number(kv, "mod_revision"),
+        version=get_number(kv, "version"),
+        lease=get_number(kv, "lease"),
     )

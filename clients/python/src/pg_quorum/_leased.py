@@ -1,167 +1,224 @@
-"""Keys that last while they are renewed, and are removed at the end."""
+"""Items that keep a key with a lease in the store, and remove it when they are stopped.
+
+LeasedItem is what locks have in common with the leased keys here: registrations of services, and confirmations of
+configurations.  They are created in the application's thread.  Their methods run in the client's event loop.
+"""
 
 from collections.abc import Callable
 from datetime import timedelta
+from functools import partial
 from time import monotonic
 
-from ._engine import FAREWELL, Engine, Polled
+from ._engine import CLOSE_TIMEOUT, Engine
 from ._errors import QuorumError, log
+from ._item import Item
 from ._loop import Handle
-from ._poller import Rank
-from ._wire import Json, encode, item_error, milliseconds, number, utf8
+from ._poller import ItemClass
+from ._wire import Json, encode, get_item_error, get_number, to_milliseconds, to_utf8
 
-# Runs a health check beside the loop, and passes its result or its error to the argument
-Check = Callable[[Callable[[object], None]], Handle | None]
+MIN_TTL = 2  # seconds; the server raises a shorter TTL to this
+CONFIRMATION_TTL = timedelta(seconds=30)
+
+# Takes the outcome of a health check, in any thread: whether the instance is healthy, or what the check has raised.
+ReportHealth = Callable[[bool | BaseException], None]
+# Starts the application's health check in a thread or task, and returns a handle if that can be cancelled.
+StartHealthCheck = Callable[[ReportHealth], Handle | None]
 
 
 def service_prefix(service: str) -> str:
-    if not utf8("service", service) or "/" in service:
+    """Return the prefix of the keys of a service's instances.  Raises TypeError or ValueError for a bad name."""
+    is_empty = not to_utf8("service", service)
+    if is_empty or "/" in service:
         raise ValueError("the name of a service must not be empty or contain a slash")
     return f"services/{service}/"
 
 
-class Leased(Polled):
+class LeasedItem(Item):
+    """An item whose key lasts while it is renewed.  After stop(), it is sent with `leave` until the key is gone."""
+
     def __init__(self, engine: Engine, name: str, ttl: timedelta, fields: Json) -> None:
-        super().__init__(engine, fields | {"ttl_ms": milliseconds("ttl", ttl)})
+        super().__init__(engine, fields | {"ttl_ms": to_milliseconds("ttl", ttl)})
         self.name = name
-        self.ttl = max(ttl.total_seconds(), 2)
-        self.token = 0
-        self.unanswered = 0  # questions that may have made the key, or may still
+        self.ttl = max(ttl.total_seconds(), MIN_TTL)
+        self.token = 0  # the revision at which the key was created, once an answer has told it
+        self.unanswered_requests = 0  # each may have created the key, or still may
+
+    @property
+    def renewal_interval(self) -> float:
+        return self.ttl / 5
+
+    @property
+    def early_margin(self) -> float:
+        """How many seconds early a renewal joins another poll, to save one of its own."""
+        return self.renewal_interval / 2
 
     def may_have_written(self) -> bool:
-        return bool(self.token or self.unanswered)
+        return self.token != 0 or self.unanswered_requests != 0
 
-    def question(self, is_due: bool) -> Json:
-        self.unanswered += 1
-        question = self.fields | ({"token": self.token} if self.token else {})
-        return question | {"leave": True} if self.is_stopped else question
+    def build_request(self, is_due: bool) -> Json:
+        self.unanswered_requests += 1
+        request = super().build_request(is_due)
+        if self.token:
+            request["token"] = self.token
+        if self.is_stopped:
+            request["leave"] = True
+        return request
 
-    def answered(self, question: Json, answer: Json, sent: float) -> None:
-        self.unanswered -= 1
+    def on_answer(self, request: Json, answer: Json, sent_at: float) -> None:
+        self.unanswered_requests -= 1
         if not self.is_stopped:
-            super().answered(question, answer, sent)
-        elif "leave" not in question:
-            self.token = number(answer, "token") or self.token
+            super().on_answer(request, answer, sent_at)
+        elif "leave" not in request:
+            # The request was sent before stop().  Only the token matters now, for leaving.
+            self.token = get_number(answer, "token") or self.token
         elif "error" in answer:
-            self.abandon(item_error(answer["error"]))
+            self._leave_to_expire(get_item_error(answer))
         else:
-            self.left(answer)
+            self.on_left(answer)
 
-    def failed(self, error: QuorumError) -> None:
+    def on_failure(self, error: QuorumError) -> None:
         if self.is_stopped and not error.transient:
-            self.abandon(error)
-        super().failed(error)
+            self._leave_to_expire(error)
+        super().on_failure(error)
 
-    def worth_waiting(self) -> float:
-        return min(self.ttl, self.engine.patience)
+    def useful_cleanup_time(self) -> float:
+        return min(self.ttl, self.engine.retry_timeout)
 
-    def tidy(self) -> None:
+    def clean_up(self) -> None:
         if not self.may_have_written():
             self.finish()
             return
+        # A lock whose work has outlasted the client's close() was taken out of the activities.
         self.engine.activities.add(self)
-        self.poller.schedule(self, Rank.LEAVING)
-        self.timer.set(
-            monotonic() + FAREWELL + self.ttl, lambda: self.abandon("the cluster does not answer")
-        )
-        self.engine.settle()
+        self.poller.schedule(self, ItemClass.LEAVING)
+        expired_at = monotonic() + CLOSE_TIMEOUT + self.ttl
+        self.timer.set(expired_at, partial(self._leave_to_expire, "the cluster does not answer"))
+        self.engine.continue_closing()
 
-    def left(self, answer: Json) -> None:
+    def on_left(self, answer: Json) -> None:
+        """Take the answer to `leave` after stop(): the key is gone."""
         self.finish()
 
-    def abandon(self, cause: object) -> None:
+    def _leave_to_expire(self, cause: QuorumError | str) -> None:
         log.warning('"%s" may stay until it expires: %s', self.name, cause)
         self.finish()
 
 
-class Key(Leased):
-    """It is in the store while it has a value."""
+class LeasedKey(LeasedItem):
+    """A key that is in the store while it has a value.  It is ready when the store first agrees with set_value()."""
 
     def __init__(self, engine: Engine, key: str, ttl: timedelta) -> None:
         super().__init__(engine, key, ttl, {"key": encode("key", key)})
-        self.value: str | None = None
+        self.value: str | None = None  # in base64
 
-    def write(self, value: str | None) -> None:
+    def set_value(self, value: str | None) -> None:
+        """Write or renew the key now, with a value in base64.  None deletes it."""
         if self.is_stopped:
             return
         self.value = value
         if value is not None:
-            self.poller.schedule(self, Rank.HOLDING if self.token else Rank.NEW, monotonic())
+            item_class = ItemClass.HOLDING if self.token else ItemClass.NEW
+            self.poller.schedule(self, item_class, monotonic())
         elif self.may_have_written():
-            self.poller.schedule(self, Rank.LEAVING)
+            self.poller.schedule(self, ItemClass.LEAVING)
         else:
             self.poller.remove(self)
-            self.succeed()
+            self.set_ready()
 
-    def question(self, is_due: bool) -> Json:
-        return super().question(is_due) | (
-            {"leave": True} if self.value is None else {"value": self.value}
-        )
+    def build_request(self, is_due: bool) -> Json:
+        request = super().build_request(is_due)
+        if self.value is None:
+            request["leave"] = True
+        else:
+            request["value"] = self.value
+        return request
 
-    def accept(self, question: Json, answer: Json, sent: float) -> None:
-        self.token, self.unanswered = number(answer, "token"), 0
-        if question.get("value") == self.value:
-            self.rest(sent)
-        self.succeed()
+    def apply_answer(self, request: Json, answer: Json, sent_at: float) -> None:
+        self.token = get_number(answer, "token")
+        self.unanswered_requests = 0
+        # If the value has changed since the request, the item stays due.
+        if request.get("value") == self.value:
+            self.schedule_renewal(sent_at)
+        self.set_ready()
 
-    def refused(self, error: QuorumError) -> None:
+    def on_item_error(self, error: QuorumError) -> None:
         if self.is_ready:
             log.warning('could not write "%s": %s', self.name, error)
-            self.rest(monotonic())
+            self.schedule_renewal(monotonic())
         else:
             self.stop(error)
 
-    def rest(self, since: float) -> None:
-        self.poller.schedule(self, Rank.HOLDING, since + self.ttl / 5, self.ttl / 10)
+    def schedule_renewal(self, last_attempt_at: float) -> None:
+        """Arrange for the next write, now that one has been answered."""
+        self.poller.schedule(
+            self, ItemClass.HOLDING, last_attempt_at + self.renewal_interval, self.early_margin
+        )
 
 
-class Confirmation(Key):
+class Confirmation(LeasedKey):
+    """The key that tells quorum.wait_confirmed which revision of a configuration this client has."""
+
     def __init__(self, engine: Engine, topic: str) -> None:
-        super().__init__(engine, f"{topic}/{engine.name}", timedelta(seconds=30))
+        super().__init__(engine, f"{topic}/{engine.client_name}", CONFIRMATION_TTL)
 
-    def start(self) -> None:
-        """There is nothing to confirm yet."""
+    def on_start(self) -> None:
+        """Send nothing before the first confirm()."""
 
     def confirm(self, revision: int) -> None:
-        self.write(encode("revision", str(revision)))
+        """Write this revision into the key, in the background."""
+        self.set_value(encode("revision", str(revision)))
 
 
-class Registration(Key):
-    """With a health check, only a good result renews the key."""
+class Registration(LeasedKey):
+    """The key that lists an instance of a service, with its address as the value.
+
+    With a health check, only a good result renews the key, so it expires if the check hangs.
+    """
 
     def __init__(
-        self, engine: Engine, service: str, address: str, check: Check | None, ttl: timedelta
+        self,
+        engine: Engine,
+        service: str,
+        address: str,
+        start_check: StartHealthCheck | None,
+        ttl: timedelta,
     ) -> None:
         super().__init__(engine, service_prefix(service) + engine.unique_name(), ttl)
-        self.address, self.check = encode("address", address), check
-        self.checking: Handle | None = None
+        self.address = encode("address", address)
+        self.start_check = start_check
+        self.last_check: Handle | None = None
 
-    def start(self) -> None:
-        if self.check is None:
-            self.write(self.address)
-            return
+    def on_start(self) -> None:
+        if self.start_check is None:
+            self.set_value(self.address)
+        else:
+            self._check_health()
+
+    def _check_health(self) -> None:
+        def report(outcome: bool | BaseException) -> None:
+            self.engine.post(partial(self._on_health, outcome))
+
+        assert self.start_check is not None
         try:
-            self.checking = self.check(
-                lambda result: self.engine.post(lambda: self.checked(result))
-            )
+            self.last_check = self.start_check(report)
         except RuntimeError as error:  # out of threads
-            self.checked(error)
+            self._on_health(error)
 
-    def checked(self, result: object) -> None:
+    def _on_health(self, outcome: bool | BaseException) -> None:
         if self.is_stopped:
             return
-        if isinstance(result, BaseException):
-            log.warning("health check failed: %r", result)
-        self.timer.set(monotonic() + self.ttl / 5, self.start)
-        self.write(self.address if result is True else None)
+        if isinstance(outcome, BaseException):
+            log.warning("health check failed: %r", outcome)
+        self.timer.set(monotonic() + self.renewal_interval, self._check_health)
+        self.set_value(self.address if outcome is True else None)
 
-    def rest(self, since: float) -> None:
-        if self.check:
-            self.poller.remove(self)
+    def schedule_renewal(self, last_attempt_at: float) -> None:
+        if self.start_check is None:
+            super().schedule_renewal(last_attempt_at)
         else:
-            super().rest(since)
+            self.poller.remove(self)  # until the next outcome of the health check
 
-    def tidy(self) -> None:
-        if self.checking:
-            self.checking.cancel()
-        super().tidy()
+    def clean_up(self) -> None:
+        if self.last_check is not None:
+            self.last_check.cancel()
+        super().clean_up()

@@ -1,4 +1,9 @@
-"""A place in the queue of a lock.  clients/README.md gives the reasons for the times."""
+"""One acquisition of a lock or semaphore: it waits in the queue, holds the lock, and leaves.
+
+A holder must stop its work at its *deadline*, which is four fifths of the TTL after it has sent its last
+successful renewal.  The cluster counts the whole TTL from a later moment, so the work has a fifth of it to stop.
+The section "Locks and semaphores" of clients/README.md has the guarantees.
+"""
 
 from bisect import bisect_left, insort
 from collections.abc import Iterator
@@ -11,225 +16,295 @@ from typing import Protocol
 
 from . import _fence
 from ._engine import Engine
-from ._errors import CLOSED, LockLost, LockTimeout, QuorumError, refuses_token, sqlstate
-from ._leased import Leased
-from ._poller import Rank
-from ._wire import Json, capacity_of, encode, number, seconds
+from ._errors import CLIENT_CLOSED, LockLost, LockTimeout, QuorumError, is_stale_token, sqlstate_of
+from ._leased import LeasedItem
+from ._poller import ItemClass
+from ._wire import Json, encode, get_number, to_capacity, to_seconds
 
-LATE = "it could not be renewed in time"
+# Why a lock is no longer held, for the message of LockLost
+NOT_RENEWED = "it could not be renewed in time"
 REVOKED = "it has expired or was revoked"
 RELEASED = "it was released"
 INHERITED = "it belongs to the process before fork()"
-ORDER = attrgetter("token", "id")
+TOKEN_REFUSED = "its token was refused"
+
+QUEUE_ORDER = attrgetter("token", "id")
 
 
-class Signal(Protocol):
+class LostEvent(Protocol):
+    """A threading.Event or an asyncio.Event."""
+
     def set(self) -> None: ...
 
 
-class Place(Leased):
-    """It is ready when it holds the lock.  The signal is set when the work must stop."""
+class LockItem(LeasedItem):
+    """A place in the queue of a lock.  It is a waiter at first, and the holder once it is ready.
+
+    `lost` is set when the work must stop.  The methods run in the client's event loop, except for the last group.
+    """
 
     def __init__(
         self,
         engine: Engine,
-        signal: Signal,
+        lost: LostEvent,
         name: str,
         capacity: int,
         ttl: timedelta,
         timeout: timedelta | None,
         address: str | None,
     ) -> None:
-        self.capacity = capacity_of(capacity)
+        self.capacity = to_capacity(capacity)
         holder = encode("name", engine.unique_name())
         fields = {"lock": encode("name", name), "holder": holder, "capacity": self.capacity}
-        super().__init__(
-            engine, name, ttl, fields | ({"address": encode("address", address)} if address else {})
-        )
-        self.signal = signal
-        self.until = inf if timeout is None else monotonic() + seconds("timeout", timeout)
-        self.deadline = -inf
-        self.is_queued = False
-        self.ended: str | None = None
+        if address:
+            fields["address"] = encode("address", address)
+        super().__init__(engine, name, ttl, fields)
 
-    def start(self) -> None:
-        self.poller.schedule(self, Rank.NEW)
+        self.give_up_at = inf if timeout is None else monotonic() + to_seconds("timeout", timeout)
+        self.is_listed_as_waiter = False  # in engine.lock_waiters
+        self.deadline = -inf  # a waiter has one too, which tells when its place was renewed
+        self.lost = lost
+        self.end_reason: str | None = None  # why the work must stop
 
-    def question(self, is_due: bool) -> Json:
-        question = super().question(is_due)
+    def on_start(self) -> None:
+        self.poller.schedule(self, ItemClass.NEW)
+
+    def build_request(self, is_due: bool) -> Json:
+        request = super().build_request(is_due)
         if self.is_ready:
-            question["admitted"] = True
+            request["admitted"] = True
         elif not is_due:
-            question["peek"] = True
-        elif not self.token and not self.is_stopped and monotonic() >= self.until:
-            question["try"] = True
-        return question
+            request["peek"] = True  # only ask whether it is admitted, and do not renew
+        elif not self.token and not self.is_stopped and monotonic() >= self.give_up_at:
+            # There is no time to wait, so enter the queue only if there is room.
+            request["try"] = True
+        return request
 
-    def accept(self, question: Json, answer: Json, sent: float) -> None:
+    def apply_answer(self, request: Json, answer: Json, sent_at: float) -> None:
         if self.is_ready:
-            if "lost" in answer:
-                self.lose(REVOKED)
-            elif self.has_ended():  # a late reply revives nothing
-                self.lose()
-            else:
-                self.extend(answer, sent)
-                self.hold()
-            return
-        if "lost" in answer:
-            self.dequeue()
-            self.token, self.deadline = 0, -inf
+            self._apply_holder_answer(answer, sent_at)
         else:
-            self.token = number(answer, "token")
-            self.extend(answer, sent)
+            self._apply_waiter_answer(answer, sent_at)
+
+    def _extend_deadline(self, answer: Json, sent_at: float) -> None:
+        was_renewed = "ttl_ms" in answer
+        if was_renewed:
+            self.ttl = get_number(answer, "ttl_ms") / 1000
+            self.deadline = sent_at + 4 * self.renewal_interval
+
+    def _next_renewal_at(self) -> float:
+        """Return the time that is one renewal interval after the last successful renewal was sent."""
+        return self.deadline - 3 * self.renewal_interval
+
+    # The waiter
+
+    def _apply_waiter_answer(self, answer: Json, sent_at: float) -> None:
+        if "lost" in answer:
+            # Its place has expired or was revoked.
+            self._unlist_waiter()
+            self.token = 0
+            self.deadline = -inf
+        else:
+            self.token = get_number(answer, "token")
+            self._extend_deadline(answer, sent_at)
+
         if "admitted" in answer:
-            self.admit()
-        elif sent >= self.until:
+            self._on_admission()
+        elif sent_at >= self.give_up_at:
             self.stop(LockTimeout(f'lock "{self.name}" is held by others'))
         elif self.token:
-            self.enqueue()
-            # A last look at the timeout: the lock may have become free since the poll before.
-            renewal = self.deadline - self.ttl * 3 / 5
-            slack = self.ttl / 10 if renewal < self.until else 0
-            self.poller.schedule(self, Rank.WAITING, min(renewal, self.until), slack)
+            self._keep_waiting()
         else:
-            self.start()
+            # The waiter has no place, so enter the queue at its end.
+            self.poller.schedule(self, ItemClass.NEW)
 
-    def notified(self, news: Json) -> None:
-        if "admitted" in news and number(news, "token") == self.token:
-            self.admit()
-
-    def extend(self, answer: Json, sent: float) -> None:
-        if "ttl_ms" in answer:
-            self.ttl = number(answer, "ttl_ms") / 1000
-            self.deadline = sent + self.ttl * 4 / 5
-
-    def admit(self) -> None:
-        self.dequeue()
-        if self.deadline - monotonic() >= self.ttl * 2 / 5:
-            self.hold()
-            self.succeed()
+    def _keep_waiting(self) -> None:
+        self._list_waiter()
+        renewal_at = self._next_renewal_at()
+        if renewal_at < self.give_up_at:
+            self.poller.schedule(self, ItemClass.WAITING, renewal_at, self.early_margin)
         else:
-            self.poller.schedule(self, Rank.HOLDING)
-            self.failed(
+            # Ask once more at the timeout, because the lock may become free until then.
+            self.poller.schedule(self, ItemClass.WAITING, self.give_up_at)
+
+    def on_notification(self, answer: Json) -> None:
+        if "admitted" in answer and get_number(answer, "token") == self.token:
+            self._on_admission()
+
+    def _on_admission(self) -> None:
+        """Let the work begin if at least half of the time to the deadline is left.  Otherwise renew first."""
+        self._unlist_waiter()
+        if self.deadline - monotonic() >= 2 * self.renewal_interval:
+            self._keep_holding()
+            self.set_ready()
+        else:
+            self.poller.schedule(self, ItemClass.HOLDING)
+            # This counts as a failed attempt, so that the timeout also holds on a link that is always too slow.
+            self.on_failure(
                 QuorumError(f'lock "{self.name}" could not be renewed in time', transient=True)
             )
 
-    def hold(self) -> None:
-        self.timer.set(self.deadline, self.lose)
-        self.poller.schedule(self, Rank.HOLDING, self.deadline - self.ttl * 3 / 5, self.ttl / 10)
-
-    def enqueue(self) -> None:
-        if self.is_queued:
+    def _list_waiter(self) -> None:
+        """Join the client's waiters for this lock.  Only the first is subscribed: no other can be admitted next."""
+        if self.is_listed_as_waiter:
             return
-        self.is_queued = True
-        waiters = self.engine.waiters.setdefault((self.name, self.capacity), [])
+        self.is_listed_as_waiter = True
+        waiters = self.engine.lock_waiters.setdefault((self.name, self.capacity), [])
         if waiters:
-            del self.poller.front[waiters[0].id]
-        insort(waiters, self, key=ORDER)
-        self.poller.front[waiters[0].id] = waiters[0]
+            self.poller.unsubscribe(waiters[0])
+        insort(waiters, self, key=QUEUE_ORDER)
+        self.poller.subscribe(waiters[0])
 
-    def dequeue(self) -> None:
-        if not self.is_queued:
+    def _unlist_waiter(self) -> None:
+        """Undo _list_waiter(), if it was called, and subscribe the waiter that is first now."""
+        if not self.is_listed_as_waiter:
             return
-        self.is_queued = False
-        waiters = self.engine.waiters[self.name, self.capacity]
-        del waiters[bisect_left(waiters, ORDER(self), key=ORDER)]
-        was_first = self.poller.front.pop(self.id, None)
-        if not waiters:
-            del self.engine.waiters[self.name, self.capacity]
-        elif was_first:
-            self.poller.front[waiters[0].id] = waiters[0]
-            if self.capacity > 1:  # otherwise the poll with which this one leaves is soon enough
-                self.poller.look()
+        self.is_listed_as_waiter = False
+        waiters = self.engine.lock_waiters[self.name, self.capacity]
+        del waiters[bisect_left(waiters, QUEUE_ORDER(self), key=QUEUE_ORDER)]
+        was_first = self.id in self.poller.subscribed
+        self.poller.unsubscribe(self)
 
-    def lose(self, reason: str = LATE) -> None:
-        """Renew no more.  The place stays until the work has ended, or the next holder would overlap."""
-        self.end(reason)
+        if not waiters:
+            del self.engine.lock_waiters[self.name, self.capacity]
+        elif was_first:
+            self.poller.subscribe(waiters[0])
+            # A semaphore may have room for the next waiter too.  For a lock, the poll with which this one leaves
+            # is soon enough.
+            if self.capacity > 1:
+                self.poller.refresh_now()
+
+    # The holder
+
+    def _apply_holder_answer(self, answer: Json, sent_at: float) -> None:
+        if "lost" in answer:
+            self._lose(REVOKED)
+            return
+        self._detect_end()
+        if self.end_reason is not None:
+            self._lose(NOT_RENEWED)  # the work was told to stop, so a late answer revives nothing
+            return
+        self._extend_deadline(answer, sent_at)
+        self._keep_holding()
+
+    def _keep_holding(self) -> None:
+        self.timer.set(self.deadline, self._on_deadline)
+        self.poller.schedule(self, ItemClass.HOLDING, self._next_renewal_at(), self.early_margin)
+
+    def _on_deadline(self) -> None:
+        self._lose(NOT_RENEWED)
+
+    def _lose(self, reason: str) -> None:
+        """Tell the work to stop, and renew no more.
+
+        The key is removed only at stop(), when the work has ended.  Otherwise the next holder would overlap with it.
+        """
+        self._end_hold(reason)
         self.timer.clear()
         self.poller.remove(self)
 
-    def refused(self, error: QuorumError) -> None:
+    # The end
+
+    def on_item_error(self, error: QuorumError) -> None:
         if self.is_ready:
-            self.lose(str(error))
+            self._lose(str(error))
         else:
             self.stop(error)
 
-    def close(self) -> None:
+    def on_client_close(self) -> None:
         if self.is_ready and not self.is_stopped:
-            self.lose(CLOSED)
-            self.engine.activities.discard(self)
+            self._lose(CLIENT_CLOSED)
+            self.engine.activities.discard(self)  # the client's close() does not wait for the work
         else:
-            super().close()
+            super().on_client_close()
 
-    def disown(self) -> None:
-        # Another thread of the parent may have been inside the Event.
-        getattr(self.signal, "_at_fork_reinit", lambda: None)()
-        self.end(INHERITED)
-        super().disown()
+    def on_fork(self) -> None:
+        # Another thread of the parent may have held the internal lock of a threading.Event.
+        if hasattr(self.lost, "_at_fork_reinit"):
+            self.lost._at_fork_reinit()
+        self._end_hold(INHERITED)
+        super().on_fork()
 
-    def tidy(self) -> None:
-        self.dequeue()
-        self.has_ended()
-        self.end(RELEASED)
-        super().tidy()
+    def clean_up(self) -> None:
+        self._unlist_waiter()
+        # A release after the deadline is a loss, even if the timer has not run yet.
+        self._detect_end()
+        self._end_hold(RELEASED)
+        super().clean_up()
 
-    def left(self, answer: Json) -> None:
-        if "lost" in answer and self.ended == RELEASED:
-            self.ended = REVOKED
+    def on_left(self, answer: Json) -> None:
+        if "lost" in answer and self.end_reason == RELEASED:
+            self.end_reason = REVOKED
         self.finish()
 
-    # The holder calls the rest too, in its own thread.
+    # Any thread may call the rest.
 
-    def worth_waiting(self) -> float:
-        return min(self.deadline - monotonic(), self.engine.patience)
+    def useful_cleanup_time(self) -> float:
+        return min(self.deadline - monotonic(), self.engine.retry_timeout)
 
-    def end(self, reason: str) -> None:
-        self.ended = self.ended or reason
-        self.signal.set()
+    def _end_hold(self, reason: str) -> None:
+        """Tell the work to stop.  The first reason stays."""
+        if not self.end_reason:
+            self.end_reason = reason
+        self.lost.set()
 
-    def has_ended(self) -> bool:
-        if not self.ended and self.engine.is_gone():
-            self.end(CLOSED if self.engine.loop.is_closed() else INHERITED)
-        elif not self.ended and monotonic() >= self.deadline:
-            self.end(LATE)
-        return self.ended is not None
+    def _detect_end(self) -> None:
+        """End the hold if it is over and the loop has not noticed, because it is blocked or no longer runs."""
+        if self.end_reason:
+            return
+        if self.engine.is_orphaned():
+            self._end_hold(CLIENT_CLOSED if self.engine.loop.is_closed() else INHERITED)
+        elif monotonic() >= self.deadline:
+            self._end_hold(NOT_RENEWED)
 
-    def loss(self) -> LockLost:
-        error = LockLost(f'lock "{self.name}" is no longer held: {self.ended}')
+    def _was_lost(self) -> bool:
+        """Return whether the lock was held, and that has ended otherwise than by its release."""
+        if not self.is_ready:
+            return False
+        self._detect_end()
+        return self.end_reason not in (None, RELEASED)
+
+    def _lost_error(self) -> LockLost:
+        error = LockLost(f'lock "{self.name}" is no longer held: {self.end_reason}')
         error.name = self.name
         return error
 
     def check(self) -> None:
-        if self.has_ended():
-            raise self.loss()
+        """Raise LockLost if the work must stop."""
+        self._detect_end()
+        if self.end_reason is not None:
+            raise self._lost_error()
 
     @contextmanager
-    def reporting(self) -> Iterator[None]:
-        """Raise LockLost after a lock that was lost, unless the work was interrupted or has said so itself."""
+    def raising_if_lost(self) -> Iterator[None]:
+        """Enclose the wait, the work and the release, and then raise LockLost if the lock was lost.
 
-        def was_lost() -> bool:
-            return self.is_ready and self.has_ended() and self.ended != RELEASED
-
+        An exception of the work becomes the cause.  An interrupt passes, and so does a LockLost for this lock.
+        """
         try:
             yield
         except Exception as failure:
-            if was_lost() and not (isinstance(failure, LockLost) and failure.name == self.name):
-                raise self.loss() from failure
+            reports_this_loss = isinstance(failure, LockLost) and failure.name == self.name
+            if self._was_lost() and not reports_this_loss:
+                raise self._lost_error() from failure
             raise
-        if was_lost():
-            raise self.loss()
+        if self._was_lost():
+            raise self._lost_error()
 
     @contextmanager
     def fencing(self) -> Iterator[str]:
-        """Around the sending of a fence; gives its statement."""
+        """Give the SQL of a fence, and translate the errors of the block that sends it.
+
+        Raises LockLost if the server refuses the token, and QuorumError if no transaction is open.
+        """
         try:
-            yield _fence.statement(self.name, self.token)
+            yield _fence.fence_sql(self.name, self.token)
         except QuorumError:
             raise
         except Exception as error:
-            if sqlstate(error) == "25P01":
-                raise _fence.no_transaction() from error
-            if not refuses_token(error, self.token):
+            if sqlstate_of(error) == _fence.NO_ACTIVE_TRANSACTION:
+                raise _fence.no_transaction_error() from error
+            if not is_stale_token(error, self.token):
                 raise
-            self.end("its token was refused")
-            raise self.loss() from error
+            self._end_hold(TOKEN_REFUSED)
+            raise self._lost_error() from error

@@ -1,6 +1,10 @@
-"""All background work is callbacks in one loop, which no cancellation or signal of a caller can interrupt.
+"""The event loop in which the library does its background work, and timers for it.
 
-The client for threads cannot use a loop of asyncio.  Under gevent, that would count as running in all greenlets.
+All background work is callbacks, so that no cancellation or signal of a caller can interrupt it.  The client for
+asyncio uses the application's loop.  The client for threads has a ThreadLoop: under gevent, a loop of asyncio would
+count as running in all greenlets.
+
+In the whole library, times are those of time.monotonic(), and durations are seconds.
 """
 
 import itertools
@@ -10,22 +14,28 @@ from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from math import inf
 from time import monotonic
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from ._errors import log
 
 Callback = Callable[[], object]
 
-TICK = 0.1  # seconds
+COUNTDOWN_TICK = 0.1
+MAX_LATCH_WAIT = 3600  # a lock takes no infinite timeout
 
 
 class Handle(Protocol):
+    """A timer or task that can be cancelled."""
+
     def cancel(self) -> object: ...
 
 
 class Loop(Protocol):
+    """The part of asyncio's event loop that the library uses."""
+
     def call_soon_threadsafe(self, callback: Callback, /) -> object: ...
 
     def call_later(self, delay: float, callback: Callback, /) -> Handle: ...
@@ -34,124 +44,163 @@ class Loop(Protocol):
 
 
 class Timer:
-    """Calls back at the monotonic time that was set last."""
+    """Calls back once, at the time that was set last.  Use it only in its loop."""
 
     def __init__(self, loop: Loop) -> None:
         self.loop = loop
         self.handle: Handle | None = None
-        self.time = inf
+        self.due_at = inf
         self.callback: Callback | None = None
 
-    def set(self, time: float, callback: Callback) -> None:
+    def set(self, due_at: float, callback: Callback) -> None:
+        """Replace the time and the callback.  A time in the past means soon, and `inf` never."""
         now = monotonic()
-        # One that is due keeps its turn, or a stream of changes would put it off for ever.
-        if not self.handle or max(time, now) != max(self.time, now):
+        # A timer that is due keeps its turn in the loop, or a stream of calls would put it off for ever.
+        is_same_time = max(due_at, now) == max(self.due_at, now)
+        if self.handle is None or not is_same_time:
             self.clear()
-            if time < inf:
-                self.handle = self.loop.call_later(max(time - now, 0), self.fire)
-        self.time, self.callback = time, callback
+            if due_at < inf:
+                self.handle = self.loop.call_later(max(due_at - now, 0), self._fire)
+        self.due_at = due_at
+        self.callback = callback
 
-    def allow(self, seconds: float, callback: Callback) -> None:
-        """Count a member's time in ticks, which a busy or blocked loop stretches: that is not its fault."""
-        rest = seconds - TICK
-        self.set(
-            monotonic() + min(seconds, TICK),
-            (lambda: self.allow(rest, callback)) if rest > 0 else callback,
-        )
+    def count_down(self, seconds: float, callback: Callback) -> None:
+        """Call back after the loop has been responsive for so many seconds.
 
-    def fire(self) -> None:
-        callback, self.callback, self.handle = self.callback, None, None
-        if callback:
-            callback()
+        This is for timeouts.  It counts short ticks, so that a server is not blamed for the time in which the
+        application has blocked the loop.
+        """
+        remaining = seconds - COUNTDOWN_TICK
+        if remaining > 0:
+            self.set(monotonic() + COUNTDOWN_TICK, partial(self.count_down, remaining, callback))
+        else:
+            self.set(monotonic() + seconds, callback)
 
     def clear(self) -> None:
-        if self.handle:
+        """Cancel the callback, if there is one."""
+        if self.handle is not None:
             self.handle.cancel()
-        self.handle = self.callback = None
+        self.handle = None
+        self.callback = None
+
+    def _fire(self) -> None:
+        callback = self.callback
+        self.callback = None
+        self.handle = None
+        if callback is not None:
+            callback()
 
 
-class Bell:
-    """Wakes one thread.  Unlike an Event, it works in a signal handler, and after a KeyboardInterrupt anywhere."""
+class Latch:
+    """Wakes one thread, like a latch of PostgreSQL that each wait resets.
+
+    Unlike a threading.Event, it works in a signal handler, and after a KeyboardInterrupt at any line.
+    """
 
     def __init__(self) -> None:
-        self.silence = threading.Lock()
-        self.silence.acquire()
+        self.lock = threading.Lock()  # unlocked while the latch is set
+        self.lock.acquire()
 
-    def ring(self) -> None:
-        with suppress(RuntimeError):
-            self.silence.release()
+    def set(self) -> None:
+        """End the present wait, or else the next one.  Any thread may call this."""
+        with suppress(RuntimeError):  # it is set already
+            self.lock.release()
 
     def wait(self, until: float) -> None:
-        if (left := until - monotonic()) > 0:
-            self.silence.acquire(timeout=min(left, 3600))
+        """Wait until the latch is set, or the time has come.  This can return early."""
+        remaining = until - monotonic()
+        if remaining > 0:
+            self.lock.acquire(timeout=min(remaining, MAX_LATCH_WAIT))
 
 
 def start_thread(target: Callback) -> None:
+    """Run a function in a daemon thread.  Raises RuntimeError if the process cannot have another thread."""
     threading.Thread(target=target, name="pg_quorum", daemon=True).start()
 
 
-def stay_in(pid: int) -> None:
-    """Unlike threads, greenlets survive a fork.  The copy must not even clean up what belongs to the parent."""
-    while os.getpid() != pid:
-        Bell().wait(inf)
+def halt_if_forked(owner_pid: int) -> None:
+    """Block for ever, unless this is the given process.
+
+    Under gevent, threads are greenlets, which a fork copies.  Such a copy must not go on with the parent's work.
+    It must not raise either, because that would clean up what belongs to the parent.
+    """
+    while os.getpid() != owner_pid:
+        Latch().wait(inf)
+
+
+class _DelayedCall(NamedTuple):
+    due_at: float
+    serial: int  # unique, so that a comparison never reaches the callback
+    callback: Callback
+
+
+class _DelayedCallHandle:
+    """Takes a delayed call out of the sorted list of a ThreadLoop."""
+
+    def __init__(self, delayed: list[_DelayedCall], call: _DelayedCall) -> None:
+        self.delayed = delayed
+        self.call = call
+
+    def cancel(self) -> None:
+        index = bisect_left(self.delayed, self.call)
+        if index < len(self.delayed) and self.delayed[index] is self.call:
+            del self.delayed[index]
 
 
 class ThreadLoop:
-    """It has a thread only while it has callbacks."""
+    """An event loop that starts a thread when it gets a callback.  The thread ends when none is left."""
 
     def __init__(self) -> None:
         self.pid = os.getpid()
         self.ready: deque[Callback] = deque()
-        self.timers: list[tuple[float, int, Callback]] = []
+        self.delayed: list[_DelayedCall] = []  # sorted
         self.serials = itertools.count()
-        self.bell = Bell()
-        self.running = threading.Lock()
+        self.latch = Latch()
+        self.running = threading.Lock()  # held by the one thread that may run callbacks
 
     def call_soon_threadsafe(self, callback: Callback) -> None:
+        """Run a callback in the loop.  Any thread may call this.  Raises as start_thread()."""
         self.ready.append(callback)
-        self.bell.ring()
+        self.latch.set()
         if not self.running.locked():
-            start_thread(self.run)
+            start_thread(self._run)
 
     def call_later(self, delay: float, callback: Callback) -> Handle:
-        return _Later(self.timers, (monotonic() + delay, next(self.serials), callback))
+        """Run a callback after a delay, unless the result is cancelled.  Call this only in the loop."""
+        call = _DelayedCall(monotonic() + delay, next(self.serials), callback)
+        insort(self.delayed, call)
+        return _DelayedCallHandle(self.delayed, call)
 
     def is_closed(self) -> bool:
+        """Return False: the loop can always start another thread."""
         return False
 
-    def run(self) -> None:
-        while self.ready and self.running.acquire(blocking=False):
+    def _run(self) -> None:
+        # A callback that arrives just before the lock is released starts no thread, so look again afterwards.
+        while self.ready:
+            is_only_runner = self.running.acquire(blocking=False)
+            if not is_only_runner:
+                return
             try:
-                while self.ready or self.timers:
-                    self.turn()
+                while self.ready or self.delayed:
+                    self._run_once()
             finally:
                 self.running.release()
 
-    def turn(self) -> None:
+    def _run_once(self) -> None:
         if not self.ready:
-            self.bell.wait(self.timers[0][0])
+            self.latch.wait(self.delayed[0].due_at)
         now = monotonic()
+        # Callbacks that arrive meanwhile wait for the next iteration, so that they cannot starve the timers.
         for _ in range(len(self.ready)):
-            self.call(self.ready.popleft())
-        while self.timers and self.timers[0][0] <= now:
-            self.call(self.timers.pop(0)[2])
+            self._call(self.ready.popleft())
+        while self.delayed and self.delayed[0].due_at <= now:
+            call = self.delayed.pop(0)
+            self._call(call.callback)
 
-    def call(self, callback: Callback) -> None:
-        stay_in(self.pid)
+    def _call(self, callback: Callback) -> None:
+        halt_if_forked(self.pid)
         try:
             callback()
         except Exception:
             log.exception("error in %r", callback)
-
-
-class _Later:
-    def __init__(
-        self, timers: list[tuple[float, int, Callback]], entry: tuple[float, int, Callback]
-    ) -> None:
-        self.timers, self.entry = timers, entry
-        insort(timers, entry)
-
-    def cancel(self) -> None:
-        index = bisect_left(self.timers, self.entry)
-        if self.timers[index : index + 1] == [self.entry]:
-            del self.timers[index]

@@ -1,7 +1,8 @@
-"""Connections through psycopg 3, each with a thread.
+"""Implements the interface of _driver.py with psycopg 3, for a list of members or the application's pool.
 
-Statements go through its wrapper of libpq.  So no option of a connection changes them, they begin no transaction,
-and their waits can be ended, and yield to other greenlets whenever gevent was loaded.
+Statements go through psycopg's low-level wrapper of libpq, and not through a cursor.  So no option of the
+application's connection changes them, and they begin no transaction.  This module does the waiting itself, so
+close() can end a wait, and a wait yields to other greenlets however late gevent was loaded.
 """
 
 import os
@@ -21,182 +22,243 @@ from psycopg.pq.abc import PGconn
 from ._driver import (
     APPLICATION_NAME,
     BAD_MEMBER,
-    LONGEST_LOGIN,
-    POOL_WAIT,
-    Receiver,
+    MAX_LOGIN_TIMEOUT,
+    POOL_TIMEOUT,
+    SessionListener,
     Source,
-    addresses,
-    conninfo,
-    each_host,
+    pair_addresses,
+    source_per_host,
+    to_conninfo,
 )
 from ._errors import QuorumError
-from ._loop import Loop, start_thread, stay_in
-from ._statement import POLL, Row, Statement
-from ._wire import CHANNEL
+from ._loop import Loop, halt_if_forked, start_thread
+from ._statement import POLL_SQL, Row, Statement
+from ._wire import NOTIFICATION_CHANNEL
 
 Connection = psycopg.Connection[Any]
+# Opens or borrows a connection for a block, and closes or releases it afterwards
 Borrow = Callable[[], AbstractContextManager[Connection]]
+
+POOL_CHECK_INTERVAL = POOL_TIMEOUT / 20
 
 
 class Session:
-    def __init__(self, loop: Loop, receiver: Receiver, borrow: Borrow, is_pool: bool) -> None:
-        self.loop, self.receiver, self.borrow, self.is_pool = loop, receiver, borrow, is_pool
+    """A connection of psycopg, with a thread that does all that can block.
+
+    The client's event loop sets an attribute, and wakes the thread through a pair of sockets.  The thread posts
+    the listener's events to the loop.
+    """
+
+    def __init__(
+        self, loop: Loop, listener: SessionListener, borrow: Borrow, is_pool: bool
+    ) -> None:
+        self.loop = loop
+        self.listener = listener
+        self.borrow = borrow
+        self.is_pool = is_pool
         self.pid = os.getpid()
         self.pgconn: PGconn | None = None
-        self.request: Statement | None = None
-        self.is_closed = self.is_sent = False
-        self.button, self.bell = socket.socketpair()
-        start_thread(self.run)
+        self.next_statement: Statement | None = None  # until the thread takes it
+        self.is_closed = False
+        self.is_sent = False  # a statement is in flight
+        self.wakeup_writer, self.wakeup_reader = socket.socketpair()
+        start_thread(self._run)
 
     def send(self, statement: Statement) -> None:
-        self.request = statement
-        self.button.send(b".")
+        self.next_statement = statement
+        self._wake_thread()
 
     def close(self) -> None:
         self.is_closed = True
-        self.button.send(b".")
+        self._wake_thread()
 
     def fileno(self) -> int | None:
-        with suppress(psycopg.Error):
-            return self.pgconn.socket if self.pgconn else None
-        return None
+        pgconn = self.pgconn
+        if pgconn is None:
+            return None
+        try:
+            return pgconn.socket
+        except psycopg.Error:
+            return None
 
-    def ended(self, cause: Exception | None) -> None:
-        with self.button, self.bell:
-            self.receiver.ended(cause, self.is_sent)
+    def _wake_thread(self) -> None:
+        self.wakeup_writer.send(b".")
 
-    # The rest runs in the thread.
+    def _on_thread_end(self, cause: Exception | None) -> None:
+        # The sockets are closed afterwards, because the listener may still call close().
+        with self.wakeup_writer, self.wakeup_reader:
+            self.listener.on_close(cause, self.is_sent)
 
-    def tell(self, method: Callable[[Any], None], argument: object) -> None:
+    # The rest runs in the session's thread.
+
+    def _post(self, method: Callable[[Any], None], argument: object) -> None:
         self.loop.call_soon_threadsafe(partial(method, argument))
 
-    def run(self) -> None:
-        answer = cause = None
+    def _run(self) -> None:
+        pool_row = None
+        cause = None
         try:
-            stay_in(self.pid)
+            halt_if_forked(self.pid)
             with self.borrow() as connection:
-                stay_in(self.pid)
+                halt_if_forked(self.pid)
                 self.pgconn = connection.pgconn
                 try:
-                    answer = self.serve(connection)
+                    pool_row = self._serve(connection)
                 except Exception:
+                    # The connection may be amid a statement, so no pool must use it again.
                     connection.pgconn.finish()
                     raise
                 finally:
                     self.pgconn = None
         except Exception as error:
             cause = error
-        if answer is not None:
-            self.tell(self.receiver.answered, answer)
-        self.tell(self.ended, cause)
+        if pool_row is not None:
+            self._post(self.listener.on_row, pool_row)
+        self._post(self._on_thread_end, cause)
 
-    def serve(self, connection: Connection) -> Row | None:
-        self.tell(self.receiver.opened, connection.pgconn.backend_pid)
+    def _serve(self, connection: Connection) -> Row | None:
+        """Run statements until close(), and return None.  In a pool, run only one, and return its row unreported."""
+        self._post(self.listener.on_open, connection.pgconn.backend_pid)
         while not self.is_closed:
-            # Read all first: a write is not repeated after it was sent, even on a connection that had ended.
-            if (
-                self.wait(connection.pgconn, timeout=0 if self.request else None)
-                or self.is_closed
-                or not self.request
-            ):
+            # Read all input before sending.  If the server has ended the connection, that fails here, and not
+            # after a write was sent, which could then not be repeated.
+            timeout = None if self.next_statement is None else 0
+            had_input = self._wait(connection.pgconn, timeout=timeout)
+            if had_input or self.is_closed or self.next_statement is None:
                 continue
-            request, self.request = self.request, None
-            answer = self.execute(connection, request)
+
+            statement = self.next_statement
+            self.next_statement = None
+            row = self._execute(connection, statement)
             if self.is_pool:
-                return answer
-            self.tell(self.receiver.answered, answer)
-            self.pass_notifications(connection.pgconn)
+                return row
+            self._post(self.listener.on_row, row)
+            self._post_notifications(connection.pgconn)
         return None
 
-    def execute(self, connection: Connection, statement: Statement) -> Row:
+    def _execute(self, connection: Connection, statement: Statement) -> Row:
+        """Run a statement, and return its last row.  Raises its error, or ConnectionAbortedError after close()."""
         pgconn = connection.pgconn
-        columns: list[str] = []
         self.is_sent = True
-        if statement.falls_back:
-            pgconn.send_query(statement.script().encode())
+        if statement.uses_fallback:
+            pgconn.send_query(statement.fallback_script().encode())
         else:
             prefix = None if statement.prefix is None else statement.prefix.encode()
-            pgconn.send_query_params(POLL.encode(), [statement.request.encode(), prefix])
+            pgconn.send_query_params(POLL_SQL.encode(), [statement.request.encode(), prefix])
+
+        columns: list[str] = []
         while not self.is_closed:
-            if (is_writing := bool(pgconn.flush())) or pgconn.is_busy():
-                self.wait(pgconn, is_writing)
-            elif (result := pgconn.get_result()) is None:
-                row = statement.check(Row(*columns))
+            has_unsent_data = bool(pgconn.flush())
+            if has_unsent_data or pgconn.is_busy():
+                self._wait(pgconn, for_writing=has_unsent_data)
+                continue
+            result = pgconn.get_result()
+            if result is None:
+                row = Row(*columns)
+                statement.check_prefix(row)
                 self.is_sent = False
                 return row
-            elif result.status == ExecStatus.TUPLES_OK:
+            if result.status == ExecStatus.TUPLES_OK:
                 columns = [
-                    bytes(result.get_value(0, i) or b"").decode() for i in range(result.nfields)
+                    bytes(result.get_value(0, column) or b"").decode()
+                    for column in range(result.nfields)
                 ]
             elif result.status != ExecStatus.COMMAND_OK:
                 raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
         raise ConnectionAbortedError
 
-    def wait(self, pgconn: PGconn, is_writing: bool = False, timeout: float | None = None) -> bool:
-        """Return whether the server has sent something."""
+    def _wait(
+        self, pgconn: PGconn, *, for_writing: bool = False, timeout: float | None = None
+    ) -> bool:
+        """Wait for the server's socket or a wakeup, and read what the server has sent.  Returns whether it had."""
+        server_events = selectors.EVENT_READ
+        if for_writing:
+            server_events |= selectors.EVENT_WRITE
         with selectors.DefaultSelector() as selector:
-            server = selector.register(
-                pgconn.socket, selectors.EVENT_READ | is_writing * selectors.EVENT_WRITE
-            )
-            bell = selector.register(self.bell, selectors.EVENT_READ)
-            ready = {key.fd: events for key, events in selector.select(timeout)}
-        stay_in(self.pid)
-        if bell.fd in ready:
-            self.bell.recv(64)
-        if has_input := bool(ready.get(server.fd, 0) & selectors.EVENT_READ):
+            server = selector.register(pgconn.socket, server_events)
+            wakeup = selector.register(self.wakeup_reader, selectors.EVENT_READ)
+            events_by_fd = {key.fd: events for key, events in selector.select(timeout)}
+        halt_if_forked(self.pid)
+
+        if wakeup.fd in events_by_fd:
+            self.wakeup_reader.recv(64)
+        has_input = bool(events_by_fd.get(server.fd, 0) & selectors.EVENT_READ)
+        if has_input:
             pgconn.consume_input()
-            self.pass_notifications(pgconn)
+            self._post_notifications(pgconn)
         return has_input
 
-    def pass_notifications(self, pgconn: PGconn) -> None:
-        while not self.is_pool and (notification := pgconn.notifies()):
-            # Any role can notify any channel, but only pg_quorum does so without a pid.
-            if notification.relname == CHANNEL.encode() and notification.be_pid == 0:
-                self.tell(self.receiver.notified, notification.extra.decode())
+    def _post_notifications(self, pgconn: PGconn) -> None:
+        if self.is_pool:
+            return  # those on a connection of the pool are the application's
+        while True:
+            notification = pgconn.notifies()
+            if notification is None:
+                return
+            # Any role can notify any channel, but only pg_quorum does so without a process ID.
+            if notification.relname == NOTIFICATION_CHANNEL.encode() and notification.be_pid == 0:
+                self._post(self.listener.on_notification, notification.extra.decode())
 
 
-def open_member(
-    connect: Callable[..., Connection], loop: Loop, receiver: Receiver, **address: object
+def _open_member(
+    connect: Callable[..., Connection], loop: Loop, listener: SessionListener, **address: object
 ) -> Session:
-    options = address and {"hostaddr": "", **address}
-    return Session(loop, receiver, lambda: closing(connect(**options)), False)
+    """Return a session with a connection of its own.  `address` is empty, or has a host and a port."""
+    options = dict(address)
+    if address:
+        # A hostaddr in the connection string would take precedence over the host.
+        options["hostaddr"] = ""
+    return Session(loop, listener, lambda: closing(connect(**options)), is_pool=False)
 
 
-def pool_source(borrow: Borrow, substitute: Callable[[], Source]) -> Source:
-    """In a child process, its connections are still those of the parent, and its threads are gone."""
-    return Source(partial(Session, borrow=borrow, is_pool=True), substitute=substitute)
-
-
-def members(text: str) -> list[Source]:
-    text = conninfo(text) if text else ""
+def _member_sources(member: str) -> list[Source]:
+    """Return a source for each host of a member.  An empty text stands for libpq's environment variables."""
+    conninfo = to_conninfo(member) if member else ""
     try:
-        options = conninfo_to_dict(text)
+        options = conninfo_to_dict(conninfo)
     except psycopg.ProgrammingError:
-        # The message of libpq can quote the password.
-        raise ValueError(BAD_MEMBER) from None
-    fallback = options.get("fallback_application_name", APPLICATION_NAME)
+        raise ValueError(BAD_MEMBER) from None  # the message of libpq can quote the password
+
+    def setting(name: str) -> str:
+        return str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
+
+    if setting("hostaddr") or setting("service"):
+        addresses = []  # only libpq knows where these lead
+    else:
+        addresses = pair_addresses(setting("host").split(","), setting("port").split(","))
+
+    default_name = options.get("fallback_application_name", APPLICATION_NAME)
     connect = partial(
-        psycopg.connect, text, connect_timeout=LONGEST_LOGIN, fallback_application_name=fallback
+        psycopg.connect,
+        conninfo,
+        connect_timeout=MAX_LOGIN_TIMEOUT,
+        fallback_application_name=default_name,
     )
-    hosts, ports, hostaddr, service = (
-        str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
-        for name in ("host", "port", "hostaddr", "service")
-    )
-    found = [] if hostaddr or service else addresses(hosts.split(","), ports.split(","))
-    return each_host(partial(open_member, connect), found)
+    return source_per_host(partial(_open_member, connect), addresses)
 
 
-def connection_pool(pool: Any) -> Source:
-    """A ConnectionPool of psycopg_pool."""
+def _pool_source(borrow: Borrow, replace_after_fork: Callable[[], Source]) -> Source:
+    """Return the source for a pool.
+
+    A child process needs a replacement: the pool's connections are still those of the parent, and its threads are gone.
+    """
+    return Source(
+        partial(Session, borrow=borrow, is_pool=True), replace_after_fork=replace_after_fork
+    )
+
+
+def _psycopg_pool_source(pool: Any) -> Source:
+    """Return the source for a ConnectionPool of psycopg_pool.  A child process connects with the pool's settings."""
     from psycopg_pool import PoolTimeout, TooManyRequests
 
     def connect(**address: Any) -> Connection:
-        text, options = (
-            value() if callable(value) else value for value in (pool.conninfo, pool.kwargs)
-        )
-        options = {"connect_timeout": LONGEST_LOGIN, **(options or {}), **address}
-        connection: Connection = pool.connection_class.connect(text or "", **options)
-        if pool._configure:  # it may set the role or the prefix, and has no public name
+        """Open a connection as the pool would, but outside of it."""
+        conninfo = pool.conninfo() if callable(pool.conninfo) else pool.conninfo
+        pool_options = pool.kwargs() if callable(pool.kwargs) else pool.kwargs
+        options = {"connect_timeout": MAX_LOGIN_TIMEOUT, **(pool_options or {}), **address}
+        connection: Connection = pool.connection_class.connect(conninfo or "", **options)
+        # The application's hook `configure` may set the role or the prefix.  The pool has no public name for it.
+        if pool._configure:
             pool._configure(connection)
         return connection
 
@@ -204,73 +266,93 @@ def connection_pool(pool: Any) -> Source:
     def borrow() -> Iterator[Connection]:
         with ExitStack() as stack:
             try:
-                connection = stack.enter_context(pool.connection(POOL_WAIT))
+                connection = stack.enter_context(pool.connection(POOL_TIMEOUT))
             except (PoolTimeout, TooManyRequests):
                 try:
-                    connection = stack.enter_context(closing(connect()))
+                    connection = stack.enter_context(closing(connect()))  # an overflow connection
                 except psycopg.OperationalError:
+                    # The server may be full, so wait.
                     connection = stack.enter_context(pool.connection())
             yield connection
 
-    return pool_source(borrow, lambda: Source(partial(open_member, connect)))
+    def replace_after_fork() -> Source:
+        return Source(partial(_open_member, connect))
+
+    return _pool_source(borrow, replace_after_fork)
 
 
-def plain_pool(pool: Any) -> Source:
-    """A wrapper of a pool, which only lends connections."""
+def _wrapped_pool_source(pool: Any) -> Source:
+    """Return the source for an application's wrapper of a pool.  It hides the settings, and only lends connections."""
 
     def refuse_fork() -> Source:
         raise QuorumError("this pool does not work after fork(); give the client a list of members")
 
-    return pool_source(pool.connection, refuse_fork)
+    return _pool_source(pool.connection, refuse_fork)
 
 
-def engine_pool(engine: Any, get_pool: Callable[[], Any]) -> Source:
-    """The pool of an engine of SQLAlchemy."""
+def _sqlalchemy_source(engine: Any, get_pool: Callable[[], Any]) -> Source:
+    """Return the source for an Engine of SQLAlchemy.  Raises TypeError if it has another driver than psycopg 3.
+
+    `get_pool` returns the pool to borrow from: the Engine's present one, or a new one in a child process.
+    """
     if engine.driver != "psycopg":
         raise TypeError(
             "the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://"
         )
 
-    def is_exhausted(pool: Any) -> bool:
-        """SQLAlchemy has no timeout for one checkout."""
-        overflow = getattr(pool, "_max_overflow", -1)
-        return overflow >= 0 and bool(pool.checkedout() >= pool.size() + overflow)
-
     @contextmanager
     def borrow() -> Iterator[Connection]:
-        pool, spare, until = get_pool(), None, time.monotonic() + POOL_WAIT
-        while is_exhausted(pool) and time.monotonic() < until:
-            time.sleep(POOL_WAIT / 20)
-        if is_exhausted(pool):
-            with suppress(psycopg.OperationalError):
-                spare = pool.recreate().connect()
-        with closing(spare or pool.connect()) as lent:
+        pool = get_pool()
+        # SQLAlchemy has no timeout for a single checkout, so wait before it.
+        give_up_at = time.monotonic() + POOL_TIMEOUT
+        while _is_exhausted(pool) and time.monotonic() < give_up_at:
+            time.sleep(POOL_CHECK_INTERVAL)
+
+        overflow = None
+        if _is_exhausted(pool):
+            with suppress(psycopg.OperationalError):  # the server may be full, so wait for the pool
+                # recreate() makes an empty pool with the same settings and hooks.
+                overflow = pool.recreate().connect()
+        borrowed = pool.connect() if overflow is None else overflow
+        with closing(borrowed):
             try:
-                yield lent.driver_connection
+                yield borrowed.driver_connection
             finally:
-                if spare or lent.driver_connection.closed:
-                    lent.invalidate()
+                if overflow is not None or borrowed.driver_connection.closed:
+                    borrowed.invalidate()  # close it, instead of keeping it in a pool
 
-    return pool_source(borrow, lambda: engine_pool(engine, cache(engine.pool.recreate)))
+    def replace_after_fork() -> Source:
+        return _sqlalchemy_source(engine, cache(engine.pool.recreate))
+
+    return _pool_source(borrow, replace_after_fork)
 
 
-def sources(database: Any) -> Sequence[Source]:
+def _is_exhausted(pool: Any) -> bool:
+    """Return whether a checkout from a pool of SQLAlchemy would wait."""
+    max_overflow = getattr(pool, "_max_overflow", -1)  # negative for no limit
+    return max_overflow >= 0 and bool(pool.checkedout() >= pool.size() + max_overflow)
+
+
+def sources_of(database: Any) -> Sequence[Source]:
+    """Return the sources for the argument `database` of a Quorum.  This does not connect.
+
+    Raises TypeError for an argument of another kind, and ValueError for a malformed connection string.
+    """
     if isinstance(database, str):
-        return members(database)
+        return _member_sources(database)
     if isinstance(database, Sequence):
-        return [member for text in database for member in members(text)]
-    if hasattr(database, "raw_connection"):
-        return [engine_pool(database, lambda: database.pool)]
-    if (
-        hasattr(database, "getconn")
-        and hasattr(database, "connection")
-        and not hasattr(database, "__aenter__")
-    ):
-        return [
-            connection_pool(database)
-            if hasattr(database, "connection_class")
-            else plain_pool(database)
-        ]
-    raise TypeError(
-        f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}"
-    )
+        return [source for member in database for source in _member_sources(member)]
+
+    # Pools are recognized by their attributes, because their packages need not be installed.
+    is_sqlalchemy_engine = hasattr(database, "raw_connection")
+    if is_sqlalchemy_engine:
+        return [_sqlalchemy_source(database, lambda: database.pool)]
+    is_pool = hasattr(database, "getconn") and hasattr(database, "connection")
+    is_for_asyncio = hasattr(database, "__aenter__")
+    if not is_pool or is_for_asyncio:
+        raise TypeError(
+            f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}"
+        )
+    if hasattr(database, "connection_class"):
+        return [_psycopg_pool_source(database)]
+    return [_wrapped_pool_source(database)]

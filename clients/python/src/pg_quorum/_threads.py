@@ -1,50 +1,69 @@
-"""The client for threads and greenlets."""
+"""The client for threads and greenlets.  aio.py has the same calls for asyncio.
+
+Each call creates an activity, posts its start to the engine's thread, and waits for it.  A KeyboardInterrupt or a
+timeout of gevent can be raised at any line here.  So an activity is started only inside of a `try` that stops it.
+"""
 
 import os
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, _GeneratorContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, _GeneratorContextManager, contextmanager
 from datetime import timedelta
 from functools import partial
 from math import inf
 from time import monotonic
 from typing import Any, Protocol, Self, TypeVar
 
-from . import _fence, _kv
-from ._client import KEEP, PATIENCE, TTL, BaseConfig, BaseHeld, BaseObserver, BaseWatch, Client
-from ._engine import FAREWELL, MOMENT, Activity, Observable
+from . import _calls, _fence
+from ._client import (
+    DEFAULT_KEEP,
+    DEFAULT_RETRY_TIMEOUT,
+    DEFAULT_TTL,
+    BaseConfig,
+    BaseHeld,
+    BaseObserver,
+    BaseWatch,
+    Client,
+)
+from ._engine import CLOSE_TIMEOUT, INTERRUPT_TIMEOUT, Activity, Observable
 from ._errors import LockLost, log
-from ._followers import ConfigFollower, Event, EventFollower, Follower, Leader, LeaderFollower
+from ._followers import Event, Leader
 from ._kv import Compare, KeyValue, Op, TxnResult, if_mod_revision, op_delete, op_get, op_put
-from ._leased import Registration, service_prefix
-from ._locks import Place
-from ._loop import Bell, start_thread
+from ._leased import Registration, ReportHealth, service_prefix
+from ._locks import LockItem
+from ._loop import Latch, start_thread
 from ._snapshot import Snapshot
+from ._watchers import ConfigWatcher, EventWatcher, LeaderWatcher, Watcher
 
 T = TypeVar("T")
-A = TypeVar("A", bound=Activity)
 
-CATCHING_UP = 5.0  # seconds for which the first read after a fork waits for the present state
+CATCH_UP_TIMEOUT = 5.0  # seconds for which the first read after a fork waits for the present state
 
 
 class ConnectionPool(Protocol):
+    """For type checkers: a ConnectionPool of psycopg_pool, which need not be installed."""
+
     def connection(self) -> AbstractContextManager[Any]: ...
 
 
 class Engine(Protocol):
+    """For type checkers: an Engine of SQLAlchemy, which need not be installed."""
+
     def raw_connection(self) -> Any: ...
 
 
 class _Client(Client):
-    def catch_up(self, follower: Follower, since: float) -> None:
-        _wait(
-            follower,
-            lambda: follower.verified >= since or follower.is_stopped,
-            since + CATCHING_UP - monotonic(),
-        )
+    """A client whose engines each have a thread for their loop."""
+
+    def catch_up(self, watcher: Watcher, resumed_at: float) -> None:
+        """Wait for a while until the watcher has the state of the time at which it was resumed."""
+        timeout = resumed_at + CATCH_UP_TIMEOUT - monotonic()
+        _wait(watcher, lambda: watcher.verified_at >= resumed_at or watcher.is_stopped, timeout)
 
 
-def _check(healthy: Callable[[], bool], report: Callable[[object], None]) -> None:
+def _start_health_check(healthy: Callable[[], bool], report: ReportHealth) -> None:
+    """Call the application's function in a new thread, and report its outcome."""
+
     def run() -> None:
         try:
             report(bool(healthy()))
@@ -54,46 +73,56 @@ def _check(healthy: Callable[[], bool], report: Callable[[object], None]) -> Non
     start_thread(run)
 
 
-def _wait(subject: Observable, is_over: Callable[[], bool], seconds: float = inf) -> None:
-    bell, until = Bell(), monotonic() + seconds
+def _wait(subject: Observable, condition: Callable[[], bool], timeout: float = inf) -> None:
+    """Wait until a condition on the subject holds, the subject is an orphan, or so many seconds have passed."""
+    latch = Latch()
+    until = monotonic() + timeout
     try:
-        subject.listeners.add(bell.ring)
-        while not is_over() and not subject.is_gone() and monotonic() < until:
-            bell.wait(until)
+        subject.listeners.add(latch.set)
+        while not condition() and not subject.is_orphaned() and monotonic() < until:
+            latch.wait(until)
     finally:
-        subject.listeners.discard(bell.ring)
+        subject.listeners.discard(latch.set)
 
 
-def _start(activity: A) -> A:
+def _start_unguarded(activity: Activity) -> None:
+    """Start an activity, and wait until it is ready, or raise its error.  After any exception, it must be stopped."""
+    activity.engine.post(activity.start)
+    _wait(activity, activity.is_ready_or_stopped)
+    activity.require_ready()
+
+
+def _start(activity: Activity) -> None:
+    """Start an activity, and wait until it is ready, or raise its error.  After any exception, it is stopped."""
     try:
-        activity.engine.post(activity.begin)
-        _wait(activity, activity.is_decided)
-        activity.require_ready()
-        return activity
+        _start_unguarded(activity)
     except BaseException as failure:
         _stop(activity, failure)
         raise
 
 
 def _stop(activity: Activity, failure: BaseException | None = None) -> None:
+    """Stop an activity, and wait a while for its cleanup.  `failure` is the exception that is the reason, if any."""
     activity.engine.post(activity.stop)
-    _wait(activity, lambda: activity.is_finished, activity.linger(failure))
+    _wait(activity, lambda: activity.is_finished, activity.cleanup_timeout(failure))
 
 
 @contextmanager
-def _during(activity: Activity) -> Iterator[None]:
+def _running(activity: Activity) -> Iterator[None]:
+    """Run a block while an activity is ready, and stop the activity however the block ends."""
+    # One `try` covers all, because an interrupt can also come just after the start, or just before the stop.
     try:
-        activity.engine.post(activity.begin)
-        _wait(activity, activity.is_decided)
-        activity.require_ready()
+        _start_unguarded(activity)
         yield
-        _stop(activity)  # in here, because it can be interrupted too
+        _stop(activity)
     except BaseException as failure:
         _stop(activity, failure)
         raise
 
 
 class _Closing:
+    """Makes a class a context manager that calls its close()."""
+
     def close(self) -> None:
         raise NotImplementedError
 
@@ -107,16 +136,17 @@ class _Closing:
 class Held(BaseHeld):
     """A lock that is held.  The event `lost` is set when the work must stop."""
 
-    def __init__(self, place: Place, lost: threading.Event) -> None:
-        super().__init__(place)
+    def __init__(self, lock: LockItem, lost: threading.Event) -> None:
+        super().__init__(lock)
         self.lost = lost
 
     def fence(self, connection: Any) -> None:
         """Let the open transaction commit only if the lock is still held.
 
-        Takes a connection or cursor of psycopg or Django, or a Connection or Session of SQLAlchemy.
+        Takes a connection or cursor of psycopg or Django, or a Connection or Session of SQLAlchemy.  Raises LockLost
+        if the lock is lost, QuorumError outside of a transaction, and TypeError for another kind of argument.
         """
-        with self._place.fencing() as sql:
+        with self._lock.fencing() as sql:
             _fence.send(_fence.unwrap(connection), sql)
 
 
@@ -124,60 +154,70 @@ class Config(BaseConfig, _Closing):
     """A mapping that follows the keys below a prefix."""
 
     def changed(self, seen: Snapshot) -> Snapshot:
-        """Wait until the keys or values differ from those of a snapshot, and return the new one."""
-        while (snapshot := self.snapshot()) == seen:
-            _wait(
-                self._following("configuration"),
-                lambda: self._last.is_stopped or self._last.snapshot != seen,
-            )
-        return snapshot
+        """Wait until the keys or values differ from those of a snapshot, and return the new one.
+
+        Raises QuorumError if the configuration or the client is closed.
+        """
+        while True:
+            snapshot = self.snapshot()
+            if snapshot != seen:
+                return snapshot
+            watcher = self._watcher_for_waiting("configuration")
+            _wait(watcher, lambda: self._last.is_stopped or self._last.snapshot != seen)
 
     def close(self) -> None:
         """Stop following and confirming.  The keys stay, and their age grows."""
-        _stop(self._closing())
+        _stop(self._mark_closed())
 
 
 class Observer(BaseObserver, _Closing):
     """Follows who holds a lock."""
 
     def changed(self, seen: Leader | None) -> Leader | None:
-        """Wait until the leader differs from this one, and return the new one."""
-        while (leader := self.current()) == seen:
-            _wait(
-                self._following("observer"),
-                lambda: self._last.is_stopped or self._last.leader != seen,
-            )
-        return leader
+        """Wait until the leader differs from this one, and return the new one.
+
+        Raises QuorumError if the observer or the client is closed.
+        """
+        while True:
+            leader = self.current()
+            if leader != seen:
+                return leader
+            watcher = self._watcher_for_waiting("observer")
+            _wait(watcher, lambda: self._last.is_stopped or self._last.leader != seen)
 
     def close(self) -> None:
         """Stop following."""
-        _stop(self._closing())
+        _stop(self._mark_closed())
 
 
 class Watch(BaseWatch, _Closing):
-    """Yields each event once and in order, or raises HistoryLost."""
+    """Yields each event once and in order.  Raises HistoryLost instead of leaving a gap, or another QuorumError."""
 
     def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> Event:
         while not self._is_closed:
-            follower = self._reading()
-            _wait(follower, follower.is_readable)
-            with suppress(IndexError):
-                return follower.read()
+            watcher = self._watcher_for_events()
+            _wait(watcher, watcher.prepare_read)
+            event = watcher.read()
+            if event is not None:
+                return event
         raise StopIteration
 
     def close(self) -> None:
         """End the iteration."""
-        _stop(self._closing())
+        _stop(self._mark_closed())
 
 
 class Quorum(_Closing):
-    """A client that all threads of a process can share.
+    """A client that all threads of a process can share.  It connects at its first call.
 
     `database` is a member, a list of members, a psycopg_pool.ConnectionPool or an Engine of SQLAlchemy.
     `name` appears in quorum.locks.  `timeout` is for how long calls other than locks try in an outage.
+
+    A call raises QuorumError if the server rejects it, an outage lasts too long, or the client is closed.  It raises
+    TypeError or ValueError for an argument of the wrong kind.
     """
 
     def __init__(
@@ -185,50 +225,66 @@ class Quorum(_Closing):
         database: str | Sequence[str] | ConnectionPool | Engine = "",
         *,
         name: str | None = None,
-        timeout: timedelta = PATIENCE,
+        timeout: timedelta = DEFAULT_RETRY_TIMEOUT,
     ) -> None:
-        from ._psycopg import sources  # users of asyncpg need no psycopg
+        from ._psycopg import sources_of  # not at the top, because users of asyncpg need no psycopg
 
-        self._client = _Client(sources(database), name, timeout)
+        self._client = _Client(sources_of(database), name, timeout)
 
     def get(self, key: str) -> KeyValue | None:
-        """Read a key, linearizably."""
+        """Read a key, linearizably.  Returns None if it does not exist."""
         result = self.txn([], [op_get(key)])
-        return next(iter(result.responses[0].kvs), None)
+        found = result.responses[0].kvs
+        return found[0] if found else None
 
     def put(self, key: str, value: str) -> int:
         """Write a key, and return the revision."""
-        return self.txn([], [op_put(key, value)]).revision
+        result = self.txn([], [op_put(key, value)])
+        return result.revision
 
     def delete(self, key: str, *, prefix: bool = False) -> int:
         """Delete a key, or all that begin with it, and return their number."""
-        return self.txn([], [op_delete(key, prefix=prefix)]).responses[0].deleted
+        result = self.txn([], [op_delete(key, prefix=prefix)])
+        return result.responses[0].deleted
 
     def cas(self, key: str, mod_revision: int, value: str) -> bool:
         """Write a key if it has this mod_revision, and return whether it had.  0 stands for a missing key."""
-        return self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)]).succeeded
+        result = self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)])
+        return result.succeeded
 
     def txn(
         self, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op] = ()
     ) -> TxnResult:
         """Run `success` if all conditions hold, and otherwise `failure`: atomically, and at most once."""
-        return _start(_kv.txn(self._client.engine(), compare, success, failure)).result()
+        call = _calls.txn(self._client.engine(), compare, success, failure)
+        _start(call)
+        return call.result()
 
     def watch(self, key: str, *, prefix: bool = False, since: int | None = None) -> Watch:
         """Follow the changes of a key, or of all that begin with it, from now or after the revision `since`."""
-        return Watch(self._client, _start(EventFollower(self._client.engine(), key, prefix, since)))
+        watcher = EventWatcher(self._client.engine(), key, prefix, since)
+        _start(watcher)
+        return Watch(self._client, watcher)
 
     def lock(
-        self, name: str, *, ttl: timedelta = TTL, timeout: timedelta | None = None
+        self, name: str, *, ttl: timedelta = DEFAULT_TTL, timeout: timedelta | None = None
     ) -> AbstractContextManager[Held]:
-        """Wait for a lock, renew it during the block, and release it.  Raises LockLost if it was lost."""
+        """Wait for a lock, renew it during the block, and release it.
+
+        Raises LockTimeout if others hold it until the timeout, and at the end of the block LockLost if it was lost.
+        """
         return self.semaphore(name, 1, ttl=ttl, timeout=timeout)
 
     def semaphore(
-        self, name: str, capacity: int, *, ttl: timedelta = TTL, timeout: timedelta | None = None
+        self,
+        name: str,
+        capacity: int,
+        *,
+        ttl: timedelta = DEFAULT_TTL,
+        timeout: timedelta | None = None,
     ) -> "_GeneratorContextManager[Held]":
-        """A lock that up to `capacity` holders have at the same time."""
-        return self._hold(name, capacity, ttl, timeout, None)
+        """Like lock(), for a lock that up to `capacity` holders have at the same time."""
+        return self._hold(name, capacity, ttl, timeout, address=None)
 
     @contextmanager
     def _hold(
@@ -240,40 +296,50 @@ class Quorum(_Closing):
         address: str | None,
     ) -> Iterator[Held]:
         lost = threading.Event()
-        place = Place(self._client.engine(), lost, name, capacity, ttl, timeout, address)
-        with place.reporting(), _during(place):
-            yield Held(place, lost)
+        lock = LockItem(self._client.engine(), lost, name, capacity, ttl, timeout, address)
+        with lock.raising_if_lost(), _running(lock):
+            yield Held(lock, lost)
 
     def leader(
         self,
         name: str,
         work: Callable[[Held], T],
         *,
-        ttl: timedelta = TTL,
+        ttl: timedelta = DEFAULT_TTL,
         address: str | None = None,
     ) -> T:
-        """Call `work` whenever this process is elected, until it ends without having lost the leadership."""
+        """Call `work` whenever this process is elected, until it ends without having lost the leadership.
+
+        Returns the result of that last call, or raises its error.  Observers see the `address`.
+        """
         pid = os.getpid()
         while True:
             try:
-                with self._hold(name, 1, ttl, None, address) as held:
+                with self._hold(name, capacity=1, ttl=ttl, timeout=None, address=address) as held:
                     return work(held)
             except LockLost as error:
+                # The work may have lost another lock.  And a child that it has forked is no candidate.
                 if error.name != name or os.getpid() != pid:
                     raise
                 log.warning("%s", error, exc_info=error.__cause__)
 
     def observe(self, name: str) -> Observer:
         """Follow who leads, and the address that it has passed to leader()."""
-        return Observer(self._client, _start(LeaderFollower(self._client.engine(), name)))
+        watcher = LeaderWatcher(self._client.engine(), name)
+        _start(watcher)
+        return Observer(self._client, watcher)
 
-    def once(self, key: str, *, keep: timedelta = KEEP) -> bool:
+    def once(self, key: str, *, keep: timedelta = DEFAULT_KEEP) -> bool:
         """Return True to one caller, and False to all others until `keep` is over."""
-        return _start(_kv.once(self._client.engine(), key, keep)).result()
+        call = _calls.once(self._client.engine(), key, keep)
+        _start(call)
+        return call.result()
 
     def config(self, prefix: str, *, confirm: str | None = None) -> Config:
         """Read the keys below a prefix, and follow them.  `confirm` is a topic for quorum.wait_confirmed."""
-        return Config(self._client, _start(ConfigFollower(self._client.engine(), prefix, confirm)))
+        watcher = ConfigWatcher(self._client.engine(), prefix, confirm)
+        _start(watcher)
+        return Config(self._client, watcher)
 
     @contextmanager
     def register(
@@ -282,11 +348,11 @@ class Quorum(_Closing):
         address: str,
         *,
         healthy: Callable[[], bool] | None = None,
-        ttl: timedelta = TTL,
+        ttl: timedelta = DEFAULT_TTL,
     ) -> Iterator[None]:
         """List an instance during the block, whenever it is healthy.  Another thread calls `healthy`."""
-        check = None if healthy is None else partial(_check, healthy)
-        with _during(Registration(self._client.engine(), service, address, check, ttl)):
+        start_check = None if healthy is None else partial(_start_health_check, healthy)
+        with _running(Registration(self._client.engine(), service, address, start_check, ttl)):
             yield
 
     def discover(self, service: str) -> Config:
@@ -295,7 +361,10 @@ class Quorum(_Closing):
 
     def close(self) -> None:
         """End all background work.  A lock that is still held counts as lost, and is released when its block ends."""
-        if engine := self._client.close():
-            _wait(engine, engine.is_quiet, FAREWELL + MOMENT)
-            while engine.is_closed and engine.activities and not engine.is_gone():
-                _wait(engine, engine.is_quiet, MOMENT)
+        engine = self._client.close()
+        if engine is None:
+            return
+        _wait(engine, engine.has_shut_down, CLOSE_TIMEOUT + INTERRUPT_TIMEOUT)
+        # Many keys take longer.  The engine gives them up by itself when it makes no progress.
+        while engine.is_closed and engine.activities and not engine.is_orphaned():
+            _wait(engine, engine.has_shut_down, INTERRUPT_TIMEOUT)

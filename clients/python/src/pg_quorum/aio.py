@@ -1,4 +1,8 @@
-"""The client for asyncio and asyncpg."""
+"""The client for asyncio and asyncpg.  The package pg_quorum itself has the same calls for threads.
+
+Each call creates an activity, posts its start to the running event loop, and waits for it.  The activity is made of
+callbacks, so if the calling task is cancelled, the activity still removes what it has in the store.
+"""
 
 import asyncio
 import os
@@ -7,7 +11,6 @@ from contextlib import (
     AbstractAsyncContextManager,
     _AsyncGeneratorContextManager,
     asynccontextmanager,
-    suppress,
 )
 from datetime import timedelta
 from functools import partial
@@ -18,11 +21,20 @@ from weakref import WeakKeyDictionary
 
 import asyncpg
 
-from . import _asyncpg, _eager, _fence, _kv
-from ._client import KEEP, PATIENCE, TTL, BaseConfig, BaseHeld, BaseObserver, BaseWatch, Client
-from ._engine import FAREWELL, MOMENT, Activity, Engine, Observable
+from . import _asyncpg, _calls, _eager, _fence
+from ._client import (
+    DEFAULT_KEEP,
+    DEFAULT_RETRY_TIMEOUT,
+    DEFAULT_TTL,
+    BaseConfig,
+    BaseHeld,
+    BaseObserver,
+    BaseWatch,
+    Client,
+)
+from ._engine import CLOSE_TIMEOUT, INTERRUPT_TIMEOUT, Activity, Engine, Observable
 from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, log, reason_of
-from ._followers import ConfigFollower, Event, EventFollower, Follower, Leader, LeaderFollower
+from ._followers import Event, Leader
 from ._kv import (
     Compare,
     KeyValue,
@@ -39,10 +51,11 @@ from ._kv import (
     op_get,
     op_put,
 )
-from ._leased import Registration, service_prefix
-from ._locks import Place
+from ._leased import Registration, ReportHealth, service_prefix
+from ._locks import LockItem
 from ._loop import Loop, Timer
 from ._snapshot import Snapshot
+from ._watchers import ConfigWatcher, EventWatcher, LeaderWatcher, Watcher
 
 __all__ = [
     "Compare",
@@ -75,91 +88,118 @@ __all__ = [
 ]
 
 T = TypeVar("T")
-A = TypeVar("A", bound=Activity)
 
-STARTS = 100  # of waiters, in one turn of the event loop
-_gates: WeakKeyDictionary[Engine, asyncio.Semaphore] = WeakKeyDictionary()
+MAX_LOCK_STARTS_PER_ITERATION = 100  # of the event loop
+_lock_start_permits: WeakKeyDictionary[Engine, asyncio.Semaphore] = WeakKeyDictionary()
 
 
 class _Client(Client):
-    warned_in = 0
+    """A client whose engines run in the application's event loops.  Its reads cannot wait, so they log instead."""
+
+    warned_pid = 0  # can_resume() warns once in each process
 
     def running_loop(self) -> Loop:
         return asyncio.get_running_loop()
 
-    def can_resume(self, follower: Follower) -> bool:
-        with suppress(RuntimeError):
-            return bool(self.running_loop())
-        if self.warned_in != os.getpid():
-            self.warned_in = os.getpid()
+    def can_resume(self, watcher: Watcher) -> bool:
+        if _is_in_event_loop():
+            return True
+        if self.warned_pid != os.getpid():
+            self.warned_pid = os.getpid()
             log.warning(
                 "%r is not followed after fork() or its event loop, until a task reads it",
-                follower.name,
+                watcher.name,
             )
         return False
 
-    def catch_up(self, follower: Follower, since: float) -> None:
+    def catch_up(self, watcher: Watcher, resumed_at: float) -> None:
         log.warning(
-            "%r was not followed after fork() or its event loop, and catches up now", follower.name
+            "%r was not followed after fork() or its event loop, and catches up now", watcher.name
         )
 
 
-def _check(
-    healthy: Callable[[], Awaitable[bool]], report: Callable[[object], None]
+def _is_in_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
+
+
+def _start_health_check(
+    healthy: Callable[[], Awaitable[bool]], report: ReportHealth
 ) -> asyncio.Task[bool]:
+    """Await the application's function in a new task, and report its outcome.  Returns the task."""
+
     async def run() -> bool:
         return bool(await healthy())
 
+    def on_done(task: asyncio.Task[bool]) -> None:
+        if task.cancelled():
+            report(False)
+            return
+        error = task.exception()
+        report(task.result() if error is None else error)
+
     task = asyncio.create_task(run())
-    task.add_done_callback(
-        lambda _: report(not task.cancelled() and (task.exception() or task.result()))
-    )
+    task.add_done_callback(on_done)
     return task
 
 
-async def _wait(subject: Observable, is_over: Callable[[], bool], seconds: float = inf) -> None:
-    if seconds <= 0:
-        return
-    event, timer, until = asyncio.Event(), Timer(asyncio.get_running_loop()), monotonic() + seconds
-    subject.listeners.add(event.set)
+async def _wait(subject: Observable, condition: Callable[[], bool], timeout: float = inf) -> None:
+    """Wait until a condition on the subject holds, the subject is an orphan, or so many seconds have passed."""
+    if timeout <= 0:
+        return  # without needing an event loop, which the garbage collector may not have
+    wakeup = asyncio.Event()
+    timer = Timer(asyncio.get_running_loop())
+    until = monotonic() + timeout
+    subject.listeners.add(wakeup.set)
     try:
-        while not is_over() and not subject.is_gone() and monotonic() < until:
-            event.clear()
-            timer.set(until, event.set)
-            await event.wait()
+        while not condition() and not subject.is_orphaned() and monotonic() < until:
+            wakeup.clear()
+            timer.set(until, wakeup.set)
+            await wakeup.wait()
     finally:
         timer.clear()
-        subject.listeners.discard(event.set)
+        subject.listeners.discard(wakeup.set)
 
 
-async def _take_turn(engine: Engine) -> None:
-    """The event loop runs all tasks that are ready before any timer, so a crowd would hold up the renewals."""
-    gate = _gates.get(engine) or _gates.setdefault(engine, asyncio.Semaphore(STARTS))
-    await gate.acquire()
-    asyncio.get_running_loop().call_soon(gate.release)
+async def _throttle_lock_start(engine: Engine) -> None:
+    """Wait for a later iteration of the event loop if too many tasks have asked for a lock in this one.
+
+    The loop runs all tasks that are ready before any timer, so thousands of them would delay the renewals.
+    """
+    if engine not in _lock_start_permits:
+        _lock_start_permits[engine] = asyncio.Semaphore(MAX_LOCK_STARTS_PER_ITERATION)
+    permits = _lock_start_permits[engine]
+    await permits.acquire()
+    asyncio.get_running_loop().call_soon(permits.release)
 
 
-async def _start(activity: A) -> A:
+async def _start(activity: Activity) -> None:
+    """Start an activity, and wait until it is ready, or raise its error.  After any exception, it is stopped."""
     try:
-        activity.engine.post(activity.begin)
-        await _wait(activity, activity.is_decided)
+        activity.engine.post(activity.start)
+        await _wait(activity, activity.is_ready_or_stopped)
         activity.require_ready()
-        return activity
     except BaseException as failure:
         await _stop(activity, failure)
         raise
 
 
 async def _stop(activity: Activity, failure: BaseException | None = None) -> None:
+    """Stop an activity, and wait a while for its cleanup.  `failure` is the exception that is the reason, if any."""
     activity.engine.post(activity.stop)
-    await _wait(activity, lambda: activity.is_finished, activity.linger(failure))
+    await _wait(activity, lambda: activity.is_finished, activity.cleanup_timeout(failure))
 
 
 @asynccontextmanager
-async def _during(activity: Activity) -> AsyncIterator[None]:
+async def _running(activity: Activity) -> AsyncIterator[None]:
+    """Run a block while an activity is ready, and stop the activity however the block ends."""
     await _start(activity)
     try:
         yield
+        # This is inside of `try`, so that the cleanup still gets some time if the wait is cancelled.
         await _stop(activity)
     except BaseException as failure:
         await _stop(activity, failure)
@@ -167,6 +207,8 @@ async def _during(activity: Activity) -> AsyncIterator[None]:
 
 
 class _Closing:
+    """Makes a class an asynchronous context manager that awaits its close()."""
+
     async def close(self) -> None:
         raise NotImplementedError
 
@@ -180,28 +222,31 @@ class _Closing:
 class Held(BaseHeld):
     """A lock that is held.  The event `lost` is set when the work must stop."""
 
-    def __init__(self, place: Place, lost: asyncio.Event) -> None:
-        super().__init__(place)
+    def __init__(self, lock: LockItem, lost: asyncio.Event) -> None:
+        super().__init__(lock)
         self.lost = lost
 
-    @_eager.coroutine_function
+    @_eager.mark_coroutine_function
     def fence(self, connection: Any) -> Coroutine[Any, Any, None]:
         """Let the open transaction commit only if the lock is still held.
 
         Takes a connection of asyncpg, an AsyncConnection or cursor of psycopg, or an AsyncConnection or
         AsyncSession of SQLAlchemy.  It begins at the call, so a forgotten `await` lets no COMMIT through.
+
+        Raises LockLost if the lock is lost, QuorumError outside of a transaction, and TypeError for another kind
+        of argument.
         """
         if isinstance(connection, asyncpg.Pool):
-            raise _fence.no_transaction()
+            raise _fence.no_transaction_error()
         target = _fence.unwrap(connection)
         if not _fence.is_async(target):
             raise TypeError(
                 f"this {type(connection).__name__} is not for asyncio; use pg_quorum.Quorum"
             )
-        return _eager.begin(self._fence(target))
+        return _eager.start(self._fence(target))
 
     async def _fence(self, target: Any) -> None:
-        with self._place.fencing() as sql:
+        with self._lock.fencing() as sql:
             await _fence.send_async(target, sql)
 
 
@@ -209,60 +254,70 @@ class Config(BaseConfig, _Closing):
     """A mapping that follows the keys below a prefix."""
 
     async def changed(self, seen: Snapshot) -> Snapshot:
-        """Wait until the keys or values differ from those of a snapshot, and return the new one."""
-        while (snapshot := self.snapshot()) == seen:
-            await _wait(
-                self._following("configuration"),
-                lambda: self._last.is_stopped or self._last.snapshot != seen,
-            )
-        return snapshot
+        """Wait until the keys or values differ from those of a snapshot, and return the new one.
+
+        Raises QuorumError if the configuration or the client is closed.
+        """
+        while True:
+            snapshot = self.snapshot()
+            if snapshot != seen:
+                return snapshot
+            watcher = self._watcher_for_waiting("configuration")
+            await _wait(watcher, lambda: self._last.is_stopped or self._last.snapshot != seen)
 
     async def close(self) -> None:
         """Stop following and confirming.  The keys stay, and their age grows."""
-        await _stop(self._closing())
+        await _stop(self._mark_closed())
 
 
 class Observer(BaseObserver, _Closing):
     """Follows who holds a lock."""
 
     async def changed(self, seen: Leader | None) -> Leader | None:
-        """Wait until the leader differs from this one, and return the new one."""
-        while (leader := self.current()) == seen:
-            await _wait(
-                self._following("observer"),
-                lambda: self._last.is_stopped or self._last.leader != seen,
-            )
-        return leader
+        """Wait until the leader differs from this one, and return the new one.
+
+        Raises QuorumError if the observer or the client is closed.
+        """
+        while True:
+            leader = self.current()
+            if leader != seen:
+                return leader
+            watcher = self._watcher_for_waiting("observer")
+            await _wait(watcher, lambda: self._last.is_stopped or self._last.leader != seen)
 
     async def close(self) -> None:
         """Stop following."""
-        await _stop(self._closing())
+        await _stop(self._mark_closed())
 
 
 class Watch(BaseWatch, _Closing):
-    """Yields each event once and in order, or raises HistoryLost."""
+    """Yields each event once and in order.  Raises HistoryLost instead of leaving a gap, or another QuorumError."""
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Event:
         while not self._is_closed:
-            follower = self._reading()
-            await _wait(follower, follower.is_readable)
-            with suppress(IndexError):
-                return follower.read()
+            watcher = self._watcher_for_events()
+            await _wait(watcher, watcher.prepare_read)
+            event = watcher.read()
+            if event is not None:
+                return event
         raise StopAsyncIteration
 
     async def close(self) -> None:
         """End the iteration."""
-        await _stop(self._closing())
+        await _stop(self._mark_closed())
 
 
 class Quorum(_Closing):
-    """A client that all tasks of an event loop can share.
+    """A client that all tasks of an event loop can share.  It connects at its first call.
 
     `database` is a member, a list of members, or an asyncpg.Pool.
     `name` appears in quorum.locks.  `timeout` is for how long calls other than locks try in an outage.
+
+    A call raises QuorumError if the server rejects it, an outage lasts too long, or the client is closed.  It raises
+    TypeError or ValueError for an argument of the wrong kind.
     """
 
     def __init__(
@@ -270,52 +325,64 @@ class Quorum(_Closing):
         database: "str | Sequence[str] | asyncpg.Pool[Any]" = "",
         *,
         name: str | None = None,
-        timeout: timedelta = PATIENCE,
+        timeout: timedelta = DEFAULT_RETRY_TIMEOUT,
     ) -> None:
-        self._client = _Client(_asyncpg.sources(database), name, timeout)
+        self._client = _Client(_asyncpg.sources_of(database), name, timeout)
 
     async def get(self, key: str) -> KeyValue | None:
-        """Read a key, linearizably."""
+        """Read a key, linearizably.  Returns None if it does not exist."""
         result = await self.txn([], [op_get(key)])
-        return next(iter(result.responses[0].kvs), None)
+        found = result.responses[0].kvs
+        return found[0] if found else None
 
     async def put(self, key: str, value: str) -> int:
         """Write a key, and return the revision."""
-        return (await self.txn([], [op_put(key, value)])).revision
+        result = await self.txn([], [op_put(key, value)])
+        return result.revision
 
     async def delete(self, key: str, *, prefix: bool = False) -> int:
         """Delete a key, or all that begin with it, and return their number."""
-        return (await self.txn([], [op_delete(key, prefix=prefix)])).responses[0].deleted
+        result = await self.txn([], [op_delete(key, prefix=prefix)])
+        return result.responses[0].deleted
 
     async def cas(self, key: str, mod_revision: int, value: str) -> bool:
         """Write a key if it has this mod_revision, and return whether it had.  0 stands for a missing key."""
-        return (
-            await self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)])
-        ).succeeded
+        result = await self.txn([if_mod_revision(key, "=", mod_revision)], [op_put(key, value)])
+        return result.succeeded
 
     async def txn(
         self, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op] = ()
     ) -> TxnResult:
         """Run `success` if all conditions hold, and otherwise `failure`: atomically, and at most once."""
-        return (await _start(_kv.txn(self._client.engine(), compare, success, failure))).result()
+        call = _calls.txn(self._client.engine(), compare, success, failure)
+        await _start(call)
+        return call.result()
 
     async def watch(self, key: str, *, prefix: bool = False, since: int | None = None) -> Watch:
         """Follow the changes of a key, or of all that begin with it, from now or after the revision `since`."""
-        return Watch(
-            self._client, await _start(EventFollower(self._client.engine(), key, prefix, since))
-        )
+        watcher = EventWatcher(self._client.engine(), key, prefix, since)
+        await _start(watcher)
+        return Watch(self._client, watcher)
 
     def lock(
-        self, name: str, *, ttl: timedelta = TTL, timeout: timedelta | None = None
+        self, name: str, *, ttl: timedelta = DEFAULT_TTL, timeout: timedelta | None = None
     ) -> AbstractAsyncContextManager[Held]:
-        """Wait for a lock, renew it during the block, and release it.  Raises LockLost if it was lost."""
+        """Wait for a lock, renew it during the block, and release it.
+
+        Raises LockTimeout if others hold it until the timeout, and at the end of the block LockLost if it was lost.
+        """
         return self.semaphore(name, 1, ttl=ttl, timeout=timeout)
 
     def semaphore(
-        self, name: str, capacity: int, *, ttl: timedelta = TTL, timeout: timedelta | None = None
+        self,
+        name: str,
+        capacity: int,
+        *,
+        ttl: timedelta = DEFAULT_TTL,
+        timeout: timedelta | None = None,
     ) -> "_AsyncGeneratorContextManager[Held]":
-        """A lock that up to `capacity` holders have at the same time."""
-        return self._hold(name, capacity, ttl, timeout, None)
+        """Like lock(), for a lock that up to `capacity` holders have at the same time."""
+        return self._hold(name, capacity, ttl, timeout, address=None)
 
     @asynccontextmanager
     async def _hold(
@@ -326,45 +393,55 @@ class Quorum(_Closing):
         timeout: timedelta | None,
         address: str | None,
     ) -> AsyncIterator[Held]:
-        await _take_turn(self._client.engine())
+        await _throttle_lock_start(self._client.engine())
         lost = asyncio.Event()
-        place = Place(self._client.engine(), lost, name, capacity, ttl, timeout, address)
-        with place.reporting():
-            async with _during(place):
-                yield Held(place, lost)
+        lock = LockItem(self._client.engine(), lost, name, capacity, ttl, timeout, address)
+        with lock.raising_if_lost():
+            async with _running(lock):
+                yield Held(lock, lost)
 
     async def leader(
         self,
         name: str,
         work: Callable[[Held], Awaitable[T]],
         *,
-        ttl: timedelta = TTL,
+        ttl: timedelta = DEFAULT_TTL,
         address: str | None = None,
     ) -> T:
-        """Call `work` whenever this process is elected, until it ends without having lost the leadership."""
+        """Call `work` whenever this process is elected, until it ends without having lost the leadership.
+
+        Returns the result of that last call, or raises its error.  Observers see the `address`.
+        """
         pid = os.getpid()
         while True:
             try:
-                async with self._hold(name, 1, ttl, None, address) as held:
+                async with self._hold(
+                    name, capacity=1, ttl=ttl, timeout=None, address=address
+                ) as held:
                     return await work(held)
             except LockLost as error:
+                # The work may have lost another lock.  And a child that it has forked is no candidate.
                 if error.name != name or os.getpid() != pid:
                     raise
                 log.warning("%s", error, exc_info=error.__cause__)
 
     async def observe(self, name: str) -> Observer:
         """Follow who leads, and the address that it has passed to leader()."""
-        return Observer(self._client, await _start(LeaderFollower(self._client.engine(), name)))
+        watcher = LeaderWatcher(self._client.engine(), name)
+        await _start(watcher)
+        return Observer(self._client, watcher)
 
-    async def once(self, key: str, *, keep: timedelta = KEEP) -> bool:
+    async def once(self, key: str, *, keep: timedelta = DEFAULT_KEEP) -> bool:
         """Return True to one caller, and False to all others until `keep` is over."""
-        return (await _start(_kv.once(self._client.engine(), key, keep))).result()
+        call = _calls.once(self._client.engine(), key, keep)
+        await _start(call)
+        return call.result()
 
     async def config(self, prefix: str, *, confirm: str | None = None) -> Config:
         """Read the keys below a prefix, and follow them.  `confirm` is a topic for quorum.wait_confirmed."""
-        return Config(
-            self._client, await _start(ConfigFollower(self._client.engine(), prefix, confirm))
-        )
+        watcher = ConfigWatcher(self._client.engine(), prefix, confirm)
+        await _start(watcher)
+        return Config(self._client, watcher)
 
     @asynccontextmanager
     async def register(
@@ -373,11 +450,13 @@ class Quorum(_Closing):
         address: str,
         *,
         healthy: Callable[[], Awaitable[bool]] | None = None,
-        ttl: timedelta = TTL,
+        ttl: timedelta = DEFAULT_TTL,
     ) -> AsyncIterator[None]:
-        """List an instance during the block, whenever it is healthy."""
-        check = None if healthy is None else partial(_check, healthy)
-        async with _during(Registration(self._client.engine(), service, address, check, ttl)):
+        """List an instance during the block, whenever it is healthy.  Another task awaits `healthy`."""
+        start_check = None if healthy is None else partial(_start_health_check, healthy)
+        async with _running(
+            Registration(self._client.engine(), service, address, start_check, ttl)
+        ):
             yield
 
     async def discover(self, service: str) -> Config:
@@ -386,7 +465,24 @@ class Quorum(_Closing):
 
     async def close(self) -> None:
         """End all background work.  A lock that is still held counts as lost, and is released when its block ends."""
-        if engine := self._client.close():
-            await _wait(engine, engine.is_quiet, FAREWELL + MOMENT)
-            while engine.is_closed and engine.activities and not engine.is_gone():
-                await _wait(engine, engine.is_quiet, MOMENT)
+        engine = self._client.close()
+        if engine is None:
+            return
+        await _wait(engine, engine.has_shut_down, CLOSE_TIMEOUT + INTERRUPT_TIMEOUT)
+        # Many keys take longer.  The engine gives them up by itself when it makes no progress.
+        while engine.is_closed and engine.activities and not engine.is_orphaned():
+            await _wait(engine, engine.has_shut_down, INTERRUPT_TIMEOUT)
+
+
+# Programs for earlier releases may import these names, although they are not in __all__.
+TTL = DEFAULT_TTL
+KEEP = DEFAULT_KEEP
+PATIENCE = DEFAULT_RETRY_TIMEOUT
+FAREWELL = CLOSE_TIMEOUT
+MOMENT = INTERRUPT_TIMEOUT
+STARTS = MAX_LOCK_STARTS_PER_ITERATION
+Place = LockItem
+Follower = Watcher
+ConfigFollower = ConfigWatcher
+EventFollower = EventWatcher
+LeaderFollower = LeaderWatcher

@@ -1,0 +1,109 @@
+"""The activities that are a request of their own, and no item of a poll: a transaction on keys, and `once`."""
+
+from collections.abc import Callable, Iterable
+from datetime import timedelta
+from typing import Generic, TypeVar
+
+from ._engine import Activity, Engine
+from ._errors import QuorumError
+from ._kv import Compare, Op, TxnResult, is_read_only, to_txn_request, to_txn_result
+from ._request import RESPONSE_TIMEOUT, AdaptiveTimeout, Request
+from ._wire import Json, encode, to_milliseconds
+
+T = TypeVar("T")
+
+WRITE_TIMEOUT = 5.0  # seconds
+
+
+class Call(Activity, Request, Generic[T]):
+    """Sends one PollRequest until it has the response, and then stops by itself.
+
+    After an attempt that may have been executed, it is sent again only if it `is_idempotent`.  The methods run in
+    the client's event loop, except for result().
+    """
+
+    def __init__(
+        self,
+        engine: Engine,
+        message: Json,
+        parse: Callable[[Json], T],
+        *,
+        is_write: bool,
+        is_idempotent: bool,
+    ) -> None:
+        super().__init__(engine)
+        self.message = message
+        self.parse = parse
+        self.is_write = is_write
+        self.is_idempotent = is_idempotent
+        self.timeout = AdaptiveTimeout(
+            minimum=WRITE_TIMEOUT if is_write else RESPONSE_TIMEOUT, maximum=80, growth=2
+        )
+        self.is_sent = False  # an attempt is in flight
+        self.maybe_executed = False  # by an attempt that has failed
+        self.response: Json = {}
+
+    def on_start(self) -> None:
+        self.engine.connections.submit(self)
+
+    def build(self, pid: int | None) -> Json:
+        self.is_sent = True
+        return self.message if pid is None else self.message | {"pid": pid}
+
+    def on_response(self, response: Json) -> None:
+        if not self.is_stopped:
+            self.response = response
+            self.set_ready()
+            self.stop()
+
+    def on_failure(self, error: QuorumError) -> None:
+        self.is_sent = False
+        # With this reason, the server has executed the request, but cannot return the result.
+        if error.maybe_executed or error.reason == "done_result_too_large":
+            self.maybe_executed = True
+        if self.maybe_executed and not self.is_idempotent:
+            self.give_up(error)
+        super().on_failure(error)
+        if not self.is_stopped:
+            self.engine.connections.submit(self)
+
+    def may_have_written(self) -> bool:
+        return self.is_write and (self.is_sent or self.maybe_executed)
+
+    def clean_up(self) -> None:
+        self.engine.connections.withdraw(self)
+        self.finish()
+
+    def result(self) -> T:
+        """Return the result of a call that is ready.  The application's thread parses it, to spare the loop."""
+        assert self.is_ready
+        return self.parse(self.response)
+
+
+def txn(
+    engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]
+) -> Call[TxnResult]:
+    """Return the call for a transaction, not yet started.  Raises TypeError for a wrong argument."""
+    request = to_txn_request(compare, success, failure)
+    is_write = not is_read_only(request)
+    # A repeated write could undo a later one of somebody else.
+    return Call(
+        engine, {"txn": request}, to_txn_result, is_write=is_write, is_idempotent=not is_write
+    )
+
+
+def once(engine: Engine, key: str, keep: timedelta) -> Call[bool]:
+    """Return the call that tells whether it is the first with this key, not yet started.
+
+    Raises TypeError, ValueError or QuorumError for a wrong argument.
+    """
+    # By this name the server recognizes a repeated attempt, and gives it the same result.
+    holder = encode("name", engine.unique_name())
+    request = {"key": encode("key", key), "holder": holder, "ttl_ms": to_milliseconds("keep", keep)}
+    return Call(
+        engine,
+        {"once": request},
+        lambda response: "first" in response,
+        is_write=True,
+        is_idempotent=True,
+    )
