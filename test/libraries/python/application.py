@@ -1,4 +1,8 @@
-"""An application for gunicorn and Celery that uses its client when it is imported, for runtimes.py."""
+"""The application that runtimes.py runs in gunicorn and Celery.
+
+It uses its clients while it is imported, and so before the server forks or loads gevent.  The variable APPLICATION
+is the prefix of its keys.  With PATCH_FIRST, it loads gevent itself, before all else.
+"""
 
 import os
 
@@ -8,6 +12,7 @@ if os.environ.get("PATCH_FIRST"):
     monkey.patch_all()
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import timedelta
 
@@ -15,14 +20,15 @@ from pg_quorum import Quorum
 
 HOUR = timedelta(hours=1)
 NAME = os.environ["APPLICATION"]
-quorum, second = Quorum(timeout=HOUR), Quorum(timeout=HOUR)
+quorum = Quorum(timeout=HOUR)
+second = Quorum(timeout=HOUR)
 flags = quorum.config(f"{NAME}/flags/")
 second.put(f"{NAME}/imported", "")
 
 
-def serve():
-    """Wait for a change of the flag, and take a lock."""
-    with suppress(RuntimeError):
+def serve() -> str:
+    """Append "+" to the flag by one client, and return it as the other sees it, under a lock."""
+    with suppress(RuntimeError):  # raised if no loop of asyncio runs, as it should be
         return f"Django would refuse its queries in {asyncio.get_running_loop()}"
     seen = flags.snapshot()
     second.put(f"{NAME}/flags/a", seen.get("a", "") + "+")
@@ -30,7 +36,8 @@ def serve():
         return flags.changed(seen)["a"]
 
 
-def web(environ, start_response):
+def web(environ: dict, start_response: Callable) -> list[bytes]:
+    """Answer any request of WSGI with the result of serve()."""
     start_response("200 OK", [])
     return [serve().encode()]
 
@@ -41,9 +48,9 @@ if NAME.startswith("celery"):
     celery = Celery(broker="memory://", broker_transport_options={"polling_interval": 0.1})
 
     @celery.task
-    def task():
+    def task() -> None:
         quorum.put(f"{NAME}/result", serve())
 
     @signals.worker_ready.connect
-    def send(**_):
+    def send_task(**_: object) -> None:
         task.delay()

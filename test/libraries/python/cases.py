@@ -1,9 +1,13 @@
-"""What only the Python library has, for t/clients/library_examples.pl.  Prints TAP."""
+"""Tests of what only the Python library has: frameworks, checks of arguments, and connection strings.
+
+t/clients/library_examples.pl runs it, with libpq's environment variables set.  It prints TAP.
+"""
 
 import asyncio
 import os
 import threading
 from collections import UserString
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from decimal import Decimal
@@ -28,39 +32,41 @@ quorum = Quorum(engine, timeout=HOUR)
 
 
 @contextmanager
-def django_cursor():
+def django_cursor() -> Iterator[object]:
+    """Give a cursor of Django in a transaction."""
     with transaction.atomic(), connection.cursor() as cursor:
         yield cursor
 
 
 @contextmanager
-def session():
+def sqlalchemy_session() -> Iterator[Session]:
+    """Give a Session in a transaction."""
     with Session(engine) as opened, opened.begin():
         yield opened
 
 
-def test_fences_of_django_and_sqlalchemy():
-    for begin in django_cursor, session, engine.begin:
+def test_fences_of_django_and_sqlalchemy() -> None:
+    for begin in django_cursor, sqlalchemy_session, engine.begin:
         with quorum.lock("a", ttl=HOUR) as held, begin() as target:
             held.fence(target)
         with raises(LockLost, "no longer held"), begin() as target:
             held.fence(target)
 
 
-def test_a_fence_leaves_a_cursor_its_rows():
+def test_a_fence_leaves_a_cursor_its_rows() -> None:
     with quorum.lock("a", ttl=HOUR) as held, django_cursor() as cursor:
         cursor.execute("SELECT 'mine'")
         held.fence(cursor)
         assert cursor.fetchall() == [("mine",)]
 
 
-def test_the_mock_of_a_fence_can_be_awaited():
+def test_the_mock_of_a_fence_can_be_awaited() -> None:
     held = create_autospec(aio.Held, instance=True)
     asyncio.run(held.fence("connection"))
     held.fence.assert_awaited_once()
 
 
-def test_an_earlier_error_in_a_pipeline_is_no_loss():
+def test_an_earlier_error_in_a_pipeline_is_no_loss() -> None:
     with (
         quorum.lock("a", ttl=HOUR) as held,
         raises(psycopg.errors.SerializationFailure, "serialization_failure"),
@@ -70,19 +76,19 @@ def test_an_earlier_error_in_a_pipeline_is_no_loss():
             held.fence(piped)
 
 
-def test_nor_is_the_refusal_of_another_token():
+def test_the_refusal_of_another_token_in_a_pipeline_is_no_loss() -> None:
     with quorum.lock("a", ttl=HOUR) as held, raises(psycopg.Error, "token", reason="stale_token"):
         with psycopg.connect() as piped, piped.pipeline():
             piped.execute("SELECT quorum.assert_token('other', 1) FROM pg_sleep(0.2)")
             held.fence(piped)
 
 
-def test_a_constraint_is_no_reason():
+def test_a_constraint_is_no_reason() -> None:
     with raises(psycopg.errors.CheckViolation, "cardinal", reason=None), psycopg.connect() as plain:
         plain.execute("SELECT (-1)::information_schema.cardinal_number")
 
 
-def test_the_engine_gets_its_connections_back_unchanged():
+def test_the_engine_gets_its_connections_back_unchanged() -> None:
     quorum.once("b")
     with raises(QuorumError, "must not be empty", reason="empty_key"):
         quorum.once("")
@@ -91,18 +97,18 @@ def test_the_engine_gets_its_connections_back_unchanged():
         assert not lent.connection.driver_connection.autocommit
 
 
-def test_an_error_of_the_work_ends_the_leader_and_frees_the_lock():
+def test_an_error_of_the_work_ends_the_leader_and_frees_the_lock() -> None:
     with raises(ZeroDivisionError, "zero"):
         quorum.leader("c", lambda held: 1 / 0, ttl=HOUR)
     assert quorum.leader("c", lambda held: "result", ttl=HOUR) == "result"
 
 
-def test_a_loss_that_only_the_release_finds():
+def test_a_loss_that_only_the_release_finds() -> None:
     with raises(LockLost, "revoked"), quorum.lock("d", ttl=HOUR), django_cursor() as cursor:
         cursor.execute("SELECT quorum.lease_revoke(holder) FROM quorum.locks WHERE name = 'd'")
 
 
-def test_wrong_arguments():
+def test_wrong_arguments() -> None:
     with raises(TypeError, "timedelta"), quorum.lock("e", ttl=15000):
         pass
     with raises(ValueError, "slash"):
@@ -111,18 +117,19 @@ def test_wrong_arguments():
         Quorum([])
     with raises(TypeError, "not int"):
         Quorum(5432)
-    for name, call, *arguments in (
-        ("mod_revision", quorum.cas, "p", "old", "new"),
-        ("value", quorum.put, "p", 5),
-        ("key", quorum.get, 5),
-        ("service", quorum.discover, ["a"]),
-        ("success", quorum.txn, [], op_put("p", "")),
-    ):
-        with raises(TypeError, f"{name} must be"):
-            call(*arguments)
+    with raises(TypeError, "mod_revision must be"):
+        quorum.cas("p", "old", "new")
+    with raises(TypeError, "value must be"):
+        quorum.put("p", 5)
+    with raises(TypeError, "key must be"):
+        quorum.get(5)
+    with raises(TypeError, "service must be"):
+        quorum.discover(["a"])
+    with raises(TypeError, "success must be"):
+        quorum.txn([], op_put("p", ""))
 
 
-def test_arguments_that_release_1_1_took():
+def test_arguments_that_release_1_1_took() -> None:
     for capacity in "2", " 2\n", 2.0, Decimal(2):
         with quorum.semaphore("g", capacity, ttl=HOUR), quorum.semaphore("g", 2, ttl=HOUR):
             with raises(LockTimeout), quorum.semaphore("g", capacity, timeout=timedelta(seconds=1)):
@@ -136,14 +143,14 @@ def test_arguments_that_release_1_1_took():
         assert client.once("wrapped")
 
 
-def test_connection_strings_of_libpq():
+def test_connection_strings_of_libpq() -> None:
     os.environ.pop("PGAPPNAME", None)
     text = os.path.expandvars(
         "host=$PGHOST,$PGHOST port=$PGPORT dbname = 'postgres' password='a \\'b' "
     )
     text += "connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
 
-    def named():
+    def library_backends():
         with psycopg.connect() as plain:
             return set(
                 plain.execute(
@@ -153,18 +160,21 @@ def test_connection_strings_of_libpq():
 
     async def with_asyncpg():
         async with aio.Quorum(text, timeout=HOUR) as client, await client.observe("p"):
-            return named()
+            return library_backends()
 
     with Quorum(text, timeout=HOUR) as client, client.observe("p"):
-        first = named()
-    assert first and asyncio.run(with_asyncpg()) - first
+        psycopg_backends = library_backends()
+    asyncpg_backends = asyncio.run(with_asyncpg()) - psycopg_backends
+    assert psycopg_backends
+    assert asyncpg_backends
     for kind in Quorum, aio.Quorum:
         with raises(ValueError, "connection string"):
             kind("password='open")
 
 
-def test_close_ends_waits_and_holds():
-    client, errors = Quorum(timeout=HOUR), []
+def test_close_ends_waits_and_holds() -> None:
+    client = Quorum(timeout=HOUR)
+    errors = []
 
     def wait():
         with raises(QuorumError, "closed"), client.lock("f", ttl=HOUR):

@@ -1,6 +1,7 @@
-"""The library in child processes, servers and event loops, for t/clients/python_runtimes.pl.  Prints TAP.
+"""Tests of the library in child processes, servers and event loops, and under interrupts and cancellations.
 
-All TTLs outlast the test, so what is not removed stays.
+t/clients/python_runtimes.pl runs it, with libpq's environment variables set.  It prints TAP.
+All TTLs outlast the test, so a key that is gone was removed by the library, and has not expired.
 """
 
 import asyncio
@@ -16,9 +17,11 @@ import threading
 import time
 import traceback
 import tracemalloc
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from datetime import timedelta
 from http.client import HTTPConnection
+from typing import Any
 
 import anyio
 import asyncpg
@@ -35,44 +38,52 @@ quorum = Quorum(timeout=HOUR)
 admin = psycopg.connect(autocommit=True)
 
 
-def sql(text, *args):
+def sql(text: str, *args: object) -> Any:
+    """Run a query without the library, and return its first value."""
     return admin.execute(text, args).fetchone()[0]
 
 
-def count(prefix):
+def count_keys(prefix: str) -> int:
+    """Return the number of keys below a prefix.  A lock has one for each holder and waiter."""
     return sql("SELECT quorum.count(%s::text, prefix => true)", prefix)
 
 
-def named(name):
+def url_named(name: str) -> str:
+    """Return a URL whose connections have this application_name."""
     return f"postgresql://?application_name={name}"
 
 
-def connections(name):
+def count_connections(name: str) -> int:
+    """Return the number of connections with this application_name."""
     return sql("SELECT count(*) FROM pg_stat_activity WHERE application_name = %s", name)
 
 
 @contextmanager
-def child(work):
-    """The child works after the block."""
+def forked_child(work: Callable[[], object]) -> Iterator[None]:
+    """Fork before the block, let the child call `work` after the block, and assert that it succeeds."""
     ours, theirs = socket.socketpair()
-    if (pid := os.fork()) == 0:
+    pid = os.fork()
+    if pid == 0:
         try:
             ours.close()
-            theirs.recv(1)
+            theirs.recv(1)  # returns when the parent closes its end
             work()
             os._exit(0)
-        finally:
+        finally:  # reached only by an exception
             traceback.print_exc(file=sys.stdout)
             sys.stdout.flush()
             os._exit(1)
     with ours, theirs:
         yield
-    assert os.waitpid(pid, 0)[1] == 0
+    _, status = os.waitpid(pid, 0)
+    assert status == 0
 
 
 @contextmanager
-def process(*arguments, fds=(), **variables):
-    command, folder = [sys.executable, *arguments], os.path.dirname(__file__)
+def python_process(*arguments: str, fds: Sequence[int] = (), **variables: str) -> Iterator[None]:
+    """Run Python with these arguments and environment variables during the block, and end it by SIGTERM."""
+    command = [sys.executable, *arguments]
+    folder = os.path.dirname(__file__)
     with subprocess.Popen(
         command, cwd=folder, env=os.environ | variables, pass_fds=fds, stdout=sys.stderr
     ) as running:
@@ -82,15 +93,13 @@ def process(*arguments, fds=(), **variables):
             running.terminate()
 
 
-def test_keys():
+def test_keys() -> None:
     odd = "é'\0\udcff"
     revision = quorum.put(f"k/{odd}", odd)
     assert quorum.get(f"k/{odd}") == pg_quorum.KeyValue(f"k/{odd}", odd, revision, revision, 1, 0)
-    assert [quorum.cas("k/a", 0, ""), quorum.cas("k/a", 0, "x"), quorum.get("k/a").value] == [
-        True,
-        False,
-        "",
-    ]
+    assert quorum.cas("k/a", 0, "") is True
+    assert quorum.cas("k/a", 0, "x") is False
+    assert quorum.get("k/a").value == ""
     conditions = [
         pg_quorum.if_exists("k/a"),
         pg_quorum.if_absent("k/b"),
@@ -98,18 +107,16 @@ def test_keys():
     ]
     result = quorum.txn(conditions, [op_put("k0", "x"), pg_quorum.op_get("k/", prefix=True)])
     assert [kv.key for kv in result.responses[1].kvs] == ["k/a", f"k/{odd}"]
-    assert [quorum.delete("k/", prefix=True), quorum.delete("k0"), quorum.get("k/a")] == [
-        2,
-        1,
-        None,
-    ]
+    assert quorum.delete("k/", prefix=True) == 2
+    assert quorum.delete("k0") == 1
+    assert quorum.get("k/a") is None
     with raises(TypeError, "not int"):
         quorum.put("k", 1)
     with raises(QuorumError, reason="request_too_large"):
         quorum.put("k", "x" * 2_000_000)
 
 
-def test_a_watch_waits_for_its_reader_and_leaves_no_gap():
+def test_a_watch_waits_for_its_reader_and_leaves_no_gap() -> None:
     with quorum.watch("w/", prefix=True) as watch:
         expected = []
         for _ in range(15):
@@ -128,25 +135,26 @@ def test_a_watch_waits_for_its_reader_and_leaves_no_gap():
         assert config == {str(i): "x" * 700 for i in range(100)}
 
 
-def test_snapshots_never_change():
-    draw, states = random.Random(1), [(Snapshot({}, 0), {})]
+def test_snapshots_never_change() -> None:
+    draw = random.Random(1)
+    states = [(Snapshot({}, 0), {})]  # each snapshot with a dict that has the same contents
     for revision in range(200):
         snapshot, model = draw.choice(states[-3:])
         changes = {
             str(draw.randrange(300)): draw.choice([None, "a", "b"])
             for _ in range(draw.choice([1, 30]))
         }
-        states.append(
-            (snapshot._with(changes, revision), {k: v for k, v in (model | changes).items() if v})
-        )
-        assert (states[-1][0] == snapshot) == (states[-1][1] == model)
+        new_snapshot = snapshot._with(changes, revision)
+        new_model = {key: value for key, value in (model | changes).items() if value is not None}
+        assert (new_snapshot == snapshot) == (new_model == model)
+        states.append((new_snapshot, new_model))
     for snapshot, model in states:
         assert list(snapshot.items()) == sorted(model.items()) and len(snapshot) == len(model)
     assert pickle.loads(pickle.dumps(snapshot)) == snapshot == model
 
 
-def test_a_change_copies_little_of_a_large_snapshot():
-    def cost(size):
+def test_a_change_copies_little_of_a_large_snapshot() -> None:
+    def bytes_per_copy(size):
         snapshot = Snapshot(dict.fromkeys(map(str, range(size)), ""), 0)
         tracemalloc.start()
         copies = [snapshot._with({str(i): "x"}, 1) for i in range(100)]
@@ -154,11 +162,12 @@ def test_a_change_copies_little_of_a_large_snapshot():
         tracemalloc.stop()
         return used / len(copies)
 
-    assert cost(100_000) < 2 * cost(100)
+    assert bytes_per_copy(100_000) < 2 * bytes_per_copy(100)
 
 
-def test_close_leaves_nothing_but_a_lock_whose_work_runs():
-    leases, client = sql("SELECT count(*) FROM quorum.leases"), Quorum(named("close"), timeout=HOUR)
+def test_close_leaves_nothing_but_a_lock_whose_work_runs() -> None:
+    leases = sql("SELECT count(*) FROM quorum.leases")
+    client = Quorum(url_named("close"), timeout=HOUR)
     client.config("c/flags/", confirm="c/seen")
     with (
         raises(LockLost, "closed"),
@@ -167,15 +176,19 @@ def test_close_leaves_nothing_but_a_lock_whose_work_runs():
     ):
         with raises(LockTimeout), client.lock("c/lock", ttl=HOUR, timeout=timedelta(seconds=0.1)):
             pass
-        assert count("c/seen/") == count("services/c/") == 1
+        assert count_keys("c/seen/") == count_keys("services/c/") == 1
         client.close()
-        eventually(lambda: count("c/") + count("services/c/") == count("c/lock/") == 1)
+        eventually(
+            lambda: count_keys("c/") + count_keys("services/c/") == count_keys("c/lock/") == 1
+        )
     eventually(
-        lambda: sql("SELECT count(*) FROM quorum.leases") <= leases and not connections("close")
+        lambda: (
+            sql("SELECT count(*) FROM quorum.leases") <= leases and not count_connections("close")
+        )
     )
 
 
-def test_a_child_follows_the_store_and_leaves_the_parent_alone():
+def test_a_child_follows_the_store_and_leaves_the_parent_alone() -> None:
     def check(client):
         def lead(held):
             def work():
@@ -190,16 +203,18 @@ def test_a_child_follows_the_store_and_leaves_the_parent_alone():
                 eventually(lambda: flags["a"] == "child")
                 client.close()
 
-            with child(work):
+            with forked_child(work):
                 client.put("f/flags/a", "new")
-            eventually(lambda: flags["a"] == "child" and count("f/seen/") == 1)
+            eventually(lambda: flags["a"] == "child" and count_keys("f/seen/") == 1)
             assert sql("SELECT quorum.assert_token('f/lock', %s)", held.token)
 
-        flags, watch = client.config("f/flags/", confirm="f/seen"), client.watch("f/flags/a")
+        flags = client.config("f/flags/", confirm="f/seen")
+        watch = client.watch("f/flags/a")
         observer = client.observe("f/lock")
         client.leader("f/lock", lead, ttl=HOUR, address="here")
 
     def count_by(client, prefix):
+        """Like count_keys(), but for the child, which must not use the parent's connection."""
         return len(client.txn([], [pg_quorum.op_get(prefix, prefix=True)]).responses[0].kvs)
 
     with ConnectionPool(min_size=1, max_size=3, open=True) as pool:
@@ -208,16 +223,17 @@ def test_a_child_follows_the_store_and_leaves_the_parent_alone():
                 check(client)
 
 
-def test_asyncio_goes_on_in_another_loop_and_in_a_child():
+def test_asyncio_goes_on_in_another_loop_and_in_a_child() -> None:
     async def change(value):
         await client.put("l/a", value)
-        while (seen := flags.snapshot()).get("a") != value:
-            await flags.changed(seen)
+        seen = flags.snapshot()
+        while seen.get("a") != value:
+            seen = await flags.changed(seen)
 
     async def parent():
         async with client, client.lock("l-lock", ttl=HOUR):
             await change("second loop")
-            with child(lambda: asyncio.run(change("child"))):
+            with forked_child(lambda: asyncio.run(change("child"))):
                 pass
             await change("parent")
 
@@ -226,7 +242,7 @@ def test_asyncio_goes_on_in_another_loop_and_in_a_child():
     asyncio.run(parent())
 
 
-def test_a_blocked_loop_fails_no_write():
+def test_a_blocked_loop_fails_no_write() -> None:
     async def main():
         async with aio.Quorum(timeout=HOUR) as client:
             await client.get("b")
@@ -235,13 +251,13 @@ def test_a_blocked_loop_fails_no_write():
                 getattr(call, "is_sent", False) for call in client._client.engine().activities
             ):
                 await asyncio.sleep(0)
-            time.sleep(5.5)
+            time.sleep(5.5)  # longer than the timeout of a write
             assert await put == (await client.get("b")).mod_revision
 
     asyncio.run(main())
 
 
-def test_nor_does_it_make_close_give_up():
+def test_a_blocked_loop_does_not_make_close_give_up() -> None:
     async def wait(client):
         with raises(QuorumError, "closed"):
             async with client.lock("n", ttl=HOUR):
@@ -250,16 +266,17 @@ def test_nor_does_it_make_close_give_up():
     async def main():
         async with aio.Quorum(timeout=HOUR) as client:
             waiters = asyncio.gather(*(wait(client) for _ in range(250)))
-            await asyncio.to_thread(eventually, lambda: count("n/") == 251)
+            await asyncio.to_thread(eventually, lambda: count_keys("n/") == 251)
+            # Block the loop for longer than the timeout of close(), as soon as that has begun.
             asyncio.get_running_loop().call_later(0, time.sleep, 5.5)
         await waiters
 
     with quorum.lock("n", ttl=HOUR):
         asyncio.run(main())
-        eventually(lambda: count("n/") == 1)
+        eventually(lambda: count_keys("n/") == 1)
 
 
-def test_a_pool_that_the_caller_has_exhausted():
+def test_a_pool_that_the_caller_has_exhausted() -> None:
     async def main():
         async with (
             asyncpg.create_pool(min_size=1, max_size=1) as pool,
@@ -267,17 +284,17 @@ def test_a_pool_that_the_caller_has_exhausted():
             pool.acquire(),
         ):
             async with client.lock("p", ttl=HOUR):
-                assert count("p/") == 1
+                assert count_keys("p/") == 1
 
     asyncio.run(main())
     engine = sqlalchemy.create_engine("postgresql+psycopg://", pool_size=1, max_overflow=0)
     with ConnectionPool(min_size=1, open=True) as pool, pool.connection(), engine.connect():
         for database in pool, engine:
             with Quorum(database) as client, client.lock("p", ttl=HOUR):
-                assert count("p/") == 1
+                assert count_keys("p/") == 1
 
 
-def test_a_url_whose_first_host_is_silent():
+def test_a_url_whose_first_host_is_silent() -> None:
     async def main():
         async with aio.Quorum(url, timeout=HOUR) as client:
             return await client.get("u")
@@ -288,64 +305,81 @@ def test_a_url_whose_first_host_is_silent():
             assert client.put("u", "") == asyncio.run(main()).mod_revision
 
 
-def test_gunicorn():
-    ways = [
+def test_gunicorn() -> None:
+    # Whether the application loads gevent itself, and the options of gunicorn
+    setups = [
         ("", "--preload"),
         ("", "-kgevent"),
         ("", "--preload -kgevent"),
         ("yes", "--preload -kgevent"),
     ]
-    for number, (patch, options) in enumerate(ways):
+    for number, (patch, options) in enumerate(setups):
         with socket.create_server(("127.0.0.1", 0)) as listener:
             fd = listener.fileno()
             arguments = f"-m gunicorn {options} -t 0 --no-control-socket -b fd://{fd} application:web".split()
-            with process(*arguments, fds=[fd], APPLICATION=f"gunicorn{number}", PATCH_FIRST=patch):
+            with python_process(
+                *arguments, fds=[fd], APPLICATION=f"gunicorn{number}", PATCH_FIRST=patch
+            ):
                 web = HTTPConnection(*listener.getsockname(), timeout=180)
                 listener.close()
                 for expected in b"+", b"++":
                     web.request("GET", "/", headers={"Connection": "close"})
-                    assert (page := web.getresponse().read()) == expected, (patch, options, page)
+                    page = web.getresponse().read()
+                    assert page == expected, (patch, options, page)
 
 
-def test_celery():
+def test_celery() -> None:
     for pool in "prefork", "gevent":
         arguments = f"-m celery -q -A application worker -c 1 -P {pool} --without-mingle --without-gossip".split()
-        with process(*arguments, APPLICATION=f"celery-{pool}"):
+        with python_process(*arguments, APPLICATION=f"celery-{pool}"):
             assert eventually(lambda pool=pool: quorum.get(f"celery-{pool}/result")).value == "+"
 
 
-def test_an_interrupt_at_any_line_frees_the_lock():
+def test_an_interrupt_at_any_line_frees_the_lock() -> None:
     def trace(frame, event, _):
-        if event == "line" and next(lines) == 0:
-            raise KeyboardInterrupt
-        return (
-            trace if frame.f_globals["__name__"].startswith(("pg_quorum", "contextlib")) else None
-        )
+        """Raise before the line with the number `target`, among those that the library and contextlib execute."""
+        nonlocal executed_lines
+        if event == "line":
+            if executed_lines == target:
+                raise KeyboardInterrupt  # which also ends the tracing
+            executed_lines += 1
+        is_traced = frame.f_globals["__name__"].startswith(("pg_quorum", "contextlib"))
+        return trace if is_traced else None
 
-    for target in itertools.count(0, 1 if SOAK else 3):
-        lines = itertools.count(-target)
+    def is_freed():
+        if count_keys("i/") == 0:
+            return True
+        # After an interrupt inside of contextlib, only the end of the generator releases the lock.
+        gc.collect()
+        return False
+
+    # Move the interrupt on, until a whole acquisition and release have fewer lines.
+    target = 0
+    while True:
+        executed_lines = 0
         with suppress(KeyboardInterrupt):
             sys.settrace(trace)
             with quorum.lock("i", ttl=HOUR):
                 pass
             sys.settrace(None)
             break
-        eventually(lambda: not count("i/") or gc.collect() < 0)
+        eventually(is_freed)
+        target += 1 if SOAK else 3
     assert target > 100
 
 
-def test_a_standby_that_gets_sigterm_leaves():
+def test_a_standby_that_gets_sigterm_leaves() -> None:
     program = """import datetime, signal, sys, pg_quorum
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 with pg_quorum.Quorum() as quorum:
     quorum.leader("s", print, ttl=datetime.timedelta(hours=1))"""
     with quorum.lock("s", ttl=HOUR):
-        with process("-c", program):
-            eventually(lambda: count("s/") == 2)
-        eventually(lambda: count("s/") == 1)
+        with python_process("-c", program):
+            eventually(lambda: count_keys("s/") == 2)
+        eventually(lambda: count_keys("s/") == 1)
 
 
-def test_any_cancellation_leaves_nothing():
+def test_any_cancellation_leaves_nothing() -> None:
     async def use(client, scope):
         with scope:
             async with client.register("x", "here", ttl=HOUR), client.lock("x", ttl=HOUR):
@@ -364,50 +398,58 @@ def test_any_cancellation_leaves_nothing():
                     ):
                         victim.cancel()
                 await asyncio.wait(tasks)
-                assert all(task.cancelled() or not task.result() for task in tasks)
-            await asyncio.to_thread(eventually, lambda: count("x/") + count("services/x/") == 0)
+                for task in tasks:
+                    assert task.cancelled() or task.exception() is None, task
+            await asyncio.to_thread(
+                eventually, lambda: count_keys("x/") + count_keys("services/x/") == 0
+            )
 
     asyncio.run(main())
 
 
-def test_many_waiters_share_three_connections_and_keep_their_order():
+def test_many_waiters_share_three_connections_and_keep_their_order() -> None:
     async def wait(client, number):
         async with client.lock("m", ttl=HOUR):
             served.append(number)
 
     async def main():
-        async with aio.Quorum(named("many"), timeout=HOUR) as client:
+        async with aio.Quorum(url_named("many"), timeout=HOUR) as client:
             async with client.lock("m", ttl=HOUR):
                 waiters = asyncio.gather(*(wait(client, number) for number in range(size)))
                 await asyncio.gather(*(client.get("m") for _ in range(50)))
                 await asyncio.to_thread(
-                    eventually, lambda: count("m/") == size + 1 and connections("many") <= 3
+                    eventually,
+                    lambda: count_keys("m/") == size + 1 and count_connections("many") <= 3,
                 )
             await waiters
 
-    size, served = 10_000 if SOAK else 250, []
+    size = 10_000 if SOAK else 250
+    served = []
     asyncio.run(main())
     assert served == list(range(size))
 
 
-def test_a_crowd_starts_over_several_turns_of_the_event_loop():
+def test_many_waiters_start_over_several_iterations_of_the_event_loop() -> None:
     async def start(client):
+        """End at once when the library gets to this lock, because its TTL is wrong."""
         with raises(TypeError, "timedelta"):
             async with client.lock("turns", ttl=None):
                 pass
 
     async def main():
         async with aio.Quorum() as client:
-            crowd = [asyncio.create_task(start(client)) for _ in range(300)]
+            tasks = [asyncio.create_task(start(client)) for _ in range(300)]
             await asyncio.sleep(0)
-            assert sum(task.done() for task in crowd) == 100
-            await asyncio.gather(*crowd)
+            assert sum(task.done() for task in tasks) == 100
+            await asyncio.gather(*tasks)
 
     asyncio.run(main())
 
 
-def test_a_renewal_does_not_depend_on_the_polls_for_a_crowd():
+def test_a_renewal_does_not_depend_on_a_large_poll() -> None:
     class Stuck(asyncpg.Connection):
+        """Holds up each large poll until the holder has been renewed."""
+
         async def fetch(self, statement, request, *rest):
             if not renewed.is_set() and request.count('"id"') > 100:
                 await renewed.wait()
@@ -419,21 +461,25 @@ def test_a_renewal_does_not_depend_on_the_polls_for_a_crowd():
         async with client.lock("stuck", ttl=HOUR):
             pass
 
+    def is_renewed(held):
+        held.check()
+        return renewed.is_set()
+
     async def main():
         async with (
             asyncpg.create_pool(min_size=0, connection_class=Stuck) as pool,
             aio.Quorum(pool) as client,
         ):
             async with client.lock("stuck", ttl=timedelta(seconds=40)) as held:
-                crowd = asyncio.gather(*(wait(client) for _ in range(101)))
-                await asyncio.to_thread(eventually, lambda: held.check() or renewed.is_set())
-            await crowd
+                waiters = asyncio.gather(*(wait(client) for _ in range(101)))
+                await asyncio.to_thread(eventually, lambda: is_renewed(held))
+            await waiters
 
     renewed = asyncio.Event()
     asyncio.run(main())
 
 
-def test_an_idle_client_has_no_connection_and_no_thread():
+def test_an_idle_client_has_no_connection_and_no_thread() -> None:
     assert quorum.get("none") is None
     eventually(lambda: all(thread.name != "pg_quorum" for thread in threading.enumerate()))
     assert quorum.get("none") is None

@@ -1,14 +1,19 @@
-"""The Python library with psycopg, under the control of a test.  ../README.md has the commands."""
+"""A worker with psycopg: it turns a test's commands into calls of the Python library.
 
+The section "Workers" of ../README.md describes the arguments, the commands and the output.  A command that starts a
+job is the function of the same name here, which gets the job's name and the other words.  Each job has a thread.
+"""
+
+# gevent must patch the standard library before the other imports.
 # ruff: noqa: E402
 import os
 import sys
 
-way, *members = sys.argv[1:]
+mode, *urls = sys.argv[1:]
 options = os.environ.get("WORKER_OPTIONS", "").split()
-if way == "options":
+if mode == "options":
     print("gevent fork")
-    if members == ["pool"]:
+    if urls == ["pool"]:
         print(
             "autocommit",
             "dict_row",
@@ -27,24 +32,30 @@ if "gevent" in options:
 
 import threading
 import traceback
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from time import monotonic
 
 import psycopg
 from pg_quorum import (
+    Config,
+    Held,
     HistoryLost,
     LockLost,
     LockTimeout,
+    Observer,
     Quorum,
     QuorumError,
+    Snapshot,
+    Watch,
     if_value,
     op_get,
     op_put,
 )
 from psycopg_pool import ConnectionPool, NullConnectionPool
 
-ARGUMENTS = {
+CONNECT_ARGUMENTS = {
     "autocommit": {"autocommit": True},
     "dict_row": {"row_factory": psycopg.rows.dict_row},
     "ClientCursor": {"cursor_factory": psycopg.ClientCursor},
@@ -56,22 +67,26 @@ ARGUMENTS = {
 
 
 class Cancelled(BaseException):
-    pass
+    """Thrown into the greenlet of a job to cancel it."""
 
 
-def configure(connection):
+def configure(connection: psycopg.Connection) -> None:
+    """Apply the options that are no arguments of connect()."""
     connection.read_only = "read_only" in options
     if "loaders" in options:
         connection.adapters.register_loader("text", psycopg.types.string.ByteaLoader)
 
 
-def open_pool():
+def open_pool() -> ConnectionPool:
+    """Return a pool for the first URL, with the options."""
     is_null = "NullConnectionPool" in options
-    return (NullConnectionPool if is_null else ConnectionPool)(
-        members[0],
-        kwargs={
-            name: value for option in options for name, value in ARGUMENTS.get(option, {}).items()
-        },
+    pool_class = NullConnectionPool if is_null else ConnectionPool
+    connect_arguments = {}
+    for option in options:
+        connect_arguments |= CONNECT_ARGUMENTS.get(option, {})
+    return pool_class(
+        urls[0],
+        kwargs=connect_arguments,
         min_size=0 if is_null else 1,
         max_size=1 if "one_connection" in options else 20,
         configure=configure,
@@ -80,102 +95,122 @@ def open_pool():
     )
 
 
-database = open_pool() if way == "pool" else members
+database = open_pool() if mode == "pool" else urls
 quorum = Quorum(database, timeout=timedelta(minutes=5))
-ends, holds, configs, greenlets, sick, threads = {}, {}, {}, {}, set(), []
-output = threading.Lock()
+
+# By the name of the job
+ends: dict[str, threading.Event] = {}  # set by the command `end`
+holds: dict[str, Held] = {}
+configs: dict[str, Config] = {}
+greenlets = {}  # of the jobs that can be cancelled
+sick_jobs: set[str] = set()
+
+output_lock = threading.Lock()
 
 
-def say(*words):
-    with output:
+def seconds(text: str) -> timedelta:
+    return timedelta(seconds=int(text))
+
+
+def say(*words: object) -> None:
+    """Print a line for the test."""
+    with output_lock:
         print(*words, flush=True)
 
 
-def work(job, held):
+def report_signal(job: str, held: Held) -> None:
+    held.lost.wait()
+    say(job, "signal", held.token)
+
+
+def work(job: str, held: Held) -> None:
+    """Report steps of work under a lock until the job is ended.  Raises LockLost if it must stop."""
     holds[job] = held
     say(job, "held", held.token)
-    threading.Thread(target=lambda: held.lost.wait() and say(job, "signal", held.token)).start()
+    threading.Thread(target=report_signal, args=(job, held)).start()
     if job.startswith("quiet"):
         held.lost.wait()
     while not ends[job].is_set():
-        now = monotonic()
+        now = monotonic()  # before the check, so that this time is before the deadline
         held.check()
         say(job, "work", held.token, now)
         ends[job].wait(0.2)
 
 
-def lock(job, name, capacity, ttl, timeout=None):
-    times = {
-        "ttl": timedelta(seconds=int(ttl)),
-        "timeout": timeout and timedelta(seconds=int(timeout)),
-    }
-    with (
-        quorum.lock(name, **times)
-        if capacity == "1"
-        else quorum.semaphore(name, int(capacity), **times) as held
-    ):
+def lock(job: str, name: str, capacity: str, ttl: str, timeout: str | None = None) -> None:
+    times = {"ttl": seconds(ttl), "timeout": None if timeout is None else seconds(timeout)}
+    if capacity == "1":
+        acquisition = quorum.lock(name, **times)
+    else:
+        acquisition = quorum.semaphore(name, int(capacity), **times)
+    with acquisition as held:
         work(job, held)
 
 
-def lead(job, name, ttl, address=None):
-    quorum.leader(
-        name, lambda held: work(job, held), ttl=timedelta(seconds=int(ttl)), address=address
-    )
+def lead(job: str, name: str, ttl: str, address: str | None = None) -> None:
+    quorum.leader(name, lambda held: work(job, held), ttl=seconds(ttl), address=address)
 
 
-def fence(job, other, how):
+def fence(job: str, holder_job: str, how: str) -> None:
     with psycopg.connect(
-        members[-1], autocommit=how == "outside", prepare_threshold=None
+        urls[-1], autocommit=how == "outside", prepare_threshold=None
     ) as connection:
         if how != "outside":
             connection.execute("INSERT INTO fenced VALUES (%s)", [job])
-        holds[other].fence(connection)
+        holds[holder_job].fence(connection)
         say(job, "fenced")
         if how == "pause":
             ends[job].wait()
 
 
-def once(job, key):
-    say(job, "first" if quorum.once(key) else "later")
+def once(job: str, key: str) -> None:
+    is_first = quorum.once(key)
+    say(job, "first" if is_first else "later")
 
 
-def probe(job, key, timeout, *urls):
-    with Quorum(urls, timeout=timedelta(seconds=int(timeout))) as client:
+def probe(job: str, key: str, timeout: str, *probed_urls: str) -> None:
+    with Quorum(probed_urls, timeout=seconds(timeout)) as client:
         client.once(key)
 
 
-def get(job, key):
+def get(job: str, key: str) -> None:
     found = quorum.get(key)
-    say(job, "result", *((found.value, found.mod_revision) if found else "-"))
+    if found is None:
+        say(job, "result", "-")
+    else:
+        say(job, "result", found.value, found.mod_revision)
 
 
-def put(job, key, value):
-    say(job, "result", quorum.put(key, value))
+def put(job: str, key: str, value: str) -> None:
+    revision = quorum.put(key, value)
+    say(job, "result", revision)
 
 
-def delete(job, key):
-    say(job, "result", quorum.delete(key))
+def delete(job: str, key: str) -> None:
+    deleted = quorum.delete(key)
+    say(job, "result", deleted)
 
 
-def cas(job, key, mod_revision, value):
-    say(job, "result", int(quorum.cas(key, int(mod_revision), value)))
+def cas(job: str, key: str, mod_revision: str, value: str) -> None:
+    has_written = quorum.cas(key, int(mod_revision), value)
+    say(job, "result", int(has_written))
 
 
-def txn(job, key, old, new, other):
+def txn(job: str, key: str, old: str, new: str, other: str) -> None:
     result = quorum.txn(
         [if_value(key, "=", old)], [op_put(key, new), op_put(other, new)], [op_get(key)]
     )
     found = result.responses[0].kvs
-    say(
-        job,
-        "result",
-        int(result.succeeded),
-        result.revision if result.succeeded else found[0].value if found else "-",
-    )
+    if result.succeeded:
+        say(job, "result", 1, result.revision)
+    else:
+        say(job, "result", 0, found[0].value if found else "-")
 
 
 @contextmanager
-def closed_at_end(job, view):
+def closed_at_end(job: str, view: Watch | Observer | Config) -> Iterator[None]:
+    """Close the view when the job is ended, and suppress the error that this causes in the block."""
+
     def close():
         ends[job].wait()
         view.close()
@@ -188,7 +223,7 @@ def closed_at_end(job, view):
             raise
 
 
-def watch(job, prefix, revision):
+def watch(job: str, prefix: str, revision: str) -> None:
     with quorum.watch(prefix, prefix=True, since=int(revision)) as events:
         with closed_at_end(job, events):
             for event in events:
@@ -201,17 +236,22 @@ def watch(job, prefix, revision):
                 )
 
 
-def observe(job, name):
+def observe(job: str, name: str) -> None:
     with quorum.observe(name) as observer:
         seen = observer.current()
         with closed_at_end(job, observer):
             while True:
-                say(job, "leader", *((seen.token, seen.address) if seen else "-"))
+                if seen is None:
+                    say(job, "leader", "-")
+                else:
+                    say(job, "leader", seen.token, seen.address)
                 seen = observer.changed(seen)
 
 
-def show(job, config, words):
-    with config as configs[job]:
+def report_snapshots(job: str, config: Config, words: Callable[[Snapshot], Iterable[str]]) -> None:
+    """Print each snapshot of a configuration until the job is ended.  `words` gives its items."""
+    configs[job] = config
+    with config:
         seen = config.snapshot()
         with closed_at_end(job, config):
             while True:
@@ -219,27 +259,28 @@ def show(job, config, words):
                 seen = config.changed(seen)
 
 
-def config(job, prefix, topic=None):
-    show(job, quorum.config(prefix, confirm=topic), lambda seen: map("=".join, seen.items()))
+def config(job: str, prefix: str, topic: str | None = None) -> None:
+    report_snapshots(
+        job, quorum.config(prefix, confirm=topic), lambda seen: map("=".join, seen.items())
+    )
 
 
-def discover(job, service):
-    show(job, quorum.discover(service), lambda seen: seen.values())
+def discover(job: str, service: str) -> None:
+    report_snapshots(job, quorum.discover(service), lambda seen: seen.values())
 
 
-def age(job, other):
-    say(job, "age", configs[other].age.total_seconds())
+def age(job: str, config_job: str) -> None:
+    say(job, "age", configs[config_job].age.total_seconds())
 
 
-def register(job, service, address, ttl):
-    with quorum.register(
-        service, address, healthy=lambda: job not in sick, ttl=timedelta(seconds=int(ttl))
-    ):
+def register(job: str, service: str, address: str, ttl: str) -> None:
+    with quorum.register(service, address, healthy=lambda: job not in sick_jobs, ttl=seconds(ttl)):
         ends[job].wait()
 
 
 @contextmanager
-def cancellable(job):
+def cancellable(job: str) -> Iterator[None]:
+    """Let cancel() interrupt the block.  Only greenlets allow that."""
     if "gevent" in options:
         greenlets[job] = gevent.getcurrent()
     try:
@@ -248,14 +289,16 @@ def cancellable(job):
         greenlets.pop(job, None)
 
 
-def cancel(job):
+def cancel(job: str) -> None:
+    """Interrupt a job, unless it has ended meanwhile.  This must run in the hub of gevent."""
     if job in greenlets:
         greenlets[job].throw(Cancelled)
 
 
-def fork():
-    """A child that closes what it has inherited must not disturb the jobs."""
-    if (child := os.fork()) == 0:
+def fork_and_close() -> None:
+    """Close the client in a child process.  That must not disturb the jobs."""
+    child = os.fork()
+    if child == 0:
         try:
             quorum.close()
         finally:
@@ -263,7 +306,8 @@ def fork():
     os.waitpid(child, 0)
 
 
-def run(command, job, *args):
+def run_job(command: str, job: str, *args: str) -> None:
+    """Call the function with the name of the command, and report how it has ended."""
     try:
         with cancellable(job):
             globals()[command](job, *args)
@@ -283,29 +327,39 @@ def run(command, job, *args):
         say(job, "ended driver", getattr(error, "sqlstate", None) or "-")
 
 
-say("ready")
-while (
-    line := gevent.get_hub().threadpool.apply(sys.stdin.readline)
-    if "gevent" in options
-    else sys.stdin.readline()
-):
-    command, job, *args = line.split()
-    if command == "cancel" and job in greenlets:
-        gevent.get_hub().loop.run_callback(cancel, job)
-    elif command in ("end", "cancel"):
-        ends[job].set()
-    elif command == "toggle":
-        sick ^= {job}
-    else:
-        ends[job] = threading.Event()
-        threads.append(threading.Thread(target=run, args=(command, job, *args)))
-        threads[-1].start()
-        if "fork" in options and len(threads) % 10 == 0:
-            fork()
-quorum.close()
-for end in ends.values():
-    end.set()
-for thread in threads:
-    thread.join()
-if way == "pool":
-    database.close()
+def read_line() -> str:
+    if "gevent" in options:
+        # A direct read would block all greenlets.
+        return gevent.get_hub().threadpool.apply(sys.stdin.readline)
+    return sys.stdin.readline()
+
+
+def main() -> None:
+    threads = []
+    say("ready")
+    for line in iter(read_line, ""):
+        command, job, *args = line.split()
+        if command == "cancel" and job in greenlets:
+            gevent.get_hub().loop.run_callback(cancel, job)
+        elif command in ("end", "cancel"):
+            ends[job].set()
+        elif command == "toggle":
+            sick_jobs.symmetric_difference_update({job})
+        else:
+            ends[job] = threading.Event()
+            thread = threading.Thread(target=run_job, args=(command, job, *args))
+            thread.start()
+            threads.append(thread)
+            if "fork" in options and len(threads) % 10 == 0:
+                fork_and_close()
+
+    quorum.close()  # while the jobs still run
+    for end in ends.values():
+        end.set()
+    for thread in threads:
+        thread.join()
+    if mode == "pool":
+        database.close()
+
+
+main()
