@@ -1,4 +1,7 @@
-# PgQuorum::Options - reading and checking the command line, by the table of commands.
+# PgQuorum::Options - reading and checking the command line, by the tables of Commands.pm.
+#
+# $command is an entry of its table of commands.  A "word" is an element of the command line.
+# A mistake in the line ends the program with a message.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,137 +12,305 @@ package PgQuorum::Options;
 
 use strict;
 use warnings;
+use List::Util qw(any);
 use PgQuorum::Address;
 use PgQuorum::Commands;
 use PgQuorum::Common;
 
 # Scripts may abbreviate the options of the first release, whatever others have come since.
-my @FIRST_OPTIONS =
+my @FIRST_RELEASE_OPTIONS =
   qw(name address port client-url bin data restore bump replace authority yes help);
 
-# The options for Getopt::Long.  An abbreviation means an option of the command, if it can.
-sub specifications
+# Options that stand for a command
+my %COMMAND_OF_OPTION =
+  ('-h' => 'help', '--help' => 'help', '-V' => 'version', '--version' => 'version');
+
+# The dashes U+2010 to U+2015 in UTF-8, which word processors make of hyphens
+my $TYPOGRAPHIC_DASH = qr/\xE2\x80[\x90-\x95]/;
+
+# The entry of an option in the table of all commands' options, or undef
+sub definition_of
 {
-	my ($command) = @_;
-	my %known = (%PgQuorum::Commands::OPTIONS, help => {});
-	my %meaning = map { (tr/-/_/r => $_, $_ => $_) } keys %known;
-	for my $names ([ PgQuorum::Commands::options_of($command), 'help' ], \@FIRST_OPTIONS)
-	{
-		my %begun;
-		for my $name (@$names)
-		{
-			push @{ $begun{ substr($name, 0, $_) } }, $name for 1 .. length($name);
-		}
-		$meaning{$_} //= $begun{$_}[0] for grep { @{ $begun{$_} } == 1 } keys %begun;
-	}
-	my %spellings = map { ($_ => $_) } keys %known;
-	$spellings{ $meaning{$_} } .= "|$_" for grep { !$known{$_} } keys %meaning;
-	return
-	  map { $spellings{$_} . ($known{$_}{value} || $known{$_}{choices} ? '=s' : '') } keys %known;
+	my ($name) = @_;
+	return $PgQuorum::Commands::OPTIONS{$name};
 }
 
-# Split a command line into the name of the command and the rest.  --name and --data may come first.
+# Returns a hash from each prefix that only one of @names has to that name.
+sub unique_abbreviations
+{
+	my (@names) = @_;
+	my %names_with_prefix;
+	for my $name (@names)
+	{
+		for my $length (1 .. length($name))
+		{
+			push(@{ $names_with_prefix{ substr($name, 0, $length) } }, $name);
+		}
+	}
+
+	my %name_of;
+	for my $prefix (keys %names_with_prefix)
+	{
+		my @matches = @{ $names_with_prefix{$prefix} };
+		$name_of{$prefix} = $matches[0] if @matches == 1;
+	}
+	return %name_of;
+}
+
+# The specifications for Getopt::Long, such as "port|po|por=s".  They cover the options of all
+# commands, so that one which this command does not use is no error.
+sub getopt_specifications
+{
+	my ($command) = @_;
+	my %definitions = (%PgQuorum::Commands::OPTIONS, help => {});
+
+	# The option that each spelling means.  Later lines override earlier ones: an abbreviation
+	# means an option of this command if it can, and a full name always means itself.
+	my %name_of = (
+		unique_abbreviations(@FIRST_RELEASE_OPTIONS),
+		unique_abbreviations(PgQuorum::Commands::options_of($command), 'help'));
+	for my $name (keys %definitions)
+	{
+		my $with_underscores = $name =~ tr/-/_/r;
+		$name_of{$with_underscores} = $name;
+		$name_of{$name} = $name;
+	}
+
+	my @specifications;
+	for my $name (keys %definitions)
+	{
+		my @aliases = grep { $_ ne $name && $name_of{$_} eq $name } keys %name_of;
+		my $takes_value = $definitions{$name}{value} || $definitions{$name}{choices};
+		push(@specifications, join('|', $name, @aliases) . ($takes_value ? '=s' : ''));
+	}
+	return @specifications;
+}
+
+# Returns the name of the command among @words, and then the other words; or an empty list if
+# they name no command.  Of the options, only --name and --data may come before the command.
 sub split_line
 {
 	my (@words) = @_;
-	# of a script that was saved on Windows
+
+	# A script that was saved on Windows has a carriage return at the end of each line.
 	$words[-1] =~ s/\r\z// if @words;
-	my @before;
-	push @before, splice(@words, 0, $1 ? 1 : 2)
-	  while @words && $words[0] =~ /\A--(?:name|data)(?:(=)|\z)/;
-	my $name = shift(@words) // return;
-	$name =
-	  { '-h' => 'help', '--help' => 'help', '-V' => 'version', '--version' => 'version' }->{$name}
-	  // $name;
+
+	my @leading_options;
+	while (@words && $words[0] =~ /\A--(?:name|data)(?:=|\z)/)
+	{
+		my $word_count = $words[0] =~ /=/ ? 1 : 2;
+		push(@leading_options, splice(@words, 0, $word_count));
+	}
+	return if !@words;
+
+	my $name = shift(@words);
+	$name = $COMMAND_OF_OPTION{$name} // $name;
 	fail("the command must come before \"$name\"", 'See "pg_quorum --help".') if $name =~ /\A-/;
-	return ($name, @before, @words);
+	return ($name, @leading_options, @words);
 }
 
-# Returns a hash of the options, and the arguments.
-sub parse
+# parse() for a command that passes its words on to another program.  Only --name and --data at
+# the beginning are ours, and --help if it stands alone.
+sub parse_raw
 {
-	my ($command, @words) = @_;
+	my (@words) = @_;
 	my %option;
-	if ($command->{raw})
+	while (@words)
 	{
-		while (@words && $words[0] =~ /\A--(name|data)(?:=(.*))?\z/s)
-		{
-			shift(@words);
-			$option{$1} = $2 // shift(@words) // fail("option $1 requires an argument");
-		}
-		return ({ help => 1 }) if "@words" eq '--help';
-		return (\%option, @words);
+		my ($name, $value) = $words[0] =~ /\A--(name|data)(?:=(.*))?\z/s;
+		last if !defined $name;
+		shift(@words);
+		$value //= shift(@words);
+		fail("option $name requires an argument") if !defined $value;
+		$option{$name} = $value;
 	}
-	my $hint = "See \"pg_quorum help $command->{name}\".";
-	# word processors make dashes of hyphens; as an unused argument, the option would only get a warning
-	fail("\"$_\" begins with a dash in place of two hyphens", $hint)
-	  for grep { /\A\xE2\x80[\x90-\x95]-?([\w-]+)(?:=|\z)/a && $PgQuorum::Commands::OPTIONS{$1} }
-	  @words;
-	local $SIG{__WARN__} = sub { fail(lcfirst($_[0] =~ s/\s+\z//r), $hint) };
-	if (grep { /\A[-+]/ } @words)
-	{
-		require Getopt::Long;
-		Getopt::Long::Parser->new(config => ['permute'])
-		  ->getoptionsfromarray(\@words, \%option, specifications($command));
-	}
-	return \%option if $option{help};
-
-	# Scripts pass the same options to several commands, so one too many is no error.
-	my %is_used = map { ($_ => 1) } PgQuorum::Commands::options_of($command);
-	for (grep { !$is_used{$_} } sort keys %option)
-	{
-		warning("\"$command->{name}\" does not use --$_");
-		delete $option{$_};
-	}
-	my @names = @{ $command->{arguments} // [] };
-	if (@words > @names && "@names" !~ /\.\.\./)
-	{
-		warning("\"$command->{name}\" does not use the argument \"$_\"") for splice(@words, @names);
-	}
-	fail("the argument $_ is missing", $hint) for grep { !/^\[/ } @names[ @words .. $#names ];
-	check_values(\%option);
+	return { help => 1 } if "@words" eq '--help';
 	return (\%option, @words);
 }
 
+# Refuse an option that begins with a typographic dash.  It would pass as an unused argument,
+# and get only a warning.
+sub refuse_typographic_dashes
+{
+	my ($hint, @words) = @_;
+	for my $word (@words)
+	{
+		my ($name) = $word =~ /\A$TYPOGRAPHIC_DASH-?([\w-]+)(?:=|\z)/a;
+		next if !defined $name || !definition_of($name);
+		fail("\"$word\" begins with a dash in place of two hyphens", $hint);
+	}
+	return;
+}
+
+# Returns a hash of the options among @words, and then the other words.
+sub extract_options
+{
+	my ($command, $hint, @words) = @_;
+	my %option;
+
+	# Load Getopt::Long only if a word can be an option.
+	if (any { /\A[-+]/ } @words)
+	{
+		# Getopt::Long reports each mistake as a warning.
+		local $SIG{__WARN__} = sub {
+			my ($message) = @_;
+			fail(lcfirst($message =~ s/\s+\z//r), $hint);
+		};
+		require Getopt::Long;
+		my $parser = Getopt::Long::Parser->new(config => ['permute']);
+		$parser->getoptionsfromarray(\@words, \%option, getopt_specifications($command));
+	}
+	return (\%option, @words);
+}
+
+# Delete the options that the command does not use, with a warning.  They are no error, because
+# scripts pass the same options to several commands.
+sub drop_unused_options
+{
+	my ($command, $option) = @_;
+	my %is_used = map { ($_ => 1) } PgQuorum::Commands::options_of($command);
+	for my $name (sort keys %$option)
+	{
+		next if $is_used{$name};
+		warning("\"$command->{name}\" does not use --$name");
+		delete $option->{$name};
+	}
+	return;
+}
+
+# Returns those of @arguments that the command uses.  Warns of the others, and refuses too few.
+sub checked_arguments
+{
+	my ($command, $hint, @arguments) = @_;
+
+	# In the table, "[NAME]" is optional, and "NAME..." stands for any number of arguments.
+	my @names = @{ $command->{arguments} // [] };
+	my $takes_any_number = any { /\.\.\./ } @names;
+	if (@arguments > @names && !$takes_any_number)
+	{
+		my @unused = splice(@arguments, scalar @names);
+		warning("\"$command->{name}\" does not use the argument \"$_\"") for @unused;
+	}
+
+	my @names_without_value = @names[ scalar(@arguments) .. $#names ];
+	for my $name (@names_without_value)
+	{
+		fail("the argument $name is missing", $hint) if $name !~ /^\[/;
+	}
+	return @arguments;
+}
+
+# Read the words that split_line() has returned after the command's name.  Returns a hash of the
+# options by their full names, and then the arguments.  If the hash has "help", nothing else has
+# been checked.
+sub parse
+{
+	my ($command, @words) = @_;
+	return parse_raw(@words) if $command->{raw};
+
+	my $hint = "See \"pg_quorum help $command->{name}\".";
+	refuse_typographic_dashes($hint, @words);
+	my ($option, @arguments) = extract_options($command, $hint, @words);
+	return $option if $option->{help};
+
+	drop_unused_options($command, $option);
+	@arguments = checked_arguments($command, $hint, @arguments);
+	check_values($option);
+	return ($option, @arguments);
+}
+
+# The checks that apply to any option.  Returns its value, with the home folder in place of a
+# tilde if it is a path, and otherwise without spaces around it.
+sub checked_value
+{
+	my ($name, $value) = @_;
+	my $definition = definition_of($name);
+	my $is_path = ($definition->{value} // '') =~ /FILE|FOLDER/;
+	if ($is_path)
+	{
+		# The shell does not expand the tilde of --data=~/n1.
+		my $home = $ENV{HOME} // '~';
+		$value =~ s{\A~(?=/)}{$home};
+	}
+	else
+	{
+		$value =~ s/\A\s+|\s+\z//ga;
+	}
+
+	# If the value was forgotten, the next option has been taken for it.
+	my ($next_option) = $value =~ /\A--([\w-]+)\z/;
+	if (defined $next_option && definition_of($next_option))
+	{
+		fail("--$name needs a value before $value");
+	}
+
+	my $choices = $definition->{choices};
+	if ($choices && !any { $_ eq $value } @$choices)
+	{
+		fail("--$name cannot be \"$value\"", 'Choose one of: ' . join(', ', @$choices) . '.');
+	}
+	return $value;
+}
+
+# Returns the value of --port as a number.
+sub checked_port
+{
+	my ($text) = @_;
+	my ($port) = $text =~ /\A\+?(\d+)\z/a;
+	if (!defined $port || $port < 1 || $port > 65_535)
+	{
+		fail("$text is not a port", 'Ports are between 1 and 65535.');
+	}
+	return 0 + $port;
+}
+
+# Turn --address HOST:PORT into --address HOST --port PORT.
+sub split_address
+{
+	my ($option) = @_;
+	my ($host, $port) = PgQuorum::Address::parse_argument($option->{address});
+	$option->{address} = $host;
+	return if !$port;
+
+	$option->{port} //= $port;
+	fail("--address has the port $port, but --port is $option->{port}") if $port != $option->{port};
+	return;
+}
+
+# Check one URL of --client-url.  With --anonymous, warn if other machines can reach it.
+sub check_client_url
+{
+	my ($url, $is_anonymous) = @_;
+	my ($host_and_port) = $url =~ m{^\s*https?://([^/\s]+)/?\s*\z}i;
+	my ($host) = defined $host_and_port ? PgQuorum::Address::parse($host_and_port) : ();
+	my $is_ipv6_without_brackets = $url =~ m{//[^[]*:.*:};
+	if (!defined $host || $is_ipv6_without_brackets)
+	{
+		fail("\"$url\" is not a URL for etcd's API",
+			'Write it as http://127.0.0.1:2379 or http://[::1]:2379.');
+	}
+	if ($is_anonymous && !PgQuorum::Address::is_loopback($host))
+	{
+		warning(
+			"whoever reaches $url can read and write the store, unless authentication is enabled");
+	}
+	return;
+}
+
+# Check the values in a hash of options, and normalize them in place.  Ends the program if one
+# is not valid.
 sub check_values
 {
 	my ($option) = @_;
 	for my $name (sort keys %$option)
 	{
-		my $kind = $PgQuorum::Commands::OPTIONS{$name}{value} // '';
-		# the shell leaves the tilde of --data=~/n1
-		if ($kind =~ /FILE|FOLDER/) { $option->{$name} =~ s{\A~(?=/)}{$ENV{HOME} // '~'}e }
-		else { $option->{$name} =~ s/\A\s+|\s+\z//ga }
-		fail("--$name needs a value before $option->{$name}")
-		  if $option->{$name} =~ /\A--([\w-]+)\z/ && $PgQuorum::Commands::OPTIONS{$1};
-		my $choices = $PgQuorum::Commands::OPTIONS{$name}{choices} // next;
-		fail(
-			"--$name cannot be \"$option->{$name}\"",
-			'Choose one of: ' . join(', ', @$choices) . '.'
-		) unless grep { $_ eq $option->{$name} } @$choices;
+		$option->{$name} = checked_value($name, $option->{$name});
 	}
-	if (defined $option->{port})
-	{
-		my ($port) = $option->{port} =~ /\A\+?(\d+)\z/a;
-		fail("$option->{port} is not a port", 'Ports are between 1 and 65535.')
-		  if !defined $port || $port < 1 || $port > 65_535;
-		$option->{port} = 0 + $port;
-	}
-	if (defined $option->{address})
-	{
-		($option->{address}, my $port) = PgQuorum::Address::parse_argument($option->{address});
-		fail("--address has the port $port, but --port is $option->{port}")
-		  if $port && $port != ($option->{port} //= $port);
-	}
+	$option->{port} = checked_port($option->{port}) if defined $option->{port};
+	split_address($option) if defined $option->{address};
 	for my $url (split(/\s*,\s*/, $option->{'client-url'} // ''))
 	{
-		my @address = $url =~ m{^\s*https?://([^/\s]+)/?\s*\z}i ? PgQuorum::Address::parse($1) : ();
-		fail("\"$url\" is not a URL for etcd's API",
-			'Write it as http://127.0.0.1:2379 or http://[::1]:2379.')
-		  if !@address || $url =~ m{//[^[]*:.*:};
-		warning(
-			"whoever reaches $url can read and write the store, unless authentication is enabled")
-		  if $option->{anonymous} && !PgQuorum::Address::is_loopback($address[0]);
+		check_client_url($url, $option->{anonymous});
 	}
 	return;
 }

@@ -1,16 +1,29 @@
 # PgQuorum::Peers - what the command on one machine may ask of the member on another.
 #
-# It logs in as the members do, as quorum_peer, and calls the functions of the extension
-# pg_quorum_peer.  That needs no majority, and no login to the other machine.
+# The command logs in as the members do, as quorum_peer, and calls the functions of the extension
+# pg_quorum_peer, which are in the schema quorum_move.  That needs no majority, and no login to
+# the other machine.
 #
-# A peer is a member as the command sees it:
+# A "record" says where a member should be.  It is a hash with "name" and "conninfo", such as a
+# row of quorum.members.  A "peer" is an object of this class, and stands for whatever answers
+# at a record's address:
 #
-#   name, conninfo, host, port   where it was looked for
-#   trusted   the file with its authority, if not ca.crt
-#   server    the PgQuorum::Remote, if a server with the cluster's authority is there
-#   report    its row of quorum.status and more, if it has answered; see report() below
-#   problem   why it has not
-#   reason    the same as a word of Error.pm, if any server answers
+#   member      the member on this machine (Member.pm), whose psql and certificate are used
+#   name, conninfo, host, port
+#               from the record
+#   is_local    the peer is the member on this machine, which is reached through its socket
+#   ca_file     the authority with which its server is verified, if not the member's ca.crt
+#   server      a PgQuorum::Remote, once a server with that authority has been found there
+#   report      what ask() has got last; undef if the peer has not answered
+#   problem     why a call has failed, for people; a later success need not clear it
+#   reason      why the last call has failed, as a reason of Error.pm; empty if no server answers
+#
+# A "report" is the peer's row of quorum.status, with these further fields:
+#
+#   members     its rows of quorum.members
+#   diagnosis   the result of quorum.diagnose(); null with version 1.0 of the extension
+#   mark        its cluster id, and the term and the index of its last log entry, as one text
+#   is_current  whether its extension has the functions that a recovery needs
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -22,6 +35,7 @@ package PgQuorum::Peers;
 use strict;
 use warnings;
 use JSON::PP;
+use List::Util qw(any first);
 use Time::HiRes ();
 use PgQuorum::Address;
 use PgQuorum::Child;
@@ -32,7 +46,41 @@ use PgQuorum::Member;
 use PgQuorum::Pem;
 use PgQuorum::Remote;
 
-# Install the functions.  The schema goes whoever has made it: its owner could replace them.
+# How long readmit() waits until the cluster is ready for one more member
+use constant READMIT_SECONDS => 60;
+
+# Is $role, of quorum.status, that of a member that takes part in a cluster?
+sub is_active_role
+{
+	my ($role) = @_;
+	return $role =~ /\A(?:leader|follower|candidate|learner)\z/ ? 1 : 0;
+}
+
+# Returns an error of psql as one line: its message and its details, without the hints, which
+# are meant for users of SQL.
+sub cause
+{
+	my ($error) = @_;
+	my @parts = $error =~ /^(?:.*ERROR|DETAIL): +(.*)/mg;
+	my $line = join(': ', map { s/\s+\z//r } @parts);
+	return $line if $line;
+
+	# The error does not come from the server.
+	$line = $error =~ s/\s+/ /gr;
+	return $line =~ s/ \z//r;
+}
+
+# A further pause between attempts that are costly, such as those that need a login
+sub pause_before_retry
+{
+	Time::HiRes::sleep(0.4);
+	return;
+}
+
+# Create the extension pg_quorum_peer anew on the running member, so that the commands on other
+# machines can call it.  Ends the command if that fails.
+#
+# The schema is dropped whoever has made it, because its owner could replace the functions.
 # A PostgreSQL with the files of an older pg_quorum keeps the functions that it has.
 sub serve
 {
@@ -40,228 +88,299 @@ sub serve
 	$member->sql(<<'SQL');
 SELECT EXISTS (SELECT FROM pg_available_extensions WHERE name = 'pg_quorum_peer') AS is_available \gset
 \if :is_available
-	BEGIN; DROP SCHEMA IF EXISTS quorum_move CASCADE; CREATE SCHEMA quorum_move; CREATE EXTENSION pg_quorum_peer; COMMIT;
+	BEGIN;
+	DROP SCHEMA IF EXISTS quorum_move CASCADE;
+	CREATE SCHEMA quorum_move;
+	CREATE EXTENSION pg_quorum_peer;
+	COMMIT;
 \endif
 SQL
 	return;
 }
 
-# The peer at a member's record.  It has not been looked for yet.
+# Returns a new peer for a record.  Nothing is sent yet.
 sub at
 {
 	my ($class, $member, $known) = @_;
-	my $self =
-	  bless { member => $member, name => $known->{name}, conninfo => $known->{conninfo} // '' },
-	  $class;
-	@$self{qw(host port)} = PgQuorum::Address::of_record($self->{conninfo});
-	return $self;
+	my $conninfo = $known->{conninfo} // '';
+	my ($host, $port) = PgQuorum::Address::of_record($conninfo);
+	my %peer = (
+		member => $member,
+		name => $known->{name},
+		conninfo => $conninfo,
+		host => $host,
+		port => $port);
+	return bless(\%peer, $class);
 }
 
-# The member of this machine, with its report
+# Returns a new peer for the running member of this machine, with its report if it gives one.
+# Calls serve() first, and ends the command if that fails.
 sub own
 {
 	my ($class, $member) = @_;
 	my $self = $class->at($member, { name => $member->{name}, conninfo => $member->conninfo });
 	$self->{is_local} = 1;
-	$member->role;    # waits for its worker
+
+	# role() waits until the member's raft worker is ready.
+	$member->role;
 	serve($member);
 	$self->ask;
 	return $self;
 }
 
+# Does $conninfo, which may be undef, have the peer's host and port?
 sub is_at
 {
 	my ($self, $conninfo) = @_;
 	my ($host, $port) = PgQuorum::Address::of_record($conninfo // '');
-	return
-		 $host
-	  && $self->{host}
-	  && $port == $self->{port}
-	  && PgQuorum::Address::same($host, $self->{host});
+	return 0 if !$host || !$self->{host};
+	return $port == $self->{port} && PgQuorum::Address::same($host, $self->{host});
 }
 
-sub look_for
+# Look for a server with the cluster's authority at the peer's address, and set "server" and
+# "problem".  Returns whether there is one.
+sub find_server
 {
 	my ($self) = @_;
 	my $member = $self->{member};
-	my @authorities =
-	  certificates_of(read_file($self->{trusted} // $member->file('tls/ca.crt'), $member->{user}));
-	my $has_answered;
-	my $is_ours = sub { $has_answered = 1; refers_to($_[0], @authorities) };
-	@$self{qw(server problem)} =
-	  $self->{host}
-	  ? PgQuorum::Remote->find($self->{host}, $self->{port}, $is_ours)
-	  : (undef, 'it has no address');
-	$self->{reason} = 'other_authority' if $has_answered && !$self->{server};
-	return $self->{server};
+	my $ca_file = $self->{ca_file} // $member->file('tls/ca.crt');
+	my @authorities = certificates_of(read_file($ca_file, $member->{user}));
+	if (!$self->{host})
+	{
+		$self->{problem} = 'it has no address';
+		return 0;
+	}
+
+	my $has_seen_certificate = 0;
+	my ($server, $problem) = PgQuorum::Remote->find(
+		$self->{host},
+		$self->{port},
+		sub {
+			my ($certificate) = @_;
+			$has_seen_certificate = 1;
+			return refers_to($certificate, @authorities);
+		});
+	$self->{server} = $server;
+	$self->{problem} = $problem;
+	$self->{reason} = 'other_authority' if $has_seen_certificate && !$server;
+	return defined $server;
 }
 
-# Call one of the functions there.  Returns its result, or undef with the cause in "problem".
-sub call
-{
-	my ($self, $function, @arguments) = @_;
-	return $self->query("SELECT * FROM quorum_move.$function("
-		  . join(', ', map { PgQuorum::Member::quote($_) } @arguments)
-		  . ')');
-}
-
-# The same for any SQL, with further options for the connection to another machine
+# Execute $sql on the peer.  @options are further parts of the conninfo for another machine.
+# Returns the output without trailing white space.  After a failure, returns nothing and sets
+# "problem" and "reason".
 sub query
 {
 	my ($self, $sql, @options) = @_;
 	my $member = $self->{member};
 	$self->{reason} = '';
-	return if !$self->{is_local} && !$self->{server} && !$self->look_for;
-	my $login = join(' ', $member->peer_login, @options);
-	my ($status, $answer) =
-		$self->{is_local}
-	  ? $member->execute($sql, '-A', '-t')
-	  : $self->{server}->execute($member, $login, $sql, $self->{trusted});
-	return $answer =~ s/\s+\z//r if $status == 0;
-	$self->{reason} = PgQuorum::Error::reason($answer);
-	$self->{problem} =
-	  PgQuorum::Error::has_reason($answer, qw(undefined_schema undefined_function))
-	  ? 'an older pg_quorum has set it up; run "pg_quorum restart" there'
-	  : cause($answer);
+
+	my ($status, $output);
+	if ($self->{is_local})
+	{
+		($status, $output) = $member->execute($sql, '-A', '-t');
+	}
+	else
+	{
+		$self->find_server if !$self->{server};
+		return if !$self->{server};
+		my $login = join(' ', $member->peer_login, @options);
+		($status, $output) = $self->{server}->execute($member, $login, $sql, $self->{ca_file});
+	}
+	return $output =~ s/\s+\z//r if $status == 0;
+
+	$self->{reason} = PgQuorum::Error::reason($output);
+	if (PgQuorum::Error::has_reason($output, qw(undefined_schema undefined_function)))
+	{
+		$self->{problem} = 'an older pg_quorum has set it up; run "pg_quorum restart" there';
+	}
+	else
+	{
+		$self->{problem} = cause($output);
+	}
 	return;
 }
 
-# An error of psql in one line, without the hints for SQL
-sub cause
+# Call quorum_move.$function(@arguments) on the peer.  Returns and fails as query() does.  Test
+# the result with defined(), because a function without a result gives ''.
+sub call
 {
-	my ($output) = @_;
-	return join(': ', map { s/\s+\z//r } $output =~ /^(?:.*ERROR|DETAIL): +(.*)/mg)
-	  || $output =~ s/\s+/ /gr =~ s/ \z//r;
+	my ($self, $function, @arguments) = @_;
+	my $literals = join(', ', map { PgQuorum::Member::quote($_) } @arguments);
+	return $self->query("SELECT * FROM quorum_move.$function($literals)");
 }
 
-# Get a new report.  Returns it, or undef.
+# Get a new report from the peer, and keep it.  Returns it, or undef with the cause in "problem".
 sub ask
 {
 	my ($self) = @_;
-	my $answer = $self->call('report');
-	return $self->{report} = defined $answer ? JSON::PP->new->decode($answer) : undef;
+	my $json = $self->call('report');
+	$self->{report} = defined $json ? JSON::PP->new->decode($json) : undef;
+	return $self->{report};
 }
 
-# Ask until a condition holds for its report; false after so many seconds.  Each time is a login.
+# Ask the peer again and again, until it answers and $condition->() is true.  Returns false if
+# that has not happened after $seconds.
 sub await
 {
 	my ($self, $seconds, $condition) = @_;
-	return wait_for($seconds, sub { $self->ask && $condition->() || pause() });
+	return wait_for(
+		$seconds,
+		sub {
+			my $report = $self->ask;
+			return 1 if $report && $condition->();
+			pause_before_retry();
+			return 0;
+		});
 }
 
+# Wait until the peer reports a leader.  Returns false if it has none after $seconds.
 sub await_leader
 {
 	my ($self, $seconds) = @_;
 	return $self->await($seconds, sub { $self->says('leader') });
 }
 
-sub pause { Time::HiRes::sleep(0.4); return 0 }
+# The child process of ask_all(): ask the peer, and print the fields that this sets, as JSON.
+# Returns whether they were printed.
+sub ask_and_print
+{
+	my ($peer) = @_;
+	$peer->ask;
+	my %fields = %$peer{qw(report problem reason)};
+	$fields{server} = { %{ $peer->{server} }{qw(host ip port)} } if $peer->{server};
+	return write_all(\*STDOUT, JSON::PP->new->encode(\%fields));
+}
 
-# Ask several peers at the same time, since each dead machine takes its time.
+# Do ask() for all @peers at the same time, because each dead machine costs a timeout.  Returns
+# @peers.  Ends the command if a child process fails.
 sub ask_all
 {
 	my (@peers) = @_;
-	my $json = JSON::PP->new;
-	my %answer;
-	my @children = map {
-		my $peer = $_;
-		PgQuorum::Child->start(sub { print_answer($peer, $json) }, output => \$answer{$peer})
-	} @peers;
-	for my $peer (@peers)
+	my (@children, @outputs);
+	for my $i (0 .. $#peers)
 	{
-		my $child = shift(@children);
-		$child->finish == 0 or fail("could not ask member \"$peer->{name}\"", $child->error);
-		(my $server, @$peer{qw(report problem reason)}) = @{ $json->decode($answer{$peer}) };
-		$peer->{server} = $server && bless($server, 'PgQuorum::Remote');
+		$children[$i] =
+		  PgQuorum::Child->start(sub { ask_and_print($peers[$i]) }, output => \$outputs[$i]);
+	}
+	for my $i (0 .. $#peers)
+	{
+		my $peer = $peers[$i];
+		my $status = $children[$i]->finish;
+		fail("could not ask member \"$peer->{name}\"", $children[$i]->error) if $status != 0;
+
+		my $fields = JSON::PP->new->decode($outputs[$i]);
+		$peer->{$_} = $fields->{$_} for qw(report problem reason server);
+		bless($peer->{server}, 'PgQuorum::Remote') if $peer->{server};
 	}
 	return @peers;
 }
 
-sub print_answer
+# What tells the instances apart that have given a report
+sub instance_key
 {
-	my ($peer, $json) = @_;
-	$peer->ask;
-	return write_all(
-		\*STDOUT,
-		$json->encode(
-			[
-				$peer->{server} && { %{ $peer->{server} }{qw(host ip port)} },
-				@$peer{qw(report problem reason)}
-			]));
+	my ($self) = @_;
+	return $self->says('name') . '/' . $self->says('member_id');
 }
 
-# Ask at these records, and at all others that the answers name: a list of members can be out
-# of date.  Returns the peers other than this one.
+# A method of the local peer.  Ask at @records, and at all other records that the answers name,
+# because any one list of members can be out of date.  Returns the peers other than this one,
+# whether they have answered or not.  Those that have answered bear the name that they report.
 sub survey
 {
 	my ($self, @records) = @_;
-	my @peers = ($self);
+	my @asked;
 	progress('asking the other members');
 	while (@records)
 	{
-		my $asked = @peers;
-		for my $known (splice(@records))
+		my @new_peers;
+		for my $known (@records)
 		{
-			push(@peers, ref($self)->at($self->{member}, $known))
-			  if $known->{conninfo} && !grep { $_->is_at($known->{conninfo}) } @peers;
+			next if !$known->{conninfo};
+			next if any { $_->is_at($known->{conninfo}) } $self, @asked, @new_peers;
+			push(@new_peers, ref($self)->at($self->{member}, $known));
 		}
-		@records = map { $_->members } ask_all(@peers[ $asked .. $#peers ]);
+		ask_all(@new_peers);
+		push(@asked, @new_peers);
+		@records = map { $_->members } @new_peers;
 	}
 
-	# a member can answer at two addresses, and another one at that of a record
-	my %seen;
-	my $is_repeated = sub {
-		my ($report) = @_;
-		return $report && $seen{ join('/', map { $_ // '' } @$report{qw(name member_id)}) }++;
-	};
-	$is_repeated->($self->{report});
-	@peers = grep { !$is_repeated->($_->{report}) } @peers[ 1 .. $#peers ];
-	$_->{name} = $_->{report}{name} // $_->{name} for grep { $_->{report} } @peers;
+	# One member can answer at two addresses, and at the address of another member's record.
+	my %is_seen;
+	$is_seen{ $self->instance_key } = 1 if $self->{report};
+	my @peers;
+	for my $peer (@asked)
+	{
+		if ($peer->{report})
+		{
+			next if $is_seen{ $peer->instance_key };
+			$is_seen{ $peer->instance_key } = 1;
+			$peer->{name} = $peer->{report}{name} // $peer->{name};
+		}
+		push(@peers, $peer);
+	}
 	return @peers;
 }
 
-# A column of its report; empty if that is not known
-sub says { my ($self, $column) = @_; return ($self->{report} // {})->{$column} // '' }
+# Returns a field of the peer's last report; '' if it is null, or there is no report.
+sub says
+{
+	my ($self, $field) = @_;
+	return '' if !$self->{report};
+	return $self->{report}{$field} // '';
+}
 
-sub members { my ($self) = @_; return @{ $self->says('members') || [] } }
+# Returns the rows of quorum.members in the peer's last report; in scalar context, their number.
+sub members
+{
+	my ($self) = @_;
+	my $members = $self->says('members') || [];
+	return @$members;
+}
 
+# Returns the one of these rows that has $name, or undef.
 sub record_of
 {
 	my ($self, $name) = @_;
-	return (grep { $_->{name} eq $name } $self->members)[0];
+	return first { $_->{name} eq $name } $self->members;
 }
 
+# Does the peer take part in a cluster, by its last report?  Returns 1 or 0.
 sub takes_part
 {
 	my ($self) = @_;
-	return scalar($self->says('role') =~ /\A(?:leader|follower|candidate|learner)\z/);
+	return is_active_role($self->says('role'));
 }
 
-# The extension must have the functions that found() and follow() call.
-sub require_current
+# End the command unless the peer's extension can found a new cluster, and join another one.
+sub require_current_extension
 {
 	my ($self) = @_;
-	fail(
+	return if $self->says('is_current');
+	return fail(
 		"member \"$self->{name}\" has an older version of the extension",
-		'Run "pg_quorum stop", "pg_quorum start" and "pg_quorum psql -c \'ALTER EXTENSION pg_quorum UPDATE\'" there.'
-	) if !$self->says('is_current');
-	return;
+		'Run "pg_quorum stop", "pg_quorum start" and '
+		  . '"pg_quorum psql -c \'ALTER EXTENSION pg_quorum UPDATE\'" there.');
 }
 
-# Have the cluster of this peer await another one.  Returns false if it refuses.
+# Add the peer $other to this peer's cluster, unless that has a member of its name.  Returns
+# false, with the cause in this peer's "problem", if the cluster refuses.
 sub readmit
 {
 	my ($self, $other, $is_learner) = @_;
-	my $is_done;
-	# the cluster takes in one member after the other
+	my @arguments = ($other->{name}, $other->{conninfo}, $is_learner ? 'true' : 'false');
+	my $result;
+
+	# The cluster is "unhealthy" while it is still taking in the member before.
 	wait_for(
-		60,
+		READMIT_SECONDS,
 		sub {
-			$is_done = defined $self->call('readmit', @$other{qw(name conninfo)},
-				$is_learner ? 'true' : 'false');
-			return $is_done || $self->{reason} ne 'unhealthy' || pause();
+			$result = $self->call('readmit', @arguments);
+			return 1 if defined $result || $self->{reason} ne 'unhealthy';
+			pause_before_retry();
+			return 0;
 		});
-	return $is_done;
+	return defined $result;
 }
 
 1;

@@ -1,13 +1,17 @@
 # PgQuorum::Prefixes - giving a member the settings of quorum.prefix that another one has.
 #
-# Clients move to a new member unasked.  With another prefix, their names would mean other keys
-# there.  Every role may read what the other member is asked here, so that can run any release.
+# quorum.prefix is put before each key and each name of a lock that a session uses.  It is set
+# for a role, a database or the whole server, and Raft does not replicate it.  But clients move
+# to a new member by themselves, and with another prefix their names would mean other keys there.
+# So "join" and "rejoin" copy these settings from a peer (Peers.pm).  The peer is asked only
+# what every role may read, so it can run any release.
 #
-# A prefix is a hash:
-#   object           what follows ALTER in its statement
-#   value            as a literal
-#   role, database   as identifiers, if it is for one
-#   is_managed       the role is one of "pg_quorum role"
+# A "prefix" here is one such setting, as a hash:
+#
+#   object           what follows ALTER in the statement that sets it, such as "ROLE app"
+#   value            as a literal of SQL
+#   role, database   as identifiers of SQL, if it is set for one
+#   is_managed       its role is one of "pg_quorum role", which the cluster keeps on all members
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -23,7 +27,8 @@ use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Member;
 
-use constant IN_CATALOG => <<'SQL';
+# The prefixes of roles and databases, as a JSON array
+use constant CATALOG_QUERY => <<'SQL';
 SELECT coalesce(json_agg(prefix ORDER BY object), '[]') FROM (
 	SELECT CASE
 			WHEN setrole = 0 THEN coalesce('DATABASE ' || quote_ident(datname), 'ROLE ALL')
@@ -40,16 +45,20 @@ SELECT coalesce(json_agg(prefix ORDER BY object), '[]') FROM (
 	WHERE lower(option_name) = 'quorum.prefix') prefix
 SQL
 
-use constant OF_PEER => <<"SQL";
+# What a peer is asked: those prefixes, and the value that this session has, with its source
+use constant PEER_QUERY => <<"SQL";
 SELECT json_build_object(
-	'catalog', (${\ IN_CATALOG}),
+	'catalog', (${\ CATALOG_QUERY}),
 	'source', coalesce((SELECT source FROM pg_settings WHERE name = 'quorum.prefix'), 'default'),
 	'value', quote_literal(nullif(current_setting('quorum.prefix', true), '')))
 SQL
 
-use constant OF_MEMBER => <<"SQL";
+# What the member of this machine is asked: those prefixes, the value in its configuration files,
+# the sets of its roles and databases, and whether it still lacks the extension.  The answer is
+# called $local below.
+use constant LOCAL_QUERY => <<"SQL";
 SELECT json_build_object(
-	'catalog', (${\ IN_CATALOG}),
+	'catalog', (${\ CATALOG_QUERY}),
 	'server', (SELECT quote_literal(nullif(setting, '')) FROM pg_file_settings
 		WHERE lower(name) = 'quorum.prefix' ORDER BY seqno DESC LIMIT 1),
 	'role', (SELECT json_object_agg(quote_ident(rolname), true) FROM pg_roles),
@@ -57,132 +66,174 @@ SELECT json_build_object(
 	'is_new', NOT EXISTS (SELECT FROM pg_extension WHERE extname = 'pg_quorum'))
 SQL
 
-# Unlike the member's sql(), this works before the extension exists.
-sub execute_here
+# Execute $sql on the member, and return its output, or end the command.  The member's sql()
+# would refuse the text "quorum.prefix" before the extension exists.
+sub execute_locally
 {
 	my ($member, $sql) = @_;
-	my @outcome = PgQuorum::Error::capture_psql($member->{user}, $sql, $member->psql('-A', '-t'));
-	return $member->result('the member has not got the prefixes of the cluster', @outcome);
+	my ($status, $output) =
+	  PgQuorum::Error::capture_psql($member->{user}, $sql, $member->psql('-A', '-t'));
+	return $member->output_or_fail('the member has not got the prefixes of the cluster',
+		$status, $output);
 }
 
-sub ask
+# The peer's answer to PEER_QUERY in a session of $database, or undef
+sub ask_peer
 {
 	my ($peer, $database) = @_;
-	my $answer = $peer->query(OF_PEER, "dbname=$database options=-csearch_path=pg_catalog")
-	  // return;
-	return JSON::PP->new->decode($answer);
+	my $json = $peer->query(PEER_QUERY, "dbname=$database options=-csearch_path=pg_catalog");
+	return if !defined $json;
+	return JSON::PP->new->decode($json);
 }
 
-# The prefixes of a peer, as an array; undef if it does not tell
-sub of_peer
+# Has the session of this answer got its value from a setting for its database or its role?
+sub hides_server_prefix
+{
+	my ($answer) = @_;
+	return $answer->{source} =~ /database|user/ ? 1 : 0;
+}
+
+# The prefixes of a peer, as a reference to an array; undef if it does not answer
+sub prefixes_of_peer
 {
 	my ($peer) = @_;
-	my $session = ask($peer, 'postgres') // return;
-	my @prefixes = @{ $session->{catalog} };
+	my $answer = ask_peer($peer, 'postgres');
+	return if !$answer;
+	my @prefixes = @{ $answer->{catalog} };
 
-	# A session shows the server's prefix only if no other overrides it.  That of ROLE ALL
-	# ("global") does so for everybody, so the server's does not matter then.
-	my $is_hidden = sub { $session->{source} =~ /database|user/ };
-	$session = ask($peer, 'template1') // $session if $is_hidden->();
-	if ($is_hidden->())
+	# The prefix of the whole server is in no catalog.  A session shows it only if no other
+	# overrides it, so try a second database.
+	if (hides_server_prefix($answer))
+	{
+		$answer = ask_peer($peer, 'template1') // $answer;
+	}
+	if (hides_server_prefix($answer))
 	{
 		warning(
-			"if the configuration of member \"$peer->{name}\" has a prefix, that is missing here; see \"pg_quorum doctor\""
-		);
+			"if the configuration of member \"$peer->{name}\" has a prefix, that is missing here; "
+			  . 'see "pg_quorum doctor"');
+		return \@prefixes;
 	}
-	elsif ($session->{source} ne 'global' && defined $session->{value})
+
+	# The source "global" means ALTER ROLE ALL, which overrides the server's prefix for everybody.
+	if ($answer->{source} ne 'global' && defined $answer->{value})
 	{
-		push(@prefixes, { object => 'SYSTEM', value => $session->{value} });
+		push(@prefixes, { object => 'SYSTEM', value => $answer->{value} });
 	}
 	return \@prefixes;
 }
 
-sub statement_of
+# Those of @prefixes that may be set on this member.  Once it has the extension, ALTER ROLE would
+# change a managed role in the whole cluster.
+sub settable_prefixes
 {
-	my ($prefix) = @_;
-	return "ALTER $prefix->{object} SET quorum.prefix = $prefix->{value};";
+	my ($local, @prefixes) = @_;
+	return @prefixes if $local->{is_new};
+	return grep { !$_->{is_managed} } @prefixes;
 }
 
-# A role of the cluster is made ahead, without a login.  Before cluster version 3, the member
-# would make it without its prefix.
-sub make_roles
+# Create the managed roles of @prefixes that the member lacks, without the right to log in.  The
+# member would create them itself later, but before cluster version 3 without their prefixes.
+sub create_managed_roles
 {
-	my ($member, $here, @prefixes) = @_;
-	for my $role (map { $_->{role} } grep { $_->{is_managed} } @prefixes)
+	my ($member, $local, @prefixes) = @_;
+	for my $prefix (@prefixes)
 	{
-		next if $here->{role}{$role};
-		execute_here($member,
+		my $role = $prefix->{role};
+		next if !$prefix->{is_managed} || $local->{role}{$role};
+		execute_locally($member,
 			PgQuorum::Member::MANAGED_ROLES . "CREATE ROLE $role IN ROLE quorum_managed");
-		$here->{role}{$role} = 1;
+		$local->{role}{$role} = 1;
 	}
 	return;
 }
 
-# Set the peer's prefixes that the member lacks, and warn of all that still differ.  Returns false
-# if the peer does not tell.
+# Set one of the peer's prefixes on the member, or warn why it is not set.  $local_value is what
+# the member has for the same object, or undef.
+sub copy_prefix
+{
+	my ($peer, $local, $prefix, $local_value) = @_;
+	my $statement = "ALTER $prefix->{object} SET quorum.prefix = $prefix->{value};";
+	for my $kind (qw(database role))
+	{
+		my $name = $prefix->{$kind};
+		next if !defined $name || $local->{$kind}{$name};
+		warning("a prefix of member \"$peer->{name}\" is missing here, with its $kind $name; "
+			  . "if you create that, also run:\n  $statement");
+		return;
+	}
+
+	if (!defined $local_value)
+	{
+		execute_locally($peer->{member}, "$statement SELECT pg_reload_conf()");
+		relay("Took a prefix from member \"$peer->{name}\": $statement\n");
+	}
+	elsif ($local_value ne $prefix->{value})
+	{
+		warning("the prefix $local_value differs from that of member \"$peer->{name}\", "
+			  . "so clients do not share their keys and locks; to take that, run:\n  $statement");
+	}
+	return;
+}
+
+# Set the peer's prefixes that the member of this machine lacks, and warn of all that still
+# differ.  Returns false, with the cause in the peer's "problem", if the peer does not answer.
+# Ends the command if a statement fails here.
 sub copy_from
 {
 	my ($peer) = @_;
 	my $member = $peer->{member};
-	my $theirs = of_peer($peer) // return 0;
-	my $here = JSON::PP->new->decode(execute_here($member, OF_MEMBER));
+	my $peer_prefixes = prefixes_of_peer($peer);
+	return 0 if !$peer_prefixes;
+	my $local = JSON::PP->new->decode(execute_locally($member, LOCAL_QUERY));
 
-	# Once the extension exists, ALTER ROLE would change such a role in the whole cluster.
-	my @wanted = grep { $here->{is_new} || !$_->{is_managed} } @$theirs;
-	my %own = map { ($_->{object} => $_->{value}) }
-	  grep { $here->{is_new} || !$_->{is_managed} } @{ $here->{catalog} };
-	$own{SYSTEM} = $here->{server};
-	make_roles($member, $here, @wanted);
+	my @wanted = settable_prefixes($local, @$peer_prefixes);
+	my @existing = settable_prefixes($local, @{ $local->{catalog} });
+	my %local_value_of = map { ($_->{object} => $_->{value}) } @existing;
+	$local_value_of{SYSTEM} = $local->{server};
 
+	create_managed_roles($member, $local, @wanted);
 	for my $prefix (@wanted)
 	{
-		my $statement = statement_of($prefix);
-		my $value = delete $own{ $prefix->{object} };
-		my ($lacking) =
-		  grep { defined $prefix->{$_} && !$here->{$_}{ $prefix->{$_} } } qw(database role);
-		if ($lacking)
-		{
-			warning(
-				"a prefix of member \"$peer->{name}\" is missing here, with its $lacking $prefix->{$lacking}; if you create that, also run:\n  $statement"
-			);
-		}
-		elsif (!defined $value)
-		{
-			execute_here($member, "$statement SELECT pg_reload_conf()");
-			relay("Took a prefix from member \"$peer->{name}\": $statement\n");
-		}
-		elsif ($value ne $prefix->{value})
-		{
-			warning(
-				"the prefix $value differs from that of member \"$peer->{name}\", so clients do not share their keys and locks; to take that, run:\n  $statement"
-			);
-		}
+		my $local_value = delete $local_value_of{ $prefix->{object} };
+		copy_prefix($peer, $local, $prefix, $local_value);
 	}
-	for my $object (grep { defined $own{$_} } sort keys %own)
+
+	# The objects that are left have a prefix only here.
+	for my $object (sort keys %local_value_of)
 	{
-		warning(
-			"$object has the prefix $own{$object} here, which member \"$peer->{name}\" does not show; see \"pg_quorum doctor\""
-		);
+		my $value = $local_value_of{$object};
+		next if !defined $value;
+		warning("$object has the prefix $value here, which member \"$peer->{name}\" does not show; "
+			  . 'see "pg_quorum doctor"');
 	}
 	return 1;
 }
 
-sub warn_of_unknown
+# Print the warning for a peer for which copy_from() has returned false.
+sub warn_not_copied
 {
 	my ($peer) = @_;
-	return warning(
+	warning(
 		"prefixes may be missing here, since member \"$peer->{name}\" does not tell its own: $peer->{problem}"
 	);
+	return;
 }
 
-# For a new member, before clients can log in: take the prefixes of the first peer that answers.
+# For a new member, before clients can log in: copy the prefixes of the first of @peers that
+# answers.  Only warns if that one denies the permission.  Ends the command if none answers.
 sub copy_from_any
 {
 	my (@peers) = @_;
 	for my $peer (@peers)
 	{
-		return if copy_from($peer);
-		return warn_of_unknown($peer) if $peer->{reason} eq 'permission_denied';
+		my $is_copied = copy_from($peer);
+		return if $is_copied;
+		if ($peer->{reason} eq 'permission_denied')
+		{
+			warn_not_copied($peer);
+			return;
+		}
 	}
 	my @problems = map { "$_->{name}: $_->{problem}" } @peers;
 	return fail(join("\n  ", 'no member has told the prefixes of the cluster', @problems),

@@ -1,4 +1,12 @@
-# PgQuorum::Queries - the part of a Member that talks to its running server.
+# PgQuorum::Queries - the methods of a member that talk to its running server.
+#
+# This is the base class of PgQuorum::Member.  Each query is one run of psql, as the superuser,
+# through the server's Unix socket.  The methods that run SQL differ in how they fail:
+#
+#   execute()   returns the exit status and the error
+#   try_sql()   returns undef
+#   sql()       ends the command with psql's whole error; for queries that should never fail
+#   answer()    ends the command with a message for the user; for what the user has asked for
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -14,26 +22,35 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Error;
 
-# psql as the superuser, for a person
+# How long the raft worker may take to get ready after the server
+use constant WORKER_START_SECONDS => 60;
+
+# How long a new member with a small store may take to get its vote
+use constant PROMOTION_SECONDS => 30;
+
+# Returns the command line of psql for a person, with @options at its end.
 sub interactive_psql
 {
 	my ($self, @options) = @_;
-	return (
-		"$self->{bin}/psql", '-h', $self->socket_folder, '-p', $self->{port},
-		'-U', 'postgres', '-d', 'postgres', @options);
+	my @connection =
+	  ('-h', $self->socket_folder, '-p', $self->{port}, '-U', 'postgres', '-d', 'postgres');
+	return ("$self->{bin}/psql", @connection, @options);
 }
 
-# The same for this program.  Its queries must not find functions that others have created, nor
-# get the prefix of the database or the server.
+# Returns the command line of psql for this program, with @options at its end.  Its queries must
+# not find functions that other roles have created, nor get the quorum.prefix of the database or
+# the server.
 sub psql
 {
 	my ($self, @options) = @_;
-	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d',
-		"dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='",
-		@options);
+	my $conninfo =
+	  "dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='";
+	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', $conninfo, @options);
 }
 
-# Execute SQL as the superuser, with these options of psql.  Returns what Error::capture_psql() does.
+# Execute $sql, with these further options of psql.  Returns psql's exit status, and then its
+# output if that is 0, or else a PgQuorum::Error.  SQL that names the schema quorum fails unless
+# the extension exists.
 sub execute
 {
 	my ($self, $sql, @options) = @_;
@@ -41,7 +58,7 @@ sub execute
 	return PgQuorum::Error::capture_psql($self->{user}, $sql, $self->psql(@options));
 }
 
-# The same for a plain result.  Returns undef if it failed.
+# Execute $sql.  Returns its rows, unaligned and without the last line break, or undef if it fails.
 sub try_sql
 {
 	my ($self, $sql) = @_;
@@ -50,113 +67,153 @@ sub try_sql
 	return $status == 0 ? $output : undef;
 }
 
+# Like try_sql(), but a failure ends the command.
 sub sql
 {
 	my ($self, $sql) = @_;
 	my ($status, $output) = $self->execute($sql, '-A', '-t');
 	chomp $output;
-	fail('a query failed', $output) unless $status == 0;
+	fail('a query failed', $output) if $status != 0;
 	return $output;
 }
 
-# The same for SQL that a person has asked for, who is told the outcome and the cause of a failure
+# Like sql(), but the message of a failure begins with $outcome, which says what that means for
+# the user, such as "nothing was changed".
 sub answer
 {
 	my ($self, $outcome, $sql) = @_;
-	return $self->result($outcome, $self->execute($sql, '-A', '-t'));
+	my ($status, $output) = $self->execute($sql, '-A', '-t');
+	return $self->output_or_fail($outcome, $status, $output);
 }
 
-sub result
+# Takes what execute() has returned.  After a success, returns the output without its last line
+# break.  Otherwise ends the command with $outcome and the server's message.
+sub output_or_fail
 {
 	my (undef, $outcome, $status, $output) = @_;
 	return $output =~ s/\n\z//r if $status == 0;
-	my ($cause) = $output =~ /(?:ERROR|FATAL): +(.*)/;
-	my $hint = join(' ', $output =~ /^(?:DETAIL|HINT): +(.*)/mg);
-	($cause, $hint) = ('the extension is too old', 'Run ALTER EXTENSION pg_quorum UPDATE.')
-	  if PgQuorum::Error::reason($output) eq 'undefined_function';
-	return fail("$outcome: " . ($cause // $output =~ s/\s+\z//r), $hint || undef);
+	if (PgQuorum::Error::reason($output) eq 'undefined_function')
+	{
+		return fail("$outcome: the extension is too old", 'Run ALTER EXTENSION pg_quorum UPDATE.');
+	}
+
+	my ($message) = $output =~ /(?:ERROR|FATAL): +(.*)/;
+	$message //= $output =~ s/\s+\z//r;
+	my @details = $output =~ /^(?:DETAIL|HINT): +(.*)/mg;
+	my $hint = join(' ', @details);
+	return fail("$outcome: $message", $hint || undef);
 }
 
-# The member's role.  Its worker is ready only some time after the server.
+# Returns the member's role in quorum.status.  That is "stopped" until the raft worker is ready,
+# which this waits for.  Ends the command if the server does not answer.
 sub role
 {
 	my ($self) = @_;
 	my $role;
-	wait_for(60, sub { ($role = $self->sql('SELECT role FROM quorum.status')) ne 'stopped' });
+	wait_for(
+		WORKER_START_SECONDS,
+		sub {
+			$role = $self->sql('SELECT role FROM quorum.status');
+			return $role ne 'stopped';
+		});
 	return $role;
 }
 
+# Does the member know a leader?  False also if its server does not answer.
 sub has_leader
 {
 	my ($self) = @_;
-	return ($self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '') eq 't';
+	my $answer = $self->try_sql('SELECT leader IS NOT NULL FROM quorum.status') // '';
+	return $answer eq 't';
 }
 
-# The reason with which a member that takes no part refuses a read.  That error stays out of its log.
-sub refusal
+# For a member that takes no part in a cluster: returns the reason (see Error.pm) with which it
+# refuses a read, or '' if it does not.  That error stays out of the server's log.
+sub read_refusal_reason
 {
 	my ($self) = @_;
-	my ($status, $output) = $self->execute(
-		"SET log_min_messages = log; SET pg_quorum.request_timeout = '10ms';\nSELECT true FROM quorum.revision()"
-	);
+	my ($status, $output) =
+	  $self->execute("SET log_min_messages = log; SET pg_quorum.request_timeout = '10ms';\n"
+		  . 'SELECT true FROM quorum.revision()');
 	return $status == 0 ? '' : PgQuorum::Error::reason($output);
 }
 
-# A message and a hint, if the member takes no part until a person does something
+# If the member takes no part in a cluster until a person does something, returns a message and
+# a hint for fail().  Otherwise, or if its server does not answer, returns an empty list.
 sub obstacle
 {
 	my ($self) = @_;
-	my ($role, $reason) = split(/\|/, $self->try_sql(<<'SQL') // '', 2);
+	my $row = $self->try_sql(<<'SQL');
 SELECT role, coalesce(quarantined, reason) FROM quorum.status
-WHERE role IN ('removed', 'idle') OR role = 'quarantined' AND current_setting('pg_quorum.auto_rejoin', true) IS DISTINCT FROM 'on'
+WHERE role IN ('removed', 'idle')
+	OR role = 'quarantined' AND current_setting('pg_quorum.auto_rejoin', true) IS DISTINCT FROM 'on'
 SQL
-	return if !$role || $role eq 'idle' && $self->refusal ne 'misconfigured';
-	return ($reason, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".')
-	  if $role eq 'idle';
-	return ("member \"$self->{name}\" is quarantined: $reason",
-		'Run "pg_quorum doctor". In most cases it advises "pg_quorum rejoin".')
-	  if $role eq 'quarantined';
+	my ($role, $explanation) = split(/\|/, $row // '', 2);
+	return if !$role;
+
+	if ($role eq 'idle')
+	{
+		return if $self->read_refusal_reason ne 'misconfigured';
+		return ($explanation, 'Correct it, and run "pg_quorum stop" and "pg_quorum start".');
+	}
+	if ($role eq 'quarantined')
+	{
+		return ("member \"$self->{name}\" is quarantined: $explanation",
+			'Run "pg_quorum doctor". In most cases it advises "pg_quorum rejoin".');
+	}
 	return (
 		"member \"$self->{name}\" was removed from its cluster, and still has its old data",
 		'Run "pg_quorum rejoin", which replaces the data. ' . $self->AFTER_LEAVE);
 }
 
+# Wait until the member knows a leader.  Ends the command after $seconds, or as soon as there is
+# an obstacle().
 sub await_leader
 {
 	my ($self, $seconds) = @_;
-	my @obstacle;
-	wait_for($seconds, sub { $self->has_leader || (@obstacle = $self->obstacle) })
-	  or fail(
-		"the member has not found a leader within $seconds seconds",
-		join(' ',
-			$self->try_sql('SELECT reason FROM quorum.status') || (),
-			'Run "pg_quorum doctor".'));
-	fail(@obstacle) if @obstacle;
-	return;
+	my $has_leader = wait_for(
+		$seconds,
+		sub {
+			return 1 if $self->has_leader;
+			my ($message, $hint) = $self->obstacle;
+			fail($message, $hint) if defined $hint;
+			return 0;
+		});
+	return if $has_leader;
+
+	my $explanation = $self->try_sql('SELECT reason FROM quorum.status');
+	my $hint = 'Run "pg_quorum doctor".';
+	$hint = "$explanation $hint" if $explanation;
+	return fail("the member has not found a leader within $seconds seconds", $hint);
 }
 
-# The members as this one knows them: name, conninfo, is_self, is_learner, host and port
+# Returns the members as this one knows them, ordered by name; that needs no majority.  Each is a
+# hash with name, conninfo, is_self and is_learner of quorum.members, and with the host and the
+# port of its conninfo, which are undef if it has none.  Ends the command if the query fails.
 sub records
 {
 	my ($self) = @_;
-	my $records = JSON::PP->new->decode(
-		$self->sql(
-			q{SELECT coalesce(json_agg(m), '[]') FROM (SELECT name, conninfo, is_self, is_learner FROM quorum.members ORDER BY name) m}
-		));
-	@$_{qw(host port)} = PgQuorum::Address::of_record($_->{conninfo} // '') for @$records;
-	return @$records;
+	my $json = $self->sql(q{SELECT coalesce(json_agg(m), '[]') FROM }
+		  . '(SELECT name, conninfo, is_self, is_learner FROM quorum.members ORDER BY name) m');
+	my @records = @{ JSON::PP->new->decode($json) };
+	for my $row (@records)
+	{
+		($row->{host}, $row->{port}) = PgQuorum::Address::of_record($row->{conninfo} // '');
+	}
+	return @records;
 }
 
-# Has the cluster given this member a vote?  It waits for that as long as a small store
-# takes.
+# Wait until the cluster has made this member a voter.  Returns false if it is still a learner
+# after PROMOTION_SECONDS.
 sub has_vote
 {
 	my ($self) = @_;
 	return wait_for(
-		30,
+		PROMOTION_SECONDS,
 		sub {
-			($self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self') // '') eq
-			  't';
+			my $answer = $self->try_sql('SELECT NOT is_learner FROM quorum.members WHERE is_self')
+			  // '';
+			return $answer eq 't';
 		});
 }
 

@@ -1,9 +1,19 @@
-# PgQuorum::Rejoin - getting a member back into its cluster, with a fresh copy of the data.
+# PgQuorum::Rejoin - the command "rejoin": getting a member back into its cluster, with a fresh
+# copy of the data.
 #
-# It may be quarantined, removed, or left behind by a recovery.  The extension keeps the old
-# data until a leader has taken the member in, so every step here can be repeated.
+# The member may be quarantined, damaged, removed, or left behind by a recovery.  The extension
+# keeps the old data until a leader has taken the member in, so every step can be repeated.
 #
-# If its own cluster works beside the other one, all of its members go over, and this one last.
+# After a recovery by mistake, the member's own cluster may work beside the one that it shall join.
+# Then its cluster is given up: all of its members join the other one, and this member last.
+#
+#   $local      the member on this machine, as a peer of Peers.pm
+#   @others     the peers at the addresses of all other members that are known
+#   $contact    a peer in the cluster that the member shall join; it stands for that cluster
+#   $listed     the row with this member's name in the contact's list of members, or undef
+#
+# A cluster "works" if it has a leader.  Two clusters are "related" if recoveries have made one
+# from the other, or both from a third; see Lineage.pm.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -19,421 +29,744 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Discard;
-use PgQuorum::Lineage
-  qw(names lineage finding are_together are_related lacking_writes former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
+use PgQuorum::Lineage qw(names lineage finding are_together are_related lacking_writes
+  former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
 use PgQuorum::Lost;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Prefixes;
 
-# How long the cluster has for an election, and to reach the member, in seconds
-use constant PATIENCE => 30;
+# How long the cluster has for an election, and to reach the member
+use constant WAIT_SECONDS => 30;
 
-# The members that the extension asks: those in the store, and those in the settings
-sub known_members
+sub is_in_working_cluster
 {
-	my ($own) = @_;
-	my %initial = $own->{member}->sql('SHOW pg_quorum.initial_cluster') =~ /([\w.-]+)=([^;]+)/g;
-	return ($own->members, map { +{ name => $_, conninfo => $initial{$_} } } sort keys %initial);
+	my ($peer) = @_;
+	return $peer->takes_part && $peer->says('leader');
 }
 
-sub is_in { my ($peer) = @_; return $peer->takes_part && $peer->says('leader') }
-sub address_of { my ($peer) = @_; return PgQuorum::Address::with_port(@$peer{qw(host port)}) }
+# Does the peer report its lineage?  The library of an older release does not.
+sub knows_lineage
+{
+	my ($peer) = @_;
+	return %{ lineage($peer) } ? 1 : 0;
+}
 
-# Wait while the peer's judge expects a leader.  An older release does not say.
+# The command with which another machine joins the cluster of this peer, in quotes for a message
+sub command_to_join
+{
+	my ($peer) = @_;
+	my $address = PgQuorum::Address::with_port($peer->{host}, $peer->{port});
+	return "\"pg_quorum rejoin $address\"";
+}
+
+# The records of the members that the extension asks when it wants to join: those in its store,
+# and those in pg_quorum.initial_cluster
+sub known_members
+{
+	my ($local) = @_;
+	my $initial_cluster = $local->{member}->sql('SHOW pg_quorum.initial_cluster');
+	my %conninfo_of = $initial_cluster =~ /([\w.-]+)=([^;]+)/g;
+	my @records = $local->members;
+	for my $name (sort keys %conninfo_of)
+	{
+		push(@records, { name => $name, conninfo => $conninfo_of{$name} });
+	}
+	return @records;
+}
+
+# The finding "damaged" of the member's server, or undef.  This needs no report.
+sub ask_for_damage
+{
+	my ($local) = @_;
+	my $diagnosis = PgQuorum::Diagnosis::ask($local->{member});
+	return first { $_->{id} eq 'damaged' } @{ $diagnosis->{findings} };
+}
+
+# Does the peer lack a leader, but may get one soon?  An older release has no diagnosis to tell
+# that, and is taken to expect one.
+sub expects_leader
+{
+	my ($peer) = @_;
+	return 0 if !$peer->takes_part || $peer->says('leader');
+	return 1 if !$peer->says('diagnosis');
+	return finding($peer, 'starting') || finding($peer, 'election');
+}
+
+# Wait while the peer expects a leader, but at most for WAIT_SECONDS.
 sub await_election
 {
 	my ($peer) = @_;
-	my $is_over = sub {
-		!$peer->takes_part
-		  || $peer->says('leader')
-		  || $peer->says('diagnosis') && !any { finding($peer, $_) } qw(starting election);
-	};
-	return $is_over->() || $peer->await(PATIENCE, $is_over);
-}
-
-# For each cluster with a leader: that one, or else a follower
-sub clusters_among
-{
-	my (@peers) = @_;
-	my @clusters;
-	for my $peer (
-		sort { ($b->says('role') eq 'leader') <=> ($a->says('role') eq 'leader') }
-		grep { is_in($_) } @peers)
-	{
-		push(@clusters, $peer) if !any { are_together($_, $peer) } @clusters;
-	}
-	return @clusters;
-}
-
-# The member at the address that the operator has given; undef if that decides nothing
-sub find_named
-{
-	my ($own, $named) = @_;
-	if (!$named->ask)
-	{
-		fail(
-			"the server at $named->{name} belongs to another cluster, with another authority",
-			'Check the address. To discard this member and join that cluster, run "pg_quorum destroy" and "pg_quorum join".'
-		) if is_foreign($named);
-
-		# a boot script names a member, which may be down
-		my $is_member = any { $named->is_at($_->{conninfo}) } $own->members;
-		fail(
-			"cannot tell whether this member is in the cluster at $named->{name}: $named->{problem}",
-			'Check the address.') if is_in($own) && !$is_member;
-		warning($named->{problem});
-		return;
-	}
-	$named->{name} = $named->says('name');
-	await_election($named);
-	fail("member \"$named->{name}\" is in another cluster, which has no leader",
-		'See "pg_quorum doctor" there.')
-	  if is_in($own) && !is_in($named) && !are_together($own, $named);
-	return is_in($named) ? $named : undef;
-}
-
-# Of several clusters, the one that "doctor" would keep
-sub choose
-{
-	my (@clusters) = @_;
-	my @staying = grep {
-		my $peer = $_;
-		my $is_related = any { $_ != $peer && are_related($_, $peer) } @clusters;
-		!(     $is_related
-			&& $peer->await(PATIENCE, sub { (lineage($peer)->{relative} // {})->{works} })
-			&& lineage($peer)->{relative}{stays});
-	} @clusters;
-	fail(
-		'there are several clusters, with the members '
-		  . join(' and ', sort map { $_->{name} } @clusters),
-		'Name a member of the one to join: "pg_quorum rejoin ADDRESS".') if @staying != 1;
-	return $staying[0];
-}
-
-# A member of the cluster to join, if the operator has named none
-sub find_cluster
-{
-	my ($own, @others) = @_;
-	for my $peer (@others)
-	{
-		await_election($peer) if !clusters_among($own, @others);
-	}
-	my @clusters = clusters_among($own, @others);
-	return choose(@clusters) if @clusters;
-	my $is_shut_out = $own->says('role') ne 'removed' && any { is_foreign($_) } @others;
-	return fail(
-		join("\n  ",
-			'no member with a leader has answered, so there is no cluster to join',
-			map { "$_->{name}: " . ($_->{report} ? 'it has no leader' : $_->{problem}) } @others),
-		'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". If most are lost, run "pg_quorum recover".'
-		  . ($own->says('role') eq 'removed' ? ' ' . PgQuorum::Member::AFTER_LEAVE : '')
-		  . (
-			$is_shut_out
-			? ' If they work with another authority, run "pg_quorum destroy" and "pg_quorum join".'
-			: ''));
-}
-
-# A recovery gives a member a new id, and it may have moved since.
-sub is_replaced
-{
-	my ($peer, $known) = @_;
-	return 0 if !$known || $known->{state} eq 'awaited' || $known->{id} eq $peer->says('member_id');
-	my @former = map { PgQuorum::Peers->at($peer->{member}, $_) }
-	  grep { $_->{name} eq $peer->{name} } members_of_ancestors($peer);
-	return !any { $_->is_at($known->{conninfo}) } $peer, @former;
-}
-
-# Refuse if the member needs no new data, or its place belongs to another instance.
-sub check_place
-{
-	my ($own, $cluster, $known) = @_;
-	fail(
-		"this member has its place in the cluster, and needs no new data; it does not hear the leader, \"${\ $cluster->says('leader')}\"",
-		'See "pg_quorum doctor".')
-	  if $known
-	  && $known->{id} eq $own->says('member_id')
-	  && $own->takes_part
-	  && are_together($own, $cluster);
-	fail(
-		"another instance is member \"$known->{name}\" now, at $known->{conninfo}",
-		'Run "pg_quorum destroy" here, and "pg_quorum join" with another name.'
-	) if is_replaced($own, $known) && $own->says('role') ne 'joining';
+	return if !expects_leader($peer);
+	$peer->await(WAIT_SECONDS, sub { !expects_leader($peer) });
 	return;
 }
 
-sub describe
+# One of @peers for each working cluster among them, and its leader if possible.  In scalar
+# context, the number of these clusters.
+sub contacts_among
 {
-	my ($own, $cluster) = @_;
-	my $revision = $own->says('revision');
-	my $is_other = !are_together($own, $cluster);
-	my $lacking = lacking_writes($own, $cluster);
-	my $has_diverged =
-	  any { $_->{name} eq $own->{name} && $_->{state} eq 'diverged' } $cluster->members;
-	return (
-		"Member \"$own->{name}\" will join the cluster whose leader is \"${\ $cluster->says('leader')}\".",
-		'Its data'
-		  . ($revision ? " (revision $revision)" : '')
-		  . " will be replaced by a copy of the cluster's (revision ${\ $cluster->says('revision')}).",
-		$is_other || $has_diverged || $own->{member}->refusal eq 'diverged'
-		? 'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS
-		: (),
-		$lacking
-		? "$lacking To keep those instead, start the other old members. If they get no leader, run \"pg_quorum recover --force\" here. "
-		  . "Then run \"pg_quorum rejoin ${\ address_of($own)}\" on the machine of $cluster->{name}."
-		: ());
+	my (@peers) = @_;
+	my @working = grep { is_in_working_cluster($_) } @peers;
+	my @leaders = grep { $_->says('role') eq 'leader' } @working;
+	my @non_leaders = grep { $_->says('role') ne 'leader' } @working;
+	my @contacts;
+	for my $peer (@leaders, @non_leaders)
+	{
+		my $has_contact = any { are_together($_, $peer) } @contacts;
+		push(@contacts, $peer) if !$has_contact;
+	}
+	return @contacts;
 }
 
-# Make sure that the extension asks a member of this cluster.
-sub introduce
+# A record for the address that the user has given; an empty list if that is undef
+sub record_of_argument
 {
-	my ($own, $cluster) = @_;
-	my $member = $own->{member};
-	my @others = grep { $_->{name} ne $own->{name} && $_->{state} ne 'awaited' } $cluster->members;
-	return if any { $cluster->is_at($_->{conninfo}) } known_members($own);
-	my $list = join(';', map { "$_->{name}=$_->{conninfo}" } @others);
-	fail('the cluster has a member whose name or address has unusual characters', $list)
-	  if $list !~ /\A(?:[\w.-]+=[\w.:%= -]+(?:;|\z))+\z/a;
+	my ($address) = @_;
+	return if !defined $address;
+	my ($host, $port) = PgQuorum::Address::parse_argument($address);
+	return if !$host;
+	$port //= PgQuorum::Member::DEFAULT_PORT;
+	return { name => $address, conninfo => "host=$host port=$port" };
+}
+
+# The contact at the record that the user has named.  Returns undef if no working cluster answers
+# there, and the command may look for one itself.  Ends the command if it may not.
+sub find_named_contact
+{
+	my ($local, $named) = @_;
+	my $peer = PgQuorum::Peers->at($local->{member}, $named);
+	if (!$peer->ask)
+	{
+		if (is_foreign($peer))
+		{
+			fail(
+				"the server at $peer->{name} belongs to another cluster, with another authority",
+				'Check the address. To discard this member and join that cluster, '
+				  . 'run "pg_quorum destroy" and "pg_quorum join".');
+		}
+
+		# A boot script names a fixed member of the cluster, which may be down.
+		my $is_member = any { $peer->is_at($_->{conninfo}) } $local->members;
+		if (is_in_working_cluster($local) && !$is_member)
+		{
+			fail(
+				"cannot tell whether this member is in the cluster at $peer->{name}: $peer->{problem}",
+				'Check the address.');
+		}
+		warning($peer->{problem});
+		return;
+	}
+
+	$peer->{name} = $peer->says('name');
+	await_election($peer);
+	return $peer if is_in_working_cluster($peer);
+	if (is_in_working_cluster($local) && !are_together($local, $peer))
+	{
+		fail("member \"$peer->{name}\" is in another cluster, which has no leader",
+			'See "pg_quorum doctor" there.');
+	}
+	return;
+}
+
+# Does the contact's diagnosis say that its cluster should give way to a related one, among
+# those of @contacts?  It can tell only when it has seen that this one works.
+sub should_give_way
+{
+	my ($contact, @contacts) = @_;
+	my $has_relative = any { $_ != $contact && are_related($_, $contact) } @contacts;
+	return 0 if !$has_relative;
+
+	my $sees_relative_work = $contact->await(
+		WAIT_SECONDS,
+		sub {
+			my $relative = lineage($contact)->{relative};
+			return $relative && $relative->{works};
+		});
+	return $sees_relative_work && lineage($contact)->{relative}{stays};
+}
+
+# End the command, because none of the peers is in a working cluster.
+sub fail_without_cluster
+{
+	my ($local, @others) = @_;
+	my @lines = ('no member with a leader has answered, so there is no cluster to join');
+	for my $peer (@others)
+	{
+		my $problem = $peer->{report} ? 'it has no leader' : $peer->{problem};
+		push(@lines, "$peer->{name}: $problem");
+	}
+
+	my $hint = 'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". '
+	  . 'If most are lost, run "pg_quorum recover".';
+	if ($local->says('role') eq 'removed')
+	{
+		$hint .= ' ' . PgQuorum::Member::AFTER_LEAVE;
+	}
+	elsif (any { is_foreign($_) } @others)
+	{
+		$hint .=
+		  ' If they work with another authority, run "pg_quorum destroy" and "pg_quorum join".';
+	}
+	return fail(join("\n  ", @lines), $hint);
+}
+
+# The contact, if the user has named none; it can be $local.  Of several working clusters, this
+# takes the one that "doctor" would keep.  Ends the command if there is not exactly one.
+sub find_contact
+{
+	my ($local, @others) = @_;
+	for my $peer (@others)
+	{
+		last if contacts_among($local, @others);
+		await_election($peer);
+	}
+	my @contacts = contacts_among($local, @others);
+	fail_without_cluster($local, @others) if !@contacts;
+
+	my @staying;
+	for my $contact (@contacts)
+	{
+		push(@staying, $contact) if !should_give_way($contact, @contacts);
+	}
+	if (@staying != 1)
+	{
+		my @names = sort map { $_->{name} } @contacts;
+		fail(
+			'there are several clusters, with the members ' . join(' and ', @names),
+			'Name a member of the one to join: "pg_quorum rejoin ADDRESS".');
+	}
+	return $staying[0];
+}
+
+# Does the contact's cluster have this very instance as a member?
+sub is_listed_instance
+{
+	my ($local, $contact, $listed) = @_;
+	return 0 if !$listed;
+	return $listed->{id} eq $local->says('member_id') && are_together($local, $contact);
+}
+
+# Has another instance got the peer's name?  $row is the row with that name in the list of
+# members of the cluster to join, or undef.
+sub is_replaced
+{
+	my ($peer, $row) = @_;
+	return 0 if !$row || $row->{state} eq 'awaited';
+	return 0 if $row->{id} eq $peer->says('member_id');
+
+	# Another id is no proof, because a recovery gives each member a new one.  So compare the
+	# addresses, also those that the peer had before it moved.
+	my @earlier_records = grep { $_->{name} eq $peer->{name} } members_of_ancestors($peer);
+	my @earlier_peers = map { PgQuorum::Peers->at($peer->{member}, $_) } @earlier_records;
+	return !any { $_->is_at($row->{conninfo}) } $peer, @earlier_peers;
+}
+
+# End the command if the member needs no new data, or if another instance has its name.
+sub check_membership
+{
+	my ($local, $contact, $listed) = @_;
+	if (is_listed_instance($local, $contact, $listed) && $local->takes_part)
+	{
+		my $leader = $contact->says('leader');
+		fail(
+			'this member has its place in the cluster, and needs no new data; '
+			  . "it does not hear the leader, \"$leader\"",
+			'See "pg_quorum doctor".');
+	}
+	if (is_replaced($local, $listed) && $local->says('role') ne 'joining')
+	{
+		fail(
+			"another instance is member \"$listed->{name}\" now, at $listed->{conninfo}",
+			'Run "pg_quorum destroy" here, and "pg_quorum join" with another name.');
+	}
+	return;
+}
+
+# End the command if the member's own cluster works and has several members.  Boot scripts call
+# "rejoin --yes", which must not give up such a cluster.
+sub refuse_if_both_clusters_work
+{
+	my ($local, $contact, @others) = @_;
+	return if !$local->takes_part || $local->members < 2;
+	my $own_cluster_works = any { is_in_working_cluster($_) && are_together($local, $_) } $local,
+	  @others;
+	return if !$own_cluster_works;
+
+	my $join_theirs = command_to_join($contact);
+	my $join_ours = command_to_join($local);
+	return fail(
+		"there are two clusters, and both work; member \"$contact->{name}\" is in the other; nothing was changed",
+		"To give up this cluster, run $join_theirs here. "
+		  . "To keep it, run $join_ours on the machine of $contact->{name}.");
+}
+
+# Say that the member is where it should be.  But end the command if a related cluster works too.
+sub report_nothing_to_do
+{
+	my ($local, @others) = @_;
+	my $rival =
+	  first { !are_together($local, $_) && are_related($local, $_) } contacts_among(@others);
+	if ($rival)
+	{
+		my $join_ours = command_to_join($local);
+		my $join_theirs = command_to_join($rival);
+		fail(
+			'there are two clusters, and this member is in the one that stays; '
+			  . "member \"$rival->{name}\" is in the other",
+			"Run $join_ours on the machine of $rival->{name}. "
+			  . "To give up this cluster instead, run $join_theirs here.");
+	}
+
+	# The server may have repaired itself.
+	my $repair = finding($local, 'repaired') // {};
+	say_line($repair->{text}
+		  // "Member \"$local->{name}\" takes part in its cluster, and needs no new data.");
+	return;
+}
+
+# End the command if the contact has left its cluster, or has no leader.  While a person was
+# thinking here, another one may have given up that cluster.
+sub require_unchanged
+{
+	my ($contact) = @_;
+	my $as_asked_before = bless({%$contact}, ref $contact);
+	my $has_leader = $contact->await_leader(WAIT_SECONDS);
+	if (!$has_leader || !are_together($as_asked_before, $contact))
+	{
+		fail(
+			"member \"$contact->{name}\" has left its cluster, or lost its leader; nothing was changed",
+			'Repeat this command.');
+	}
+	return;
+}
+
+# Sentences on what happens when this member alone joins the contact's cluster
+sub describe_rejoin
+{
+	my ($local, $contact) = @_;
+	my $leader = $contact->says('leader');
+	my $new_revision = $contact->says('revision');
+	my $old_revision = $local->says('revision');
+	my $its_data = $old_revision ? "Its data (revision $old_revision)" : 'Its data';
+	my @sentences = (
+		"Member \"$local->{name}\" will join the cluster whose leader is \"$leader\".",
+		"$its_data will be replaced by a copy of the cluster's (revision $new_revision).");
+
+	my $is_listed_as_diverged =
+	  any { $_->{name} eq $local->{name} && $_->{state} eq 'diverged' } $contact->members;
+	my $may_have_other_writes =
+		 !are_together($local, $contact)
+	  || $is_listed_as_diverged
+	  || $local->{member}->read_refusal_reason eq 'diverged';
+	if ($may_have_other_writes)
+	{
+		push(@sentences, 'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS);
+	}
+
+	my $lost_revisions = lacking_writes($local, $contact);
+	if ($lost_revisions)
+	{
+		my $join_ours = command_to_join($local);
+		push(@sentences,
+				"$lost_revisions To keep those instead, start the other old members. "
+			  . 'If they get no leader, run "pg_quorum recover --force" here. '
+			  . "Then run $join_ours on the machine of $contact->{name}.");
+	}
+	return @sentences;
+}
+
+# Sentences on what happens when this member's cluster is given up.  $running and $silent are as
+# from other_members_of_own_cluster().
+sub describe_giving_up
+{
+	my ($local, $contact, $running, $silent) = @_;
+	my $old_cluster = $local->says('cluster_id');
+	my $new_cluster = $contact->says('cluster_id');
+	my $names = names($local, @$running);
+	my $leader = $contact->says('leader');
+	my $revision = $contact->says('revision');
+	my @sentences =
+	  ("There are two clusters. Cluster $old_cluster will be given up, and its members ($names) "
+		  . "will join cluster $new_cluster, whose leader is \"$leader\" (revision $revision).");
+
+	my $lost_revisions = lacking_writes($local, $contact);
+	push(@sentences, $lost_revisions) if $lost_revisions;
+	push(@sentences,
+			'Their data will be replaced by a copy. '
+		  . 'Their acknowledged writes that the other cluster lacks will be lost. '
+		  . LOST_ACCESS);
+	push(@sentences, "This command keeps a copy only of this member's data.") if @$running;
+	push(@sentences,
+			'Stop their clients first: who holds a lock there may still act as its holder, '
+		  . 'and revisions may go back.');
+
+	if (@$silent)
+	{
+		push(@sentences,
+				'These do not answer, and need "pg_quorum rejoin" when they come back: '
+			  . names(@$silent)
+			  . '.');
+	}
+	return @sentences;
+}
+
+# Returns two arrays of those @others that are members of this member's cluster: the peers whose
+# server runs, and those at whose address none answers.
+sub other_members_of_own_cluster
+{
+	my ($local, @others) = @_;
+	my (@running, @silent);
+	for my $peer (@others)
+	{
+		my $its_record = $local->record_of($peer->{name});
+		next if !$its_record || $peer->{name} eq $local->{name};
+		if (!$peer->{server})
+		{
+			push(@silent, $peer) if $peer->is_at($its_record->{conninfo});
+		}
+		elsif (!$peer->{report} || are_together($local, $peer))
+		{
+			push(@running, $peer);
+		}
+	}
+	return (\@running, \@silent);
+}
+
+# Tell the peer to leave its cluster for that of the contact.  Returns what Peers::call() does.
+sub switch_cluster
+{
+	my ($peer, $contact) = @_;
+	my $present_uid = lineage($peer)->{uid} // '';
+	return $peer->call('go_over', $present_uid, $contact->{conninfo});
+}
+
+# Let the user confirm the end of this member's cluster, and send its other members to the
+# contact's.  Returns a sentence for each that runs, but has not joined.
+sub give_up_own_cluster
+{
+	my ($local, $option, $contact, @others) = @_;
+	if (!knows_lineage($local))
+	{
+		fail('this member has an older version of the extension', 'Run "pg_quorum restart".');
+	}
+	if (!are_related($local, $contact) && !$option->{force})
+	{
+		fail(
+			"this member's cluster works, and no recovery is known to connect it with that of \"$contact->{name}\"",
+			'To give it up all the same, add --force.');
+	}
+
+	my ($running, $silent) = other_members_of_own_cluster($local, @others);
+	my @sentences = describe_giving_up($local, $contact, $running, $silent);
+	PgQuorum::Discard::announce($local->{member}, $option, plan => \@sentences);
+	require_unchanged($contact);
+
+	for my $peer (@$running)
+	{
+		$peer->{is_learner} = $peer->says('role') eq 'learner';
+
+		# take_along() passes over a peer with a "problem".
+		my $row = $contact->record_of($peer->{name});
+		$peer->{problem} //= 'another instance has its name there' if is_replaced($peer, $row);
+	}
+	my $revision_before = $local->says('revision');
+	my $ask_to_join = sub {
+		my ($peer) = @_;
+		return switch_cluster($peer, $contact);
+	};
+	my @problems = take_along($contact, $ask_to_join, @$running);
+
+	# Clients could write until the majority had gone.  If they have, keep a newer copy.
+	if (@$running && $local->ask && $local->says('revision') ne $revision_before)
+	{
+		PgQuorum::Discard::keep($local->{member});
+	}
+	return @problems;
+}
+
+# Make the contact's cluster list this member, at its present address.  Ends the command if the
+# cluster refuses.
+sub register_with_cluster
+{
+	my ($local, $contact, $listed, $is_learner) = @_;
+	my $is_registered = 1;
+	if (!$listed)
+	{
+		$is_registered = $contact->readmit($local, $is_learner);
+	}
+	elsif (!$local->is_at($listed->{conninfo}))
+	{
+		$is_registered = defined $contact->call('announce', $listed->{id}, $local->{conninfo});
+	}
+	if (!$is_registered)
+	{
+		fail("the cluster does not take this member: $contact->{problem}", 'It keeps its data.');
+	}
+	return;
+}
+
+# Make sure that the contact is among the known_members().  If it is not, put the members of its
+# cluster into pg_quorum.initial_cluster, and restart the member.
+sub make_contact_known
+{
+	my ($local, $contact) = @_;
+	my $member = $local->{member};
+	return if any { $contact->is_at($_->{conninfo}) } known_members($local);
+
+	my @rows = grep { $_->{name} ne $local->{name} && $_->{state} ne 'awaited' } $contact->members;
+	my $initial_cluster = join(';', map { "$_->{name}=$_->{conninfo}" } @rows);
+
+	# This text comes from another machine, and goes into a configuration file.
+	if ($initial_cluster !~ /\A(?:[\w.-]+=[\w.:%= -]+(?:;|\z))+\z/a)
+	{
+		fail('the cluster has a member whose name or address has unusual characters',
+			$initial_cluster);
+	}
 	$member->stop;
 	$member->set_own_settings(
-		'pg_quorum.initial_cluster' => $list,
+		'pg_quorum.initial_cluster' => $initial_cluster,
 		'pg_quorum.initial_cluster_state' => 'existing');
 	$member->start;
+
+	# role() waits until the member's raft worker is ready.
 	$member->role;
 	return;
 }
 
-sub finish
+# Let the member's server ask to join the contact's cluster.  Returns why it was not taken in, or
+# undef.  Only with $any_cluster does it accept another cluster than its own.
+sub request_join
 {
-	my ($own, $is_learner, $cluster) = @_;
-	progress('receiving the data');
-	# as long as a leader sends it
-	sleep(1) while $own->await_leader(PATIENCE) && $own->says('role') eq 'joining';
-	fail(
-		'the member was taken in, but does not take part',
-		$own->says('reason') || 'Repeat this command.') if !is_in($own);
-	fail("the member is not in the cluster of \"$cluster->{name}\"", 'See "pg_quorum doctor".')
-	  if $cluster && !are_together($own, $cluster);
-	summary(
-		"Member \"$own->{name}\" has joined the cluster"
-		  . (
-			  $is_learner ? ' as a learner.'
-			: $own->{member}->has_vote ? '.'
-			: '. It has no vote yet; see "pg_quorum status".'));
-	return;
-}
-
-# The member is where it should be.  That is no success while a second cluster works.
-sub stay
-{
-	my ($own, @others) = @_;
-	my ($rival) = grep { !are_together($own, $_) && are_related($own, $_) } clusters_among(@others);
-	fail(
-		"there are two clusters, and this member is in the one that stays; member \"$rival->{name}\" is in the other",
-		'Run "pg_quorum rejoin '
-		  . address_of($own)
-		  . "\" on the machine of $rival->{name}. To give up this cluster instead, run \"pg_quorum rejoin "
-		  . address_of($rival)
-		  . '" here.') if $rival;
-	return say_line((finding($own, 'repaired') // {})->{text}
-		  // "Member \"$own->{name}\" takes part in its cluster, and needs no new data.");
-}
-
-# Boot scripts call "rejoin --yes", which must not end a cluster of several members that works.
-sub refuse_to_choose
-{
-	my ($own, $cluster, @others) = @_;
-	return
-		 if !$own->takes_part
-	  || $own->members < 2
-	  || !any { is_in($_) && are_together($own, $_) } $own, @others;
-	return fail(
-		"there are two clusters, and both work; member \"$cluster->{name}\" is in the other; nothing was changed",
-		'To give up this cluster, run "pg_quorum rejoin '
-		  . address_of($cluster)
-		  . '" here. To keep it, run "pg_quorum rejoin '
-		  . address_of($own)
-		  . "\" on the machine of $cluster->{name}.");
-}
-
-sub go_over
-{
-	my ($peer, $cluster) = @_;
-	return $peer->call('go_over', lineage($peer)->{uid} // '', $cluster->{conninfo});
-}
-
-# Announce the end of this member's cluster, and send its other members over.  Returns a sentence
-# for each that runs and has not joined.
-sub give_up
-{
-	my ($own, $option, $cluster, @others) = @_;
-	fail('this member has an older version of the extension', 'Run "pg_quorum restart".')
-	  if !%{ lineage($own) };
-	fail(
-		"this member's cluster works, and no recovery is known to connect it with that of \"$cluster->{name}\"",
-		'To give it up all the same, add --force.'
-	) if !are_related($own, $cluster) && !$option->{force};
-	my @listed = grep { $own->record_of($_->{name}) && $_->{name} ne $own->{name} } @others;
-	my @fellows = grep { $_->{report} ? are_together($own, $_) : $_->{server} } @listed;
-	my @silent =
-	  grep { !$_->{server} && $_->is_at($own->record_of($_->{name})->{conninfo}) } @listed;
-	PgQuorum::Discard::announce(
-		$own->{member},
-		$option,
-		plan => [
-			"There are two clusters. Cluster ${\ $own->says('cluster_id')} will be given up, and its members (${\ names($own, @fellows)}) will join "
-			  . "cluster ${\ $cluster->says('cluster_id')}, whose leader is \"${\ $cluster->says('leader')}\" (revision ${\ $cluster->says('revision')}).",
-			lacking_writes($own, $cluster),
-			'Their data will be replaced by a copy. Their acknowledged writes that the other cluster lacks will be lost. '
-			  . LOST_ACCESS,
-			@fellows ? "This command keeps a copy only of this member's data." : (),
-			'Stop their clients first: who holds a lock there may still act as its holder, and revisions may go back.',
-			@silent
-			? 'These do not answer, and need "pg_quorum rejoin" when they come back: '
-			  . names(@silent) . '.'
-			: ()
-		]);
-	require_unchanged($cluster);
-
-	for my $peer (@fellows)
+	my ($local, $contact, $any_cluster) = @_;
+	if ($any_cluster && knows_lineage($local))
 	{
-		$peer->{is_learner} = $peer->says('role') eq 'learner';
-		$peer->{problem} //= 'another instance has its name there'
-		  if is_replaced($peer, scalar $cluster->record_of($peer->{name}));
+		my $result = switch_cluster($local, $contact);
+		return if defined $result;
+		return $local->{problem};
 	}
-	my $revision = $own->says('revision');
-	my @left_out = take_along($cluster, sub { go_over($_[0], $cluster) }, @fellows);
 
-	# clients could write until the majority had gone
-	PgQuorum::Discard::keep($own->{member})
-	  if @fellows && $own->ask && $own->says('revision') ne $revision;
-	return @left_out;
+	make_contact_known($local, $contact);
+	my $arguments = $any_cluster ? 'any_cluster => true' : '';
+	my ($status, $output) = $local->{member}->execute("SELECT quorum.rejoin($arguments)");
+	return if $status == 0;
+	return PgQuorum::Peers::cause($output);
 }
 
-# While a person thinks, another one may give up the cluster that was to stay.
-sub require_unchanged
+# Wait until the member has its new data and takes part, and tell the user.  Ends the command if
+# it does not, or if there is a $contact and the member is in another cluster than that.
+sub await_data
 {
-	my ($cluster) = @_;
-	my $before = bless({%$cluster}, ref $cluster);
-	fail(
-		"member \"$cluster->{name}\" has left its cluster, or lost its leader; nothing was changed",
-		'Repeat this command.'
-	) if !($cluster->await_leader(PATIENCE) && are_together($before, $cluster));
+	my ($local, $is_learner, $contact) = @_;
+	progress('receiving the data');
+
+	# There is no deadline for as long as the member has a leader, which sends the data.
+	while ($local->await_leader(WAIT_SECONDS) && $local->says('role') eq 'joining')
+	{
+		sleep(1);
+	}
+	if (!is_in_working_cluster($local))
+	{
+		fail(
+			'the member was taken in, but does not take part',
+			$local->says('reason') || 'Repeat this command.');
+	}
+	if ($contact && !are_together($local, $contact))
+	{
+		fail("the member is not in the cluster of \"$contact->{name}\"", 'See "pg_quorum doctor".');
+	}
+
+	my $has_joined = "Member \"$local->{name}\" has joined the cluster";
+	if ($is_learner)
+	{
+		summary("$has_joined as a learner.");
+	}
+	elsif ($local->{member}->has_vote)
+	{
+		summary("$has_joined.");
+	}
+	else
+	{
+		summary("$has_joined. It has no vote yet; see \"pg_quorum status\".");
+	}
 	return;
 }
 
-# Returns why the member was not taken in, or undef.
-sub ask_to_join
-{
-	my ($own, $cluster, $is_other) = @_;
-	return defined go_over($own, $cluster) ? undef : $own->{problem}
-	  if $is_other && %{ lineage($own) };
-	introduce($own, $cluster);
-	my ($status, $output) = $own->{member}
-	  ->execute('SELECT quorum.rejoin(' . ($is_other ? 'any_cluster => true' : '') . ')');
-	return $status == 0 ? undef : PgQuorum::Peers::cause($output);
-}
-
-# The server refuses while the others need the member's vote, and a leader hands over first.
+# Replace the data of a damaged member that stays in its cluster.  $damage is the finding.
 sub repair
 {
-	my ($own, $option, $damage) = @_;
-	my $member = $own->{member};
-	my $is_learner = $own->says('role') eq 'learner';
-	my $output;
+	my ($local, $option, $damage) = @_;
+	my $member = $local->{member};
+	my $is_learner = $local->says('role') eq 'learner';
 	PgQuorum::Discard::announce(
 		$member, $option,
 		plan => [
-			"Member \"$own->{name}\" is damaged. Its data will be replaced by a copy of the cluster's."
+			"Member \"$local->{name}\" is damaged. Its data will be replaced by a copy of the cluster's."
 		]);
-	wait_for(
-		PATIENCE,
+
+	# The server refuses while the others need the member's vote, and a leader hands the
+	# leadership over first.  It may also begin the repair by itself.
+	my ($status, $output);
+	my $has_begun = wait_for(
+		WAIT_SECONDS,
 		sub {
-			(my $status, $output) = $member->execute('SELECT quorum.rejoin()');
-			$status == 0 || !damage_of($own) || PgQuorum::Peers::pause();
-		}
-	) or fail('the member is still damaged: ' . PgQuorum::Peers::cause($output), $damage->{text});
-	return finish($own, $is_learner);
+			($status, $output) = $member->execute('SELECT quorum.rejoin()');
+			return 1 if $status == 0 || !ask_for_damage($local);
+			PgQuorum::Peers::pause_before_retry();
+			return 0;
+		});
+	if (!$has_begun)
+	{
+		fail('the member is still damaged: ' . PgQuorum::Peers::cause($output), $damage->{text});
+	}
+	await_data($local, $is_learner);
+	return;
 }
 
-sub damage_of
+# Has an interrupted command got so far that the member only waits for its data?
+sub is_receiving_data
 {
-	my ($own) = @_;
-	return
-	  first { $_->{id} eq 'damaged' } @{ PgQuorum::Diagnosis::ask($own->{member})->{findings} };
+	my ($local) = @_;
+	return 0 if $local->says('role') ne 'joining';
+	return 0 if !$local->says('cluster_id') || $local->members;
+	return $local->await_leader(WAIT_SECONDS);
 }
 
+# Is the member known to be in another cluster than the contact?  One whose store has a $damage
+# may give no report, or report no cluster.
+sub is_in_other_cluster
+{
+	my ($local, $contact, $damage) = @_;
+	return 0 if !$local->{report};
+	return 0 if $damage && !$local->says('cluster_id');
+	return !are_together($local, $contact);
+}
+
+# Let the user confirm it, and have the member join the contact's cluster with new data.  Returns
+# whether the other members of a cluster that is given up have joined too.  $case has the facts
+# that rejoin() has found:
+#
+#   contact, listed, others   as in the header of this file; "others" is an array
+#   is_member                 what is_listed_instance() has said
+#   is_in_other_cluster       what the function of that name has said
+sub join_cluster
+{
+	my ($local, $option, $case) = @_;
+	my $member = $local->{member};
+	my $contact = $case->{contact};
+	my $listed = $case->{listed};
+	my $any_cluster = $case->{is_in_other_cluster} || $local->takes_part;
+
+	# A learner stays one.  But each member is listed as a learner while it joins.
+	my $role = $local->says('role');
+	my $is_listed_as_learner = $case->{is_member} && $listed->{is_learner};
+	my $is_learner = $role eq 'learner' || ($is_listed_as_learner && $role ne 'joining');
+
+	$local->require_current_extension if $any_cluster;
+	my @problems;
+	if (is_in_working_cluster($local))
+	{
+		@problems = give_up_own_cluster($local, $option, $contact, @{ $case->{others} });
+	}
+	else
+	{
+		PgQuorum::Discard::announce($member, $option,
+			plan => [ describe_rejoin($local, $contact) ]);
+		require_unchanged($contact);
+	}
+	say_line($_) for @problems;
+
+	# The others may have got new settings of quorum.prefix while this member was out.
+	my $has_prefixes = PgQuorum::Prefixes::copy_from($contact);
+	PgQuorum::Prefixes::warn_not_copied($contact) if !$has_prefixes;
+
+	my $former_id = $local->says('member_id');
+	progress('asking to join');
+	register_with_cluster($local, $contact, $listed, $is_learner);
+
+	# The plan of an interrupted "recover" is about the cluster that the member leaves.
+	my $recovery_plan = $member->file('recovery');
+	remove_file($recovery_plan) if $case->{is_in_other_cluster} && -e $recovery_plan;
+
+	my $problem = request_join($local, $contact, $any_cluster);
+	if (defined $problem)
+	{
+		# A request that has failed may still have taken effect.
+		$local->ask;
+		my $is_taken_in = $local->says('leader') && are_together($local, $contact);
+		if (!$is_taken_in)
+		{
+			fail("the member has not joined: $problem",
+				'It keeps its data until the leader has taken it in. See "pg_quorum doctor".');
+		}
+	}
+	await_data($local, $is_learner, $contact);
+
+	# The machine of a removed member was noted as lost.
+	PgQuorum::Lost::note_found($member, $former_id) if !$listed;
+	return !@problems;
+}
+
+# "pg_quorum rejoin [ADDRESS]", for the member of this machine and the hash of the command's
+# options.  Changes nothing if the member is sound and takes part in the right cluster.  Ends the
+# command if it cannot join.  Also exits with status 1 if it has joined, but another running
+# member of its former cluster has not.
 sub rejoin
 {
 	my ($member, $option, $address) = @_;
-	my ($host, $port) = defined $address ? PgQuorum::Address::parse_argument($address) : ();
-	my @named =
-	  $host
-	  ? {
-		name => $address,
-		conninfo => "host=$host port=" . ($port // PgQuorum::Member::DEFAULT_PORT)
-	  }
-	  : ();
+	my $named = record_of_argument($address);
 	$member->start;
-	my $own = PgQuorum::Peers->own($member);
-	my $cluster = @named ? find_named($own, PgQuorum::Peers->at($member, @named)) : undef;
-	# an interrupted command has got this far
-	return finish($own, 0, $cluster)
-	  if $own->says('role') eq 'joining'
-	  && $own->says('cluster_id')
-	  && !$own->members
-	  && $own->await_leader(PATIENCE);
-
-	my @others = $own->survey(known_members($own), former_members($own), @named);
-	# one that has just been started has yet to find its leader
-	await_election($own) if any { $_->takes_part && are_together($own, $_) } @others;
-	my $is_chosen = $cluster || $option->{force};
-	$cluster //= find_cluster($own, @others);
-	my $known = $cluster->record_of($own->{name});
-	my $has_place =
-	  $known && $known->{id} eq $own->says('member_id') && are_together($own, $cluster);
-	$own->await($has_place ? PATIENCE : 0, sub { $own->says('leader') || !$own->takes_part });
-
-	# a member whose store is damaged may have no report, or no cluster in it
-	my $damage = $own->{report} ? finding($own, 'damaged') : damage_of($own);
-	my $is_apart =
-	  $own->{report} && !are_together($own, $cluster) && !($damage && !$own->says('cluster_id'));
-	return repair($own, $option, $damage)
-	  if $damage && $known && !$is_apart && ($own->members || $has_place);
-	return stay($own, @others) if is_in($own) && !$is_apart;
-	refuse_to_choose($own, $cluster, @others) if $is_apart && !$is_chosen;
-	check_place($own, $cluster, $known);
-
-	my $is_other = $is_apart || $own->takes_part;
-	my $is_learner = $own->says('role') eq 'learner'
-	  || $has_place && $known->{is_learner} && $own->says('role') ne 'joining';
-	my @left_out;
-	$own->require_current if $is_other;
-	if (is_in($own)) { @left_out = give_up($own, $option, $cluster, @others) }
-	else
+	my $local = PgQuorum::Peers->own($member);
+	my $contact = $named ? find_named_contact($local, $named) : undef;
+	if (is_receiving_data($local))
 	{
-		PgQuorum::Discard::announce($member, $option, plan => [ describe($own, $cluster) ]);
-		require_unchanged($cluster);
+		await_data($local, 0, $contact);
+		return;
 	}
-	say_line($_) for @left_out;
 
-	# the others may have got prefixes while this member was out
-	PgQuorum::Prefixes::copy_from($cluster) or PgQuorum::Prefixes::warn_of_unknown($cluster);
+	my @records = (known_members($local), former_members($local));
+	push(@records, $named) if $named;
+	my @others = $local->survey(@records);
 
-	my $former_id = $own->says('member_id');
-	progress('asking to join');
-	(!$known ? $cluster->readmit($own, $is_learner) : $own->is_at($known->{conninfo})
-		  || defined $cluster->call('announce', $known->{id}, $own->{conninfo}))
-	  or fail("the cluster does not take this member: $cluster->{problem}", 'It keeps its data.');
-	# the plan of an interrupted recovery is about the cluster that it leaves
-	remove_file($member->file('recovery')) if $is_apart && -e $member->file('recovery');
-	my $problem = ask_to_join($own, $cluster, $is_other);
-	fail("the member has not joined: $problem",
-		'It keeps its data until the leader has taken it in. See "pg_quorum doctor".')
-	  if defined $problem && !($own->ask && $own->says('leader') && are_together($own, $cluster));
-	finish($own, $is_learner, $cluster);
-	PgQuorum::Lost::note_found($member, $former_id) if !$known;
-	exit 1 if @left_out;
+	# A member that has just been started has yet to find its leader.
+	my $has_active_peer = any { $_->takes_part && are_together($local, $_) } @others;
+	await_election($local) if $has_active_peer;
+
+	my $user_has_chosen = $contact || $option->{force};
+	$contact //= find_contact($local, @others);
+	my $listed = $contact->record_of($local->{name});
+	my $is_member = is_listed_instance($local, $contact, $listed);
+
+	# Get a fresh report.  If the cluster lists the member, give its leader the time to reach it.
+	my $seconds = $is_member ? WAIT_SECONDS : 0;
+	$local->await($seconds, sub { $local->says('leader') || !$local->takes_part });
+
+	my $damage = $local->{report} ? finding($local, 'damaged') : ask_for_damage($local);
+	my $is_in_other_cluster = is_in_other_cluster($local, $contact, $damage);
+	if ($is_in_other_cluster)
+	{
+		refuse_if_both_clusters_work($local, $contact, @others) if !$user_has_chosen;
+	}
+	elsif ($damage && $listed && ($local->members || $is_member))
+	{
+		repair($local, $option, $damage);
+		return;
+	}
+	elsif (is_in_working_cluster($local))
+	{
+		report_nothing_to_do($local, @others);
+		return;
+	}
+
+	check_membership($local, $contact, $listed);
+	my %case = (
+		contact => $contact,
+		listed => $listed,
+		others => \@others,
+		is_member => $is_member,
+		is_in_other_cluster => $is_in_other_cluster);
+	my $have_all_joined = join_cluster($local, $option, \%case);
+	exit 1 if !$have_all_joined;
 	return;
 }
 

@@ -1,4 +1,10 @@
-# PgQuorum::Remote - talking to a member on another machine.  Every wait has a deadline.
+# PgQuorum::Remote - finding the server of a member on another machine, and running SQL there.
+#
+# Every wait has a deadline.  An object of this class is a server that find() has found:
+#
+#   host, port   as they were given
+#   ip           the IP address at which it has answered
+#   authority    the certificate by which it was recognized, in DER
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,90 +19,100 @@ use MIME::Base64 'decode_base64';
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Error;
+use PgQuorum::Pem;
 
-# How long one IP address has for the connection, and a member for its answer, in seconds
-use constant CONNECT_TIME => 10;
-use constant ANSWER_TIME => 60;
+# How long one IP address has for the connection, and a member for its answer
+use constant CONNECT_SECONDS => 10;
+use constant ANSWER_SECONDS => 60;
 
-# The status of "timeout" when the time is over
+# The exit status of the program "timeout" when the time is over
 use constant TIMED_OUT => 124;
 
-# The certificates in a text, decoded
+# Returns the certificates in a PEM text, each in DER.
 sub certificates_in
 {
 	my ($text) = @_;
-	return map { decode_base64($_) } $text =~ /-----BEGIN CERTIFICATE-----(.*?)-----END/sg;
+	return map { decode_base64($_) } certificates_of($text);
 }
 
-# Returns the certificates that the server at an IP address shows, as an array, and the cause
-# if there are none.  Anybody may have sent them.
+# Returns a reference to an array of the certificates, in DER, that the PostgreSQL server at this
+# IP address and port shows.  If it is empty, a second value says why.  Nothing is verified, so
+# anybody may have sent them.
 sub certificates_at
 {
 	my ($ip, $port) = @_;
-	# openssl does not tell a silent machine from a silent server
-	PgQuorum::Address::open_socket(PeerHost => $ip, PeerPort => $port, Timeout => CONNECT_TIME)
-	  or return ([], "$!");
-	my ($status, $output) = capture(
-		undef, undef, 'timeout', CONNECT_TIME,
+
+	# Connect once before openssl does, which cannot tell a silent machine from a silent server.
+	my $is_reachable = defined PgQuorum::Address::open_socket(
+		PeerHost => $ip,
+		PeerPort => $port,
+		Timeout => CONNECT_SECONDS);
+	return ([], "$!") if !$is_reachable;
+
+	my @handshake = (
 		qw(openssl s_client -no-CAfile -starttls postgres -showcerts -connect),
 		PgQuorum::Address::with_port($ip, $port));
+	my ($status, $output) = capture(undef, undef, 'timeout', CONNECT_SECONDS, @handshake);
 	my @certificates = certificates_in($output);
 	return \@certificates if @certificates;
-	return ([],
-		$status == TIMED_OUT
-		? 'it accepts the connection, but does not answer'
-		: 'it is not a PostgreSQL server with TLS');
+	return ([], 'it accepts the connection, but does not answer') if $status == TIMED_OUT;
+	return ([], 'it is not a PostgreSQL server with TLS');
 }
 
-# Find the first IP address of a host at which a server shows the cluster's authority, which a
-# function recognizes.  Returns the server, or undef and the cause.
+# Find the first IP address of $host at which a server shows a certificate of the cluster.
+# $is_authority->($der) tells whether a certificate is one.  Returns the server as a new object,
+# or undef and a message.
 sub find
 {
 	my ($class, $host, $port, $is_authority) = @_;
 	my ($ips, $problem) = PgQuorum::Address::look_up($host);
 	return (undef, $problem) if !@$ips;
+
 	my @causes;
 	for my $ip (@$ips)
 	{
 		my ($certificates, $cause) = certificates_at($ip, $port);
 		my ($authority) = grep { $is_authority->($_) } @$certificates;
-		return bless({ host => $host, ip => $ip, port => $port, authority => $authority }, $class)
-		  if $authority;
-		push(@causes,
-				($ip eq $host ? '' : "$ip: ")
-			  . ($cause // 'the server does not belong to the cluster'));
+		if ($authority)
+		{
+			return
+			  bless({ host => $host, ip => $ip, port => $port, authority => $authority }, $class);
+		}
+		$cause //= 'the server does not belong to the cluster';
+		push(@causes, $ip eq $host ? $cause : "$ip: $cause");
 	}
-	return (undef,
-			'no member answers at '
-		  . PgQuorum::Address::with_port($host, $port) . ': '
-		  . join('; ', @causes));
+	my $host_and_port = PgQuorum::Address::with_port($host, $port);
+	return (undef, "no member answers at $host_and_port: " . join('; ', @causes));
 }
 
-# Execute SQL there with the local member's psql and these options for the login.  Returns
-# what Error::capture_psql() does.
+# Execute $sql on the server, with the psql of $member, the member on this machine.  $login is
+# the part of the conninfo that says how to log in.  The server is verified with the authority in
+# $ca_file, or else with the member's.
+#
+# Returns psql's exit status, and then its output without trailing white space if that is 0, or
+# else a PgQuorum::Error.  After ANSWER_SECONDS, that has the reason "no_answer".
 sub execute
 {
-	my ($self, $member, $login, $sql, $trusted) = @_;
-	my ($status, $output) = PgQuorum::Error::capture_psql(
-		$member->{user},
-		$sql,
-		'timeout',
-		ANSWER_TIME,
-		"$member->{bin}/psql",
-		qw(-X -q -A -t -w -v ON_ERROR_STOP=1 -d),
-		"host=$self->{host} hostaddr=$self->{ip} port=$self->{port} dbname=postgres gssencmode=disable sslmode=verify-full $login"
-		  . ' sslrootcert='
-		  . ($trusted // $member->file('tls/ca.crt'))
-		  . ' connect_timeout='
-		  . CONNECT_TIME);
-	return (
-		$status,
-		PgQuorum::Error->new(
-			'It has not answered within ' . ANSWER_TIME . ' seconds.', 'no_answer')
-	) if $status == TIMED_OUT;
+	my ($self, $member, $login, $sql, $ca_file) = @_;
+	$ca_file //= $member->file('tls/ca.crt');
+	my $conninfo = join(' ',
+		"host=$self->{host} hostaddr=$self->{ip} port=$self->{port}",
+		'dbname=postgres gssencmode=disable sslmode=verify-full',
+		$login,
+		"sslrootcert=$ca_file",
+		'connect_timeout=' . CONNECT_SECONDS);
+	my @psql = ("$member->{bin}/psql", qw(-X -q -A -t -w -v ON_ERROR_STOP=1 -d), $conninfo);
+	my ($status, $output) =
+	  PgQuorum::Error::capture_psql($member->{user}, $sql, 'timeout', ANSWER_SECONDS, @psql);
+	if ($status == TIMED_OUT)
+	{
+		my $message = 'It has not answered within ' . ANSWER_SECONDS . ' seconds.';
+		return ($status, PgQuorum::Error->new($message, 'no_answer'));
+	}
+
 	my $text = $output =~ s/\s+\z//r;
-	return ($status,
-		$status == 0 ? $text : PgQuorum::Error->new($text, PgQuorum::Error::reason($output)));
+	return ($status, $text) if $status == 0;
+	return ($status, PgQuorum::Error->new($text, PgQuorum::Error::reason($output)));
 }
 
 1;

@@ -1,8 +1,15 @@
-# PgQuorum::Repeat - a "join" that has succeeded can be repeated, whatever has changed since.
+# PgQuorum::Repeat - a "create" or "join" that has succeeded can be repeated, whatever has changed
+# since.
 #
-# Playbooks run it each time, also after "promote", "serve" or an upgrade of PostgreSQL.  But an
-# option that was never fulfilled must fail.  So the file "fulfilled" in the member's folder has a
-# line for each that was.  A member that a release has made lacks the file, and gets only warnings.
+# Playbooks run the same command each time, also after "promote", "serve" or an upgrade of
+# PostgreSQL has made the member differ from its options.  That gets only a warning.  But an option
+# that the member has never fulfilled must fail.
+#
+# To tell the two apart, the file "fulfilled" in the member's folder has a line "OPTION = VALUE"
+# for each value with which such a command has succeeded.  A member that an older release has made
+# lacks the file, and gets only warnings.
+#
+# Below, $option is the hash of the command's options.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -16,39 +23,61 @@ use warnings;
 use List::Util qw(all uniq);
 use PgQuorum::Common;
 
-# "through" is the address of the member that is joined.
-my @OPTIONS = qw(anonymous bin client-url data learner through);
+# The options that are recorded.  "through" is the address that "join" gets as its argument.
+my @RECORDED_OPTIONS = qw(anonymous bin client-url data learner through);
 
-sub line_of { my ($option, $name) = @_; return "$name = " . ($option->{$name} // '') . "\n" }
+# The line of the file for the option $name.  One that is not given has an empty value.
+sub line_of
+{
+	my ($option, $name) = @_;
+	my $value = $option->{$name} // '';
+	return "$name = $value\n";
+}
 
-sub begin { my ($member) = @_; return write_file($member->file('fulfilled'), '', oct(644)) }
+# Write an empty file, for a member that is about to be made.  Ends the command if that fails.
+sub begin
+{
+	my ($member) = @_;
+	write_file($member->file('fulfilled'), '', oct(644));
+	return;
+}
 
+# Add the options of a command that has succeeded to the file, if the member has one.  Ends the
+# command if that fails.
 sub note_success
 {
 	my ($member, $option) = @_;
 	my $file = $member->file('fulfilled');
 	return if !-e $file;
-	my $old = read_file($file);
-	my $new = join('', uniq(split(/^/, $old), map { line_of($option, $_) } @OPTIONS));
-	write_file($file, $new, oct(644)) if $new ne $old;
+
+	my $old_text = read_file($file);
+	my @old_lines = split(/^/, $old_text);
+	my @new_lines = map { line_of($option, $_) } @RECORDED_OPTIONS;
+	my $new_text = join('', uniq(@old_lines, @new_lines));
+	write_file($file, $new_text, oct(644)) if $new_text ne $old_text;
 	return;
 }
 
+# Has each of the options @names had its present value in a command that has succeeded?  Without
+# the file, that is assumed, unless the command that makes the member is unfinished.
 sub was_fulfilled
 {
 	my ($member, $option, @names) = @_;
 	my $file = $member->file('fulfilled');
 	return !$member->stage if !-e $file;
+
 	my %has_line = map { ($_ => 1) } split(/^/, read_file($file));
 	return all { $has_line{ line_of($option, $_) } } @names;
 }
 
-# The member is not as the options with these names say.  Fail, unless it once was.
+# Report that the member is not as the options @$names say.  If it once was, warn with $message.
+# Otherwise end the command with $message and $hint.
 sub report_difference
 {
 	my ($member, $option, $names, $message, $hint) = @_;
 	fail($message, $hint) if !was_fulfilled($member, $option, @$names);
-	return warning("$message; it stays so");
+	warning("$message; it stays so");
+	return;
 }
 
 1;

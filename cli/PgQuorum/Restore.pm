@@ -1,5 +1,16 @@
 # PgQuorum::Restore - the commands "restore" and "create --restore".
 #
+# They check a backup, tell the user how it differs from what the cluster has, and give it to the
+# server (Import.pm).
+#
+#   $option           the hash of the command's options
+#   $file             a backup that is open (Snapshot.pm), with the fields that checked() adds
+#   $backup, $store   summaries of what the backup and the cluster contain (Contents.pm)
+#
+# Access has two parts.  "Users" and "roles of the store" are those of etcd's authentication, and
+# a "mapped role" is a role of PostgreSQL that acts as such a user.  "Logins", or "roles for
+# applications", are the roles of PostgreSQL that "pg_quorum role" makes.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -10,7 +21,6 @@ package PgQuorum::Restore;
 use strict;
 use warnings;
 use JSON::PP;
-use List::Util 'pairs';
 use PgQuorum::Access;
 use PgQuorum::Actions;
 use PgQuorum::Backup;
@@ -24,208 +34,277 @@ use PgQuorum::Import;
 use PgQuorum::Majority;
 use PgQuorum::Snapshot;
 
-sub revision_of
+# The fields of a summary that a restore replaces, what the messages call their entries, and what
+# they say that a changed entry gets
+my @REPLACED_ACCESS = (
+	{ field => 'users', label => 'Users', change => 'another password or other roles' },
+	{ field => 'roles', label => 'Roles of the store', change => 'other permissions' },
+	{ field => 'mapped', label => 'Mapped roles', change => 'another user' });
+
+# The results of checked(), by the name of the backup.  A pipe can be read only once.
+my %checked_files;
+
+# The revision that the store shall have after the restore: "keep", "bump" or a number.  Ends the
+# command if the options for that are not valid.
+sub wanted_revision
 {
 	my ($option) = @_;
-	my $revision = $option->{revision}
-	  // return $option->{bump} || $option->{replace} ? 'bump' : 'keep';
+	my $revision = $option->{revision};
+	if (!defined $revision)
+	{
+		return $option->{bump} || $option->{replace} ? 'bump' : 'keep';
+	}
 	fail('--bump and --revision do not go together') if $option->{bump};
 	fail('--revision is "keep", "bump" or a number')
 	  if $revision !~ /\A(?:keep|bump|[1-9]\d{0,17})\z/a;
 	return $revision;
 }
 
-# Open a backup, and check it.  A pipe can be read only once.
-my %opened;
-
+# Open the backup $name and check it, unless that was done before.  Returns the file of
+# Snapshot.pm, with the words of the check in "verdict" and its summary in "contents".  Ends the
+# command if it cannot be read or is damaged.
 sub checked
 {
 	my ($name) = @_;
-	return $opened{$name} if $opened{$name};
-	local @SIG{qw(INT TERM HUP)} = (sub { fail('nothing was restored') }) x 3;
+	return $checked_files{$name} if $checked_files{$name};
+
+	# An orderly exit removes the files that were unpacked.
+	my $on_signal = sub { fail('nothing was restored') };
+	local @SIG{qw(INT TERM HUP)} = ($on_signal, $on_signal, $on_signal);
 	my $file = PgQuorum::Snapshot::open_file($name);
 	$file->{verdict} = PgQuorum::Snapshot::check($file);
 	$file->{contents} = PgQuorum::Contents->of_file($file);
-	return $opened{$name} = $file;
+	$checked_files{$name} = $file;
+	return $file;
 }
 
+# Give the backup to the member's server.  Ends the command if that fails.
 sub load
 {
 	my ($member, $option, $file) = @_;
-	PgQuorum::Import::load($file, revision_of($option), $option->{replace},
-		as_user($member->{user}, $member->psql));
-	PgQuorum::Backup::sum_up('Restored ' . PgQuorum::Backup::size_in_words($file->{size}) . '.');
+	my $revision = wanted_revision($option);
+	my @psql = as_user($member->{user}, $member->psql);
+	PgQuorum::Import::load($file, $revision, $option->{replace}, @psql);
+	my $size = PgQuorum::Backup::size_in_words($file->{size});
+	PgQuorum::Backup::sum_up("Restored $size.");
 	return;
 }
 
-# The contents of a running member, with what only a snapshot file has
-sub store_of
+# The JSON object that $sql selects, as a reference to a hash; empty if the query fails
+sub query_object
+{
+	my ($member, $sql) = @_;
+	my $json = $member->try_sql("SET pg_quorum.request_timeout = '5s'; $sql");
+	return JSON::PP->new->decode($json || '{}');
+}
+
+# The summary of a running member's store.  It also gets the members and the logins, so that it
+# can be compared with that of a snapshot file.
+sub summarize_store
 {
 	my ($member) = @_;
 	my $store = PgQuorum::Contents->of_member($member);
 	return $store if $store->{unknown};
-	my $ask = sub {
-		JSON::PP->new->decode(
-			$member->try_sql("SET pg_quorum.request_timeout = '5s'; SELECT json_object_agg$_[0]")
-			  || '{}');
-	};
-	$store->{members} = $ask->(q{(ltrim(id, '0'), name) FROM quorum.members});
-	$store->{logins} = $ask->('(name, privileges) FROM quorum.logins()');
+	$store->{members} =
+	  query_object($member, q{SELECT json_object_agg(ltrim(id, '0'), name) FROM quorum.members});
+	$store->{logins} =
+	  query_object($member, 'SELECT json_object_agg(name, privileges) FROM quorum.logins()');
 	return $store;
 }
 
-sub only_in
+# The keys that the hash $one has and $other lacks.  Both may be undef.
+sub keys_only_in
 {
 	my ($one, $other) = @_;
 	return grep { !exists $other->{$_} } keys %$one;
 }
 
-sub naming
+# A sentence that lists @names after $heading; an empty list if there are none
+sub list_sentence
 {
 	my ($heading, @names) = @_;
-	return @names ? "$heading: " . PgQuorum::Contents::listed(@names) . '.' : ();
+	return if !@names;
+	return "$heading: " . PgQuorum::Contents::listed(@names) . '.';
 }
 
-# Sentences on who may do what after a restore
-sub changes_of_access
+# Sentences on how a restore changes who may do what
+sub describe_access_changes
 {
 	my ($store, $backup) = @_;
-	my @said =
-	  !$store->{auth} == !$backup->{auth}
-	  ? ()
-	  : 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : 'OFF.');
-	for my $kind (
-		pairs(
-			users => [ 'Users', 'another password or other roles' ],
-			roles => [ 'Roles of the store', 'other permissions' ],
-			mapped => [ 'Mapped roles', 'another user' ]))
+	my @sentences;
+	if ($store->{auth} xor $backup->{auth})
 	{
-		my ($old, $new, $who, $what) =
-		  ((map { $_->{ $kind->key } } $store, $backup), @{ $kind->value });
-		push(
-			@said,
-			naming("$who that go", only_in($old, $new)),
-			naming("$who that come", only_in($new, $old)),
-			naming(
-				"$who that get $what",
-				grep { $old->{$_} ne ($new->{$_} // $old->{$_}) } keys %$old));
+		push(@sentences, 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : 'OFF.'));
 	}
-	my ($old, $new) = map { $_->{logins} } $store, $backup;
-	for my $level (qw(admin writer reader))
+
+	for my $kind (@REPLACED_ACCESS)
 	{
-		push(
-			@said,
-			naming(
-				"Roles for applications that come as $level, unless they were dropped here",
-				grep { $new->{$_} eq $level } only_in($new, $old)));
+		my $old = $store->{ $kind->{field} };
+		my $new = $backup->{ $kind->{field} };
+		my @changed = grep { defined $new->{$_} && $new->{$_} ne $old->{$_} } keys %$old;
+		push(@sentences, list_sentence("$kind->{label} that go", keys_only_in($old, $new)));
+		push(@sentences, list_sentence("$kind->{label} that come", keys_only_in($new, $old)));
+		push(@sentences, list_sentence("$kind->{label} that get $kind->{change}", @changed));
 	}
-	return (
-		@said,
-		naming(
-			'Roles for applications that the backup lacks, and that stay unless a restore has brought them',
-			only_in($old, $new)));
+
+	my @added_logins = keys_only_in($backup->{logins}, $store->{logins});
+	for my $privileges (qw(admin writer reader))
+	{
+		my @names = grep { $backup->{logins}{$_} eq $privileges } @added_logins;
+		my $heading =
+		  "Roles for applications that come as $privileges, unless they were dropped here";
+		push(@sentences, list_sentence($heading, @names));
+	}
+	my @other_logins = keys_only_in($store->{logins}, $backup->{logins});
+	my $heading =
+	  'Roles for applications that the backup lacks, and that stay unless a restore has brought them';
+	push(@sentences, list_sentence($heading, @other_logins));
+	return @sentences;
 }
 
-sub comparison
+# Sentences that describe the backup, and compare it with the store if that is given
+sub describe_backup
 {
 	my ($backup, $store) = @_;
-	my @said = (
-		'The backup: ' . $backup->in_words . '.',
-		$store ? 'The store:  ' . $store->in_words . '.' : ());
-	return @said if $backup->{unknown};
-	return (
-		@said,
-		naming('Its users', keys %{ $backup->{users} }),
-		naming('Its roles for applications', keys %{ $backup->{logins} })
-	) if !$store || $store->{unknown};
-	return (
-		@said,
-		$backup->has_cluster_of($store) ? () : 'The backup is of ANOTHER cluster.',
-		changes_of_access($store, $backup));
+	my @sentences = ('The backup: ' . $backup->in_words . '.');
+	push(@sentences, 'The store:  ' . $store->in_words . '.') if $store;
+	return @sentences if $backup->{unknown};
+
+	if (!$store || $store->{unknown})
+	{
+		push(@sentences, list_sentence('Its users', keys %{ $backup->{users} }));
+		push(@sentences, list_sentence('Its roles for applications', keys %{ $backup->{logins} }));
+		return @sentences;
+	}
+	push(@sentences, 'The backup is of ANOTHER cluster.') if !$backup->has_cluster_of($store);
+	push(@sentences, describe_access_changes($store, $backup));
+	return @sentences;
 }
 
-# Scripts read the standard output, which has one line.
-sub check
+# The output of "restore --check".  Scripts read the standard output, which gets one line.  The
+# description goes to the standard error.
+sub report_check
 {
 	my ($option, $file) = @_;
 	say_line("\"$file->{name}\" $file->{verdict}: $file->{size} bytes");
 
-	# in a child, since this must succeed whatever is wrong with the members of the machine
-	my $compare = sub {
-		plan(comparison($file->{contents}, store_of(PgQuorum::Choose::member($option)->must_run)));
+	# Compare in a child process, because a failure ends its process, and the check must succeed
+	# whatever is wrong with the members of this machine.
+	my $print_comparison = sub {
+		my $member = PgQuorum::Choose::member($option)->must_run;
+		plan(describe_backup($file->{contents}, summarize_store($member)));
 		return 1;
 	};
-	my $child = PgQuorum::Child->start($compare, output => \my $said, errors => \my $errors);
-	relay($child->finish == 0 ? $said : join('', map { "$_\n" } comparison($file->{contents})));
+	my ($description, $ignored_errors);
+	my $child = PgQuorum::Child->start(
+		$print_comparison,
+		output => \$description,
+		errors => \$ignored_errors);
+	if ($child->finish != 0)
+	{
+		$description = join('', map { "$_\n" } describe_backup($file->{contents}));
+	}
+	relay($description);
 	return;
 }
 
+# "pg_quorum restore FILE": load the backup $name into the member's cluster.  With --check, only
+# check it; $member is undef then.  Ends the command if the backup is damaged, or the cluster
+# does not take it.
 sub restore
 {
 	my ($member, $option, $name) = @_;
-	revision_of($option);
-	return check($option, checked($name)) if $option->{check};
-	PgQuorum::Actions::must_take_part($member, 'nothing was restored');
-	PgQuorum::Majority::execute($member, 'nothing was restored', '')
-	  ;    # unchecked: other errors are for the import to meet
+
+	# Refuse wrong options before any other work.
+	wanted_revision($option);
+	if ($option->{check})
+	{
+		report_check($option, checked($name));
+		return;
+	}
+
+	# Without a majority, end the command before the backup is read.
+	my $outcome = 'nothing was restored';
+	PgQuorum::Actions::must_take_part($member, $outcome);
+	PgQuorum::Majority::execute($member, $outcome, '')
+	  ;    # unchecked: the import meets any other error
+
 	my $file = checked($name);
-	my $store = store_of($member);
-	keep_stdout_for_data(
-		sub {
-			plan(comparison($file->{contents}, $store));
-			PgQuorum::Discard::announce(
-				$member, $option,
-				store => $store,
-				spared => $name,
-				optional => 1,
-				otherwise => 'nothing was restored',
-				plan => [
-					"All keys, users and roles of the store will be replaced by those in \"$name\", on all members."
-				]) if $option->{replace};
-		});
+	my $store = summarize_store($member);
+	my $announce = sub {
+		plan(describe_backup($file->{contents}, $store));
+		return if !$option->{replace};
+		my $sentence =
+		  "All keys, users and roles of the store will be replaced by those in \"$name\", on all members.";
+		PgQuorum::Discard::announce(
+			$member, $option,
+			store => $store,
+			spared => $name,
+			optional => 1,
+			otherwise => $outcome,
+			plan => [$sentence]);
+		return;
+	};
+
+	# The announcement goes to the standard error.
+	keep_stdout_for_data($announce);
 	load($member, $option, $file);
-	return PgQuorum::Access::confirm_restore($member);
+	PgQuorum::Access::confirm_restore($member);
+	return;
 }
 
-# What "create" can refuse before it makes anything
+# For "create", before it makes anything: end the command if --restore, --bump and --revision do
+# not go together.
 sub check_for_new
 {
 	my ($option) = @_;
-	defined $option->{restore}
-	  or fail("--$_ needs --restore")
-	  for grep { defined $option->{$_} } qw(bump revision);
-	return revision_of($option);
+	for my $name (qw(bump revision))
+	{
+		fail("--$name needs --restore") if defined $option->{$name} && !defined $option->{restore};
+	}
+	wanted_revision($option);
+	return;
 }
 
-# Load the file of --restore into the first member of a cluster, which serves no client until
-# then.  Can be repeated if it was interrupted.
+# For "create": load the backup of --restore, if there is one, into the running first member of a
+# cluster, which serves no client until then.  Can be repeated after an interruption, but ends
+# the command if the first one had another backup, or none.
 sub fill_new
 {
 	my ($member, $option) = @_;
-	my $is_for_file =
-	  $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')}) eq 'restore';
-	fail(
-		"member \"$member->{name}\" was begun "
-		  . ($is_for_file ? 'with' : 'without')
-		  . ' --restore',
-		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first."
-	) if $is_for_file xor defined $option->{restore};
-	return unless $is_for_file;
+	my $hint = "Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.";
+	my $initial_state = $member->sql(q{SELECT current_setting('pg_quorum.initial_cluster_state')});
+	my $expects_backup = $initial_state eq 'restore';
+	my $has_backup = defined $option->{restore};
+	if ($expects_backup xor $has_backup)
+	{
+		my $with_or_without = $expects_backup ? 'with' : 'without';
+		fail("member \"$member->{name}\" was begun $with_or_without --restore", $hint);
+	}
+	return if !$has_backup;
+
+	# The file "restored" tells a repeated command which backup the member has loaded.
 	my $file = checked($option->{restore});
-	my ($note, $words) = ($member->file('restored'), $file->{contents}->in_words);
+	my $description = $file->{contents}->in_words;
+	my $description_file = $member->file('restored');
+
+	# The member refuses reads until it has loaded a backup.
 	my ($status, $output) = $member->execute('SELECT quorum.revision()');
 	if ($status != 0)
 	{
-		fail('the member is not ready for the restore', $output =~ s/\s+\z//r)
-		  if PgQuorum::Error::reason($output) ne 'not_loaded';
-		write_file($note, $words, oct(600));
+		if (PgQuorum::Error::reason($output) ne 'not_loaded')
+		{
+			fail('the member is not ready for the restore', $output =~ s/\s+\z//r);
+		}
+		write_file($description_file, $description, oct(600));
 		load($member, $option, $file);
 	}
-	fail(
-		"member \"$member->{name}\" has loaded another backup: " . read_file($note),
-		"Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first."
-	) if -e $note && read_file($note) ne $words;
-	return plan(comparison($file->{contents}));
+
+	my $loaded = -e $description_file ? read_file($description_file) : $description;
+	fail("member \"$member->{name}\" has loaded another backup: $loaded", $hint)
+	  if $loaded ne $description;
+	plan(describe_backup($file->{contents}));
+	return;
 }
 
 1;

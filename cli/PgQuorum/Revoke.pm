@@ -1,6 +1,12 @@
-# PgQuorum::Revoke - withdrawing the certificates of a client.
+# PgQuorum::Revoke - the command "revoke", and the serial numbers of clients' certificates.
 #
-# src/member/trust/revocations.c explains the stamps, by which later ones differ from those.
+# Nobody has a list of the certificates that were issued, so they are revoked by the client's
+# name.  Each revocation has a "stamp", a time in microseconds since 1970 that is higher than that
+# of the revocation before.  The members refuse a certificate whose stamp is lower
+# (src/member/trust/revocations.c).
+#
+# A new certificate carries the stamp of its name's last revocation in its serial number.  That
+# has 20 bytes: "quorum" in ASCII, 8 bytes of the stamp, and 6 random ones.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -19,85 +25,118 @@ use PgQuorum::Error;
 use PgQuorum::Majority;
 use PgQuorum::Roles;
 
-use constant SERIAL_WORD => uc(unpack('H*', 'quorum'));
+# How such a serial number begins, in hexadecimal
+my $SERIAL_PREFIX = uc(unpack('H*', 'quorum'));
 
-sub serial_with
+# Returns a new serial number with $stamp, in hexadecimal.
+sub serial_with_stamp
 {
 	my ($stamp) = @_;
-	return SERIAL_WORD . sprintf('%016X%06X%06X', $stamp, rand(2**24), rand(2**24));
+	return sprintf('%s%016X%06X%06X', $SERIAL_PREFIX, $stamp, rand(2**24), rand(2**24));
 }
 
-sub stamp_in
+# Returns the stamp of the serial number in $text, the output of "openssl x509 -serial"; 0 if it
+# has none.
+sub stamp_in_serial
 {
-	my ($serial) = @_;
-	my ($digits) = $serial =~ /\b${\ SERIAL_WORD}([0-9A-F]{16})[0-9A-F]{12}\b/;
-	return defined $digits ? unpack('Q>', pack('H*', $digits)) : 0;
+	my ($text) = @_;
+	my ($digits) = $text =~ /\b$SERIAL_PREFIX([0-9A-F]{16})[0-9A-F]{12}\b/;
+	return 0 if !defined $digits;
+	return unpack('Q>', pack('H*', $digits));
 }
 
-# The stamp that a new certificate for this name needs.  It can be made without a majority, and on a
-# member that is stopped.
-sub stamp_for
+# Returns the stamp that a new certificate for $name needs; 0 if that name was never revoked.
+# $name must have passed Roles::check_name().  If the member is stopped or has no majority, this
+# warns, and returns the last stamp that the member knows.
+sub last_stamp
 {
 	my ($member, $name) = @_;
-	my ($status, $output) = $member->execute(
-		PgQuorum::Majority::READ
-		  . "SELECT coalesce(max(extract(epoch FROM revoked_at) * 1000000), 0)::bigint FROM quorum.login_revocations() WHERE name = '$name'",
-		'-A', '-t');
+	my $query = 'SELECT coalesce(max(extract(epoch FROM revoked_at) * 1000000), 0)::bigint '
+	  . "FROM quorum.login_revocations() WHERE name = '$name'";
+	my ($status, $output) =
+	  $member->execute(PgQuorum::Majority::LINEARIZABLE_READ . $query, '-A', '-t');
 	return 0 + $output if $status == 0;
-	warning(
-		'this member cannot ask its cluster; if it has missed a revocation for this name, the certificate will be refused'
-	) if !PgQuorum::Error::has_reason($output, 'undefined_function');
+
+	# An older version of the extension lacks the function, which deserves no warning.
+	if (!PgQuorum::Error::has_reason($output, 'undefined_function'))
+	{
+		warning('this member cannot ask its cluster; '
+			  . 'if it has missed a revocation for this name, the certificate will be refused');
+	}
 	return PgQuorum::Access::enforced_stamp($member, $name);
 }
 
-sub list
+sub list_revocations
 {
 	my ($member) = @_;
-	return say_line(
-		$member->answer('the revocations are not known',
-			<<'SQL') || 'No certificate of a client is revoked.');
-SELECT format('The certificates for "%s" from before %s are revoked.', name, date_trunc('second', revoked_at)) FROM quorum.login_revocations()
+	my $lines = $member->answer('the revocations are not known', <<'SQL');
+SELECT format('The certificates for "%s" from before %s are revoked.', name, date_trunc('second', revoked_at))
+FROM quorum.login_revocations()
 SQL
+	say_line($lines || 'No certificate of a client is revoked.');
+	return;
 }
 
-sub command
+# Ask the user, and revoke all certificates that were made for the client $name so far.
+sub revoke_client
 {
 	my ($member, $option, $name) = @_;
-	return PgQuorum::Authority::revoke($member, $option, $name) if defined $option->{member};
-	$member->must_run;
-	return list($member) if !defined $name;
 	PgQuorum::Roles::check_name($name);
+
+	# Before the question, make sure of a majority and of an extension that can revoke.
 	PgQuorum::Majority::change(
 		$member,
 		'nothing was changed',
 		'SELECT FROM quorum.login_revocations()');
 	my %logins = PgQuorum::Roles::logins($member);
+	my $login = $logins{$name};
 	my $facts = PgQuorum::Access::facts($member, $name);
-	my $is_known = $logins{$name} || $facts->{is_user};
-	fail(
-		"\"$name\" is a member, and this would not shut its machine out",
-		'For that, use --member. If a client has this name too, add --force.'
-	) if !$is_known && !$option->{force} && any { $_->{name} eq $name } $member->records;
+	my $is_known_client = $login || $facts->{is_user};
+	if (!$is_known_client && !$option->{force} && any { $_->{name} eq $name } $member->records)
+	{
+		fail(
+			"\"$name\" is a member, and this would not shut its machine out",
+			'For that, use --member. If a client has this name too, add --force.');
+	}
+
 	plan(
-		"All certificates made for \"$name\" so far will be refused on all members, and its connections will end.",
-		$is_known
-		? ()
-		: 'No role or user has this name, and the cluster keeps no list of certificates, so check the spelling.'
+		"All certificates made for \"$name\" so far will be refused on all members, and its connections will end."
 	);
+	if (!$is_known_client)
+	{
+		plan(
+			'No role or user has this name, and the cluster keeps no list of certificates, so check the spelling.'
+		);
+	}
 	confirm($option);
+
 	PgQuorum::Majority::change(
 		$member,
 		'nothing was revoked',
 		"SELECT quorum.login_revoke('$name')");
 	PgQuorum::Access::confirm_out($member, $name, $facts);
-	PgQuorum::Roles::apply_here($member, '');
+	PgQuorum::Roles::apply_logins($member, '');
 	say_line(
 		"The certificates for \"$name\" are revoked. \"pg_quorum client-certificate $name\" makes a new one."
 	);
-	warning(
-		"role \"$name\" still logs in with its password; \"pg_quorum role $name\" with --new-password or --drop ends that"
-	) if $logins{$name} && $logins{$name}[1] eq 'password';
+	if ($login && $login->{method} eq 'password')
+	{
+		warning("role \"$name\" still logs in with its password; "
+			  . "\"pg_quorum role $name\" with --new-password or --drop ends that");
+	}
 	return;
+}
+
+# "pg_quorum revoke [NAME]": revoke the certificates of a client, or without a name list the
+# revocations.  --member is left to Authority.pm.  Ends the command if the member does not run,
+# or if the cluster does not take the change.
+sub command
+{
+	my ($member, $option, $name) = @_;
+	return PgQuorum::Authority::revoke($member, $option, $name) if defined $option->{member};
+	$member->must_run;
+	return list_revocations($member) if !defined $name;
+	return revoke_client($member, $option, $name);
 }
 
 1;

@@ -1,7 +1,14 @@
-# PgQuorum::Roles - PostgreSQL roles for applications, on all members.
+# PgQuorum::Roles - the command "role": PostgreSQL roles for applications, on all members.
 #
-# The cluster stores a login for each, and every member makes its role follow that
-# (src/member/upkeep/logins.c).
+# Raft does not replicate PostgreSQL's roles.  So the cluster stores a "login" for each such role,
+# and every member creates, changes and drops its own role to match (src/member/upkeep/logins.c).
+# Here a login is a hash:
+#
+#   privileges   "reader", "writer" or "admin"
+#   method       how it logs in: "password" or "certificate"
+#
+# $option is the hash of the command's options.  $name, the name of a role, has passed
+# check_name() and so needs no escaping in SQL.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,7 +20,7 @@ package PgQuorum::Roles;
 use strict;
 use warnings;
 use List::Util 'uniq';
-use POSIX qw(ECHO TCSANOW isatty);
+use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
 use PgQuorum::Access;
 use PgQuorum::Common;
 use PgQuorum::Error;
@@ -21,257 +28,401 @@ use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Trust;
 
+# The order of the privileges, and what each allows
 my %RANK = (reader => 1, writer => 2, admin => 3);
-my %MAY = (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
+my %ALLOWED_ACTIONS =
+  (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
 
-# Let a member that an earlier release has made ask roles for their certificates.  They may
-# come from where those with passwords may: the operator may have narrowed that.
+# SQL that keeps the following statements of its session out of the server's log
+use constant STOP_LOGGING => 'SET log_statement = none; SET log_min_error_statement = panic; '
+  . 'SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;';
+
+# Add the rule for roles with certificates to pg_hba.conf, if an earlier release has made the
+# member without it.  Ends the command if the file cannot be changed.
+#
+# One such rule goes before each rule for passwords, with the same addresses, because the operator
+# may have narrowed those.
 sub allow_certificates
 {
 	my ($member) = @_;
-	my $passwords = qr/^(?=hostssl\h+all\h+all\h+([^#\n]+?)\h+(?:scram-sha-256|md5|password)\b)/m;
-	$member->edit_settings(
-		sub {
-			$_[0] =~ /\+quorum_certificate/
-			  ? $_[0]
-			  : $_[0] =~ s/$passwords/hostssl  all       +quorum_certificate  $1  cert\n/gr;
-		},
-		$member->config_folder . '/pg_hba.conf');
+	my $password_rule =
+	  qr/hostssl\h+all\h+all\h+(?<addresses>[^#\n]+?)\h+(?:scram-sha-256|md5|password)\b/;
+	my $add_rules = sub {
+		my ($text) = @_;
+		return $text if $text =~ /\+quorum_certificate/;
+		$text =~
+		  s/^(?=$password_rule)/hostssl  all       +quorum_certificate  $+{addresses}  cert\n/gm;
+		return $text;
+	};
+	$member->edit_settings($add_rules, $member->config_folder . '/pg_hba.conf');
 	return;
 }
 
-# Names are the same for roles and certificates, and become a part of file names.
+# End the command unless $name can be that of a role and of a client's certificate.  Such a name
+# is safe in a literal of SQL, and as a part of a file's name.
 sub check_name
 {
 	my ($name) = @_;
-	fail("\"$name\" cannot be used as a name",
-		'Use at most 63 letters, digits, dots, hyphens, underscores and "@".')
-	  if $name !~ /\A\w[\w.@-]{0,62}\z/a;
-	fail("the name \"$name\" is reserved",
-		'Names that begin with "quorum_" or "pg_" belong to the members.')
-	  if $name =~ /\A(?:quorum|pg)_/i;
+	if ($name !~ /\A\w[\w.@-]{0,62}\z/a)
+	{
+		fail("\"$name\" cannot be used as a name",
+			'Use at most 63 letters, digits, dots, hyphens, underscores and "@".');
+	}
+	if ($name =~ /\A(?:quorum|pg)_/i)
+	{
+		fail("the name \"$name\" is reserved",
+			'Names that begin with "quorum_" or "pg_" belong to the members.');
+	}
 	return;
 }
 
-sub ask_unseen
+# Show $prompt, and return a line from the terminal, which does not echo it.
+sub read_without_echo
 {
 	my ($prompt) = @_;
 	my $terminal = POSIX::Termios->new;
-	$terminal->getattr(0);
-	my $flags = $terminal->getlflag;
-	my $show = sub { $terminal->setlflag($flags); $terminal->setattr(0, TCSANOW); relay("\n") };
-	local @SIG{qw(INT TERM)} = (sub { $show->(); fail('nothing was changed') }) x 2;
-	$terminal->setlflag($flags & ~ECHO);
-	$terminal->setattr(0, TCSANOW) or fail("could not hide the password: $!");
+	$terminal->getattr(STDIN_FILENO);
+	my $original_flags = $terminal->getlflag;
+	my $restore_echo = sub {
+		$terminal->setlflag($original_flags);
+		$terminal->setattr(STDIN_FILENO, TCSANOW);
+		relay("\n");
+	};
+	my $on_signal = sub {
+		$restore_echo->();
+		fail('nothing was changed');
+	};
+	local @SIG{qw(INT TERM)} = ($on_signal, $on_signal);
+
+	$terminal->setlflag($original_flags & ~ECHO);
+	$terminal->setattr(STDIN_FILENO, TCSANOW) or fail("could not hide the password: $!");
 	relay($prompt);
-	my $answer = readline(STDIN);
-	$show->();
-	return $answer // '';
+	my $line = readline(STDIN);
+	$restore_echo->();
+	return $line // '';
 }
 
-# The password is no argument: every user of the machine can see those.
-sub ask_password
+# Read a password from the standard input, and twice if that is a terminal.  It is no argument of
+# the command, because every user of the machine can see those.
+sub read_password
 {
-	my $password = isatty(0) ? ask_unseen('Password: ') : readline(STDIN) // '';
-	fail('the passwords differ') if isatty(0) && ask_unseen('Again: ') ne $password;
+	my $password;
+	if (isatty(STDIN_FILENO))
+	{
+		$password = read_without_echo('Password: ');
+		my $repetition = read_without_echo('Again: ');
+		fail('the passwords differ') if $repetition ne $password;
+	}
+	else
+	{
+		$password = readline(STDIN) // '';
+	}
+
 	$password =~ s/\r?\n\z//;
-	fail('the password is missing',
-		'Pass it on the standard input, or add --new-password to get a random one.')
-	  if $password eq '';
-	# clients normalize other characters in ways that the verifier would have to match
+	if ($password eq '')
+	{
+		fail('the password is missing',
+			'Pass it on the standard input, or add --new-password to get a random one.');
+	}
+
+	# Clients normalize other characters (SASLprep), and the verifier would have to match that.
 	fail('the password has characters other than printable ASCII') if $password =~ /[^ -~]/;
 	return $password;
 }
 
-# The logins of the cluster, as far as this member knows: name => [ privileges, method ]
+# Returns a hash of the cluster's logins by their names, as far as this member knows them.  Ends
+# the command if the query fails.
 sub logins
 {
 	my ($member) = @_;
 	my $rows = $member->answer('the roles are not known',
 		q{SELECT concat_ws(' ', privileges, method, name) FROM quorum.logins()});
-	return map { /(\w+) (\w+) (.*)/ ? ($3 => [ $1, $2 ]) : () } split(/\n/, $rows);
+	my %logins;
+	for my $row (split(/\n/, $rows))
+	{
+		my ($privileges, $method, $name) = $row =~ /(\w+) (\w+) (.*)/;
+		next if !defined $name;
+		$logins{$name} = { privileges => $privileges, method => $method };
+	}
+	return %logins;
 }
 
-sub in_words
+sub describe_login
 {
-	my ($name, $privileges, $method) = @_;
-	return "Role \"$name\" may $MAY{$privileges} the store, and logs in with a $method.";
+	my ($name, $login) = @_;
+	my $actions = $ALLOWED_ACTIONS{ $login->{privileges} };
+	return "Role \"$name\" may $actions the store, and logs in with a $login->{method}.";
 }
 
-# A line for each prefix that these roles have on this member.  A script would not expect them.
+# Print a line for each setting of quorum.prefix that these roles have on this member.  Only a
+# terminal gets them, because a script would not expect them.
 sub show_prefixes
 {
 	my ($member, @names) = @_;
-	return if !isatty(1);
+	return if !isatty(STDOUT_FILENO);
 	my $names = join(', ', map { PgQuorum::Member::quote($_) } @names);
 	my $lines = $member->answer('the prefixes are not known', <<"SQL");
 SELECT format('The prefix of "%s"%s is "%s".', rolname, ' in database "' || datname || '"', option_value)
-FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase, pg_options_to_table(setconfig)
-WHERE rolname IN ($names) AND lower(option_name) = 'quorum.prefix' ORDER BY rolname, datname NULLS FIRST
+FROM pg_db_role_setting
+	JOIN pg_roles r ON r.oid = setrole
+	LEFT JOIN pg_database d ON d.oid = setdatabase,
+	pg_options_to_table(setconfig)
+WHERE rolname IN ($names) AND lower(option_name) = 'quorum.prefix'
+ORDER BY rolname, datname NULLS FIRST
 SQL
 	say_line($lines) if $lines ne '';
 	return;
 }
 
-# Do not wait for the member's own worker, which could only tell the log what goes wrong.
-sub apply_here
+# Make this member's roles match the logins now.  Its worker would do that too, but could report
+# a failure only in the log.  Ends the command if the call fails, or warns about the role $name;
+# that may be ''.
+sub apply_logins
 {
 	my ($member, $name) = @_;
-	my ($status, $output) = capture(
-		$member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()',
-		'sh', '-c', 'exec "$@" 2>&1',
-		'sh', $member->psql('-At'));
+
+	# The shell adds psql's standard error to its output, so that warnings are seen after a success.
+	my @psql = ('sh', '-c', 'exec "$@" 2>&1', 'sh', $member->psql('-At'));
+	my ($status, $output) =
+	  capture($member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()', @psql);
 	my $cause = PgQuorum::Error::of_role($output, $name);
 	fail('the cluster has the change, but not this member', $cause) if defined $cause;
-	fail('the cluster has the change, but perhaps not this member', $output =~ s/\s+\z//r || undef)
-	  if $status != 0;
+	if ($status != 0)
+	{
+		$output =~ s/\s+\z//;
+		fail('the cluster has the change, but perhaps not this member', $output || undef);
+	}
 	return;
 }
 
-sub drop
+# "role NAME --drop".  If there is no such login, the user is not asked, and the rest is done all
+# the same, so that the command can be repeated.
+sub drop_role
 {
 	my ($member, $option, $name) = @_;
+
+	# Bring the member up to date, and make sure of a majority before the question.
 	PgQuorum::Majority::change($member, 'nothing was changed', '');
 	my %logins = logins($member);
+	my $has_existed = exists $logins{$name};
 	my $facts = PgQuorum::Access::facts($member, $name);
-	if ($logins{$name})
+	if ($has_existed)
 	{
-		plan(
-			"Role \"$name\" will be dropped on all members, and its sessions will end. Certificates for this name will be revoked."
-		);
+		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
+			  . 'Certificates for this name will be revoked.');
 		confirm($option);
 	}
+
 	PgQuorum::Majority::change(
 		$member,
 		'the role was not dropped',
 		"SELECT quorum.login_drop('$name')");
 	PgQuorum::Access::confirm_out($member, $name, $facts);
-	apply_here($member, $name);
-	say_line($logins{$name} ? "Role \"$name\" is dropped." : "The cluster has no role \"$name\".");
-	warning(
-		"certificates for \"$name\" may still work in etcd's API; \"pg_quorum revoke $name\" ends them"
-		  . ($logins{$name} ? ' once all members are upgraded' : ''))
-	  if !$logins{$name} || !PgQuorum::Access::enforced_stamp($member, $name);
+	apply_logins($member, $name);
+
+	my $not_revoked =
+	  "certificates for \"$name\" may still work in etcd's API; \"pg_quorum revoke $name\" ends them";
+	if (!$has_existed)
+	{
+		say_line("The cluster has no role \"$name\".");
+		warning($not_revoked);
+		return;
+	}
+	say_line("Role \"$name\" is dropped.");
+	my $is_revoked = PgQuorum::Access::enforced_stamp($member, $name);
+	warning("$not_revoked once all members are upgraded") if !$is_revoked;
 	return;
 }
 
-# Refuse a role that the cluster would not take.  login_set() looks at the role first, and then
-# refuses these arguments.
-sub check_role
+# End the command if the cluster would not take a login for the role $name, without changing
+# anything.  login_set() checks the role first.  Only then does it refuse these arguments, which
+# contradict each other, with invalid_parameter_value.
+sub require_acceptable_role
 {
 	my ($member, $name) = @_;
 	PgQuorum::Majority::change(
 		$member,
 		'nothing was changed',
-		"DO \$\$ BEGIN PERFORM quorum.login_set('$name', verifier => '', certificate => true); EXCEPTION WHEN invalid_parameter_value THEN NULL; END \$\$"
-	);
+		"DO \$\$ BEGIN PERFORM quorum.login_set('$name', verifier => '', certificate => true); "
+		  . 'EXCEPTION WHEN invalid_parameter_value THEN NULL; END $$');
 	return;
 }
 
-# It names all voters, and has timeouts, so that a client gets past a machine that is dead.
+# Store the login in the cluster.  An option that is not given, or an undef $password, keeps the
+# value that the login has.
+sub store_login
+{
+	my ($member, $option, $name, $password) = @_;
+	my $verifier = defined $password ? PgQuorum::Trust::verifier($password) : undef;
+	my @values = ($name, $option->{privileges}, $verifier, $option->{certificate});
+	my $arguments = join(', ', map { defined $_ ? "'$_'" : 'NULL' } @values);
+	PgQuorum::Majority::change(
+		$member,
+		'the role was not changed',
+		STOP_LOGGING . "SELECT quorum.login_set($arguments)");
+	return;
+}
+
+# The conninfo for an application.  It names this member and all voters, and has timeouts, so
+# that a client gets past a machine that is dead.
 sub connection_string
 {
 	my ($member, $name, $method) = @_;
 	my @servers = grep { $_->{host} && (!$_->{is_learner} || $_->{is_self}) } $member->records;
-	@servers = { host => $member->{address}, port => $member->{port} } if !@servers;
+	@servers = ({ host => $member->{address}, port => $member->{port} }) if !@servers;
+	my @hosts = map { $_->{host} } @servers;
 	my @ports = map { $_->{port} } @servers;
-	return join(' ',
-		'host=' . join(',', map { $_->{host} } @servers),
-		'port=' . join(',', uniq(@ports) == 1 ? $ports[0] : @ports),
-		"dbname=postgres user=$name sslmode=verify-full sslrootcert=ca.crt",
-		$method eq 'certificate' ? "sslcert=$name.crt sslkey=$name.key" : (),
-		'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1');
+
+	# libpq takes a single port for all hosts.
+	@ports = ($ports[0]) if uniq(@ports) == 1;
+
+	my @parts = ('host=' . join(',', @hosts), 'port=' . join(',', @ports));
+	push(@parts, "dbname=postgres user=$name sslmode=verify-full sslrootcert=ca.crt");
+	push(@parts, "sslcert=$name.crt sslkey=$name.key") if $method eq 'certificate';
+	push(@parts, 'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1');
+	return join(' ', @parts);
 }
 
-# What a change has not taken away.  $old and $new are as from logins().
-sub name_leftovers
+# Warn of the access that the change from the login $old, which may be undef, to $new has not ended.
+sub warn_of_remaining_access
 {
 	my ($member, $name, $old, $new, $has_new_password) = @_;
-	if ($old && ($has_new_password || $old->[1] ne $new->[1]))
+	if ($old && ($has_new_password || $old->{method} ne $new->{method}))
 	{
 		warning(
 			"open sessions of \"$name\" go on, and so do its certificates; \"pg_quorum revoke $name\" ends both"
 		);
 	}
-	return
-		 if $new->[0] eq 'admin'
-	  || $new->[1] ne 'certificate'
-	  || $new->[0] eq 'writer' && !($old && $old->[0] eq 'admin');
+
+	# etcd's API ignores the privileges of a login.  Say so if the user has restricted them.
+	my $was_admin = $old && $old->{privileges} eq 'admin';
+	my $is_restricted =
+	  $new->{privileges} eq 'reader' || ($new->{privileges} eq 'writer' && $was_admin);
+	return if !$is_restricted || $new->{method} ne 'certificate';
+
+	my $facts = PgQuorum::Access::facts($member, $name);
+	my $allowed =
+	  $facts->{has_authentication}
+	  ? 'what the user of this name may do'
+	  : 'everything, until authentication is enabled';
 	warning(
-		"these privileges hold in SQL only: in etcd's API, a certificate for \"$name\" allows "
-		  . (
-			PgQuorum::Access::facts($member, $name)->{has_authentication}
-			? 'what the user of this name may do'
-			: 'everything, until authentication is enabled'));
+		"these privileges hold in SQL only: in etcd's API, a certificate for \"$name\" allows $allowed"
+	);
 	return;
 }
 
-sub define
+# Tell the user what the role may do, and how applications connect.
+sub report_login
 {
-	my ($member, $option, $name) = @_;
-	check_role($member, $name);
-	my %logins = logins($member);
-	my $is_random = $option->{'new-password'}
-	  || !$logins{$name} && !$option->{password} && !$option->{certificate};
-	my $password =
-	  $option->{password} ? ask_password() : $is_random ? PgQuorum::Trust::random_word() : undef;
-	plan(   "Role \"$name\" will be "
-		  . ($logins{$name} ? 'kept' : 'made')
-		  . ' on all members, also on those that are down or join later.');
-	plan('Its sessions will end, because it loses privileges.')
-	  if $logins{$name}
-	  && $option->{privileges}
-	  && $RANK{ $option->{privileges} } < $RANK{ $logins{$name}[0] };
-	my @arguments = map { defined $_ ? "'$_'" : 'NULL' } $name, $option->{privileges},
-	  defined $password ? PgQuorum::Trust::verifier($password) : undef, $option->{certificate};
-	PgQuorum::Majority::change(
-		$member,
-		'the role was not changed',
-		'SET log_statement = none; SET log_min_error_statement = panic; SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;'
-		  . 'SELECT quorum.login_set('
-		  . join(', ', @arguments) . ')');
-	say_line("Its password is shown only now:\n  $password") if $is_random;
-	apply_here($member, $name);
-	my $old = $logins{$name};
-	%logins = logins($member);
-	fail("another command has dropped role \"$name\" meanwhile") if !$logins{$name};
-	fail("another command has changed role \"$name\" meanwhile")
-	  if $logins{$name}[0] ne ($option->{privileges} // $logins{$name}[0]);
-	say_line(in_words($name, @{ $logins{$name} }));
-
-	if ($logins{$name}[1] eq 'certificate')
+	my ($member, $name, $login, $has_new_password) = @_;
+	say_line(describe_login($name, $login));
+	if ($login->{method} eq 'certificate')
 	{
 		say_line("\"pg_quorum client-certificate $name\" makes one.");
 	}
-	elsif (!defined $password)
+	elsif (!$has_new_password)
 	{
 		say_line('It keeps its password; --new-password makes another one.');
 	}
 	show_prefixes($member, $name);
 	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
-	say_line('  ' . connection_string($member, $name, $logins{$name}[1]));
-	PgQuorum::Access::confirm_members($member, $name);
-	name_leftovers($member, $name, $old, $logins{$name}, defined $password);
+	say_line('  ' . connection_string($member, $name, $login->{method}));
 	return;
 }
 
+# "role NAME": create the role, or change it as the options say.
+sub create_or_change_role
+{
+	my ($member, $option, $name) = @_;
+	require_acceptable_role($member, $name);
+	my %logins_before = logins($member);
+	my $old = $logins_before{$name};
+
+	# A new role gets a random password, unless an option says how it logs in.
+	my $has_method = $old || $option->{password} || $option->{certificate};
+	my $is_random = $option->{'new-password'} || !$has_method;
+	my $password;
+	if ($option->{password})
+	{
+		$password = read_password();
+	}
+	elsif ($is_random)
+	{
+		$password = PgQuorum::Trust::random_word();
+	}
+
+	my $kept_or_made = $old ? 'kept' : 'made';
+	plan(
+		"Role \"$name\" will be $kept_or_made on all members, also on those that are down or join later."
+	);
+	my $privileges = $option->{privileges};
+	if ($old && $privileges && $RANK{$privileges} < $RANK{ $old->{privileges} })
+	{
+		plan('Its sessions will end, because it loses privileges.');
+	}
+
+	# Show the password as soon as the cluster has it, because the later steps can fail.
+	store_login($member, $option, $name, $password);
+	say_line("Its password is shown only now:\n  $password") if $is_random;
+	apply_logins($member, $name);
+
+	my %logins_after = logins($member);
+	my $new = $logins_after{$name};
+	fail("another command has dropped role \"$name\" meanwhile") if !$new;
+	if (defined $privileges && $new->{privileges} ne $privileges)
+	{
+		fail("another command has changed role \"$name\" meanwhile");
+	}
+
+	my $has_new_password = defined $password;
+	report_login($member, $name, $new, $has_new_password);
+	PgQuorum::Access::confirm_members($member, $name);
+	warn_of_remaining_access($member, $name, $old, $new, $has_new_password);
+	return;
+}
+
+# "role" without a name
+sub list_roles
+{
+	my ($member) = @_;
+	my %logins = logins($member);
+	if (!%logins)
+	{
+		say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.');
+		return;
+	}
+	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
+	show_prefixes($member, keys %logins);
+	return;
+}
+
+# End the command if the options exclude each other, or need the name of a role that is not given.
+sub check_options
+{
+	my ($option, $name) = @_;
+	my @exclusive = grep { $option->{$_} } qw(password new-password certificate drop);
+
+	# --privileges goes with any way to log in, but needs a role that stays.
+	if ($option->{privileges} && ($option->{drop} || !defined $name))
+	{
+		push(@exclusive, 'privileges');
+	}
+	fail("--$exclusive[0] needs the name of a role") if @exclusive && !defined $name;
+	fail("--$exclusive[0] and --$exclusive[1] do not go together") if @exclusive > 1;
+	return;
+}
+
+# "pg_quorum role [NAME]": create, change or drop a role, or without a name list the roles.  Ends
+# the command if the member does not run, or if the cluster does not take the change.
 sub command
 {
 	my ($member, $option, $name) = @_;
-	my @ways = grep { $option->{$_} } qw(password new-password certificate drop);
-	push(@ways, 'privileges') if $option->{privileges} && ($option->{drop} || !defined $name);
-	fail("--$ways[0] needs the name of a role") if @ways && !defined $name;
-	fail("--$ways[0] and --$ways[1] do not go together") if @ways > 1;
+	check_options($option, $name);
 	check_name($name) if defined $name;
 	$member->must_run;
-	return $option->{drop} ? drop($member, $option, $name) : define($member, $option, $name)
-	  if defined $name;
-	my %logins = logins($member);
-	say_line(in_words($_, @{ $logins{$_} })) for sort keys %logins;
-	show_prefixes($member, keys %logins) if %logins;
-	say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.')
-	  if !%logins;
-	return;
+	return list_roles($member) if !defined $name;
+	return drop_role($member, $option, $name) if $option->{drop};
+	return create_or_change_role($member, $option, $name);
 }
 
 1;

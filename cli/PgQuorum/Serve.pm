@@ -1,4 +1,9 @@
-# PgQuorum::Serve - etcd's API on a member, and the certificates of its clients.
+# PgQuorum::Serve - the commands "serve" and "client-certificate": etcd's API on a member, and the
+# certificates of its clients.
+#
+# A worker of the server, the "gateway", serves that API at the URLs of the setting
+# pg_quorum.listen_client_urls.  Below, $urls is such a list, with commas between the URLs, and
+# $option is the hash of the command's options.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,6 +15,7 @@ package PgQuorum::Serve;
 use strict;
 use warnings;
 use File::Spec;
+use List::Util 'any';
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
@@ -20,224 +26,379 @@ use PgQuorum::Restart;
 use PgQuorum::Revoke;
 use PgQuorum::Roles;
 
+# How long the gateway may take to listen after a start
+use constant LISTEN_SECONDS => 60;
+
+# Only root can listen at a port below this one.
+use constant FIRST_UNPRIVILEGED_PORT => 1024;
+
+# The settings "pg_quorum.*" of the running server, as a hash by their names
 sub running_settings
 {
 	my ($member) = @_;
-	return map { /([^=]+)=(.*)/ } split(
-		/\n/,
-		$member->sql(
-			q{SELECT name || '=' || setting FROM pg_settings WHERE name LIKE 'pg_quorum.%'}));
+	my $rows =
+	  $member->sql(q{SELECT name || '=' || setting FROM pg_settings WHERE name LIKE 'pg_quorum.%'});
+	return map { /([^=]+)=(.*)/ } split(/\n/, $rows);
 }
 
-# The host and the port of each URL
+sub split_urls
+{
+	my ($urls) = @_;
+	my @urls = split(/\s*,\s*/, $urls);
+	return @urls;
+}
+
+sub uses_tls
+{
+	my ($urls) = @_;
+	return $urls =~ /https:/i ? 1 : 0;
+}
+
+# Returns [HOST, PORT] for each URL in $urls.  The port is undef if the URL has none, and the
+# array is empty if its address is not valid.
 sub addresses_of
 {
 	my ($urls) = @_;
-	return map { [ PgQuorum::Address::parse($_) ] } $urls =~ m{://([^/,\s]+)}g;
+	my @hosts_with_ports = $urls =~ m{://([^/,\s]+)}g;
+	return map { [ PgQuorum::Address::parse($_) ] } @hosts_with_ports;
 }
 
-# Say who is served, if anybody is.
+# The host and the port of a single URL
+sub host_and_port_of
+{
+	my ($url) = @_;
+	my ($address) = addresses_of($url);
+	return @{ $address // [] };
+}
+
+# In words, who can use the gateway at $url, given a reference to the running_settings()
+sub audience_of
+{
+	my ($url, $settings) = @_;
+	if (uses_tls($url) && $settings->{'pg_quorum.trusted_ca_file'} ne '')
+	{
+		return 'clients with a certificate; "pg_quorum client-certificate NAME" makes one';
+	}
+	my ($host) = host_and_port_of($url);
+	return 'all programs on this machine' if PgQuorum::Address::is_loopback($host);
+	return 'whoever reaches it'
+	  if uses_tls($url) || $settings->{'pg_quorum.allow_plain_listen'} eq 'on';
+	return 'nobody: plain HTTP for other machines needs "pg_quorum serve --anonymous"';
+}
+
+# Print a line for each URL of the running member's gateway, which says who can use it.  Returns
+# the number of these URLs.  Ends the command if the server does not answer.
 sub describe
 {
 	my ($member) = @_;
-	my %has = running_settings($member);
-	my @urls = split(/\s*,\s*/, $has{'pg_quorum.listen_client_urls'});
+	my %settings = running_settings($member);
+	my @urls = split_urls($settings{'pg_quorum.listen_client_urls'});
 	for my $url (@urls)
 	{
-		my $who =
-		  $url =~ /https:/i && $has{'pg_quorum.trusted_ca_file'} ne ''
-		  ? 'clients with a certificate; "pg_quorum client-certificate NAME" makes one'
-		  : PgQuorum::Address::is_loopback((addresses_of($url))[0][0])
-		  ? 'all programs on this machine'
-		  : $url =~ /https:/i || $has{'pg_quorum.allow_plain_listen'} eq 'on' ? 'whoever reaches it'
-		  : 'nobody: plain HTTP for other machines needs "pg_quorum serve --anonymous"';
-		say_line("etcd's API at $url is for $who.");
+		my $audience = audience_of($url, \%settings);
+		say_line("etcd's API at $url is for $audience.");
 	}
 	return scalar @urls;
 }
 
-# The URLs as the setting takes them; refuses those that could not be served
-sub checked_urls
+# The same, but with a line also if there is no URL
+sub report_gateway
 {
-	my ($member, $option, $urls) = @_;
-	return '' if $urls eq 'off';
-	fail('the URL is empty', 'To serve nothing, write "off".') if $urls !~ /[^\s,]/;
-	my %as_option = ('client-url' => $urls, anonymous => $option->{anonymous} // 0);
-	PgQuorum::Options::check_values(\%as_option);
-	my %has = running_settings($member);
-	my %is_own = map { ($_->[1] // '' => 1) } addresses_of($has{'pg_quorum.listen_client_urls'});
-	my @accepted = split(/\s*,\s*/, $as_option{'client-url'} =~ s/\A\s+|\s+\z//gr);
+	my ($member) = @_;
+	my $url_count = describe($member);
+	say_line("This member does not serve etcd's API.") if $url_count == 0;
+	return;
+}
 
-	for my $url (@accepted)
+# End the command if the gateway could not, or must not, serve $url.  The member would otherwise
+# restart and serve nothing.  @own_ports are those at which the gateway listens now.
+sub require_servable
+{
+	my ($option, $url, @own_ports) = @_;
+	my ($host, $port) = host_and_port_of($url);
+	fail("\"$url\" has no port", "etcd's usual one is 2379.") if !$port;
+	if (!uses_tls($url) && !$option->{anonymous} && !PgQuorum::Address::is_loopback($host))
 	{
-		my ($host, $port) = @{ (addresses_of($url))[0] };
-		fail("\"$url\" has no port", "etcd's usual one is 2379.") if !$port;
 		fail(
 			"$url would let other machines write without a login",
-			'Use https, or add --anonymous if you want that.'
-		) if $url !~ /https:/i && !$option->{anonymous} && !PgQuorum::Address::is_loopback($host);
-		# a member with a wrong URL would restart, and serve nothing
-		my $is_free = !!PgQuorum::Address::open_socket(
-			LocalHost => $host,
-			LocalPort => $port,
-			Listen => 1,
-			ReuseAddr => 1);
-		fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.')
-		  if !$is_free && !($!{EADDRINUSE} && $is_own{$port});
-		fail("only root could serve $url", 'Choose a port above 1023.') if $port < 1024 && $> == 0;
+			'Use https, or add --anonymous if you want that.');
 	}
-	return join(',', @accepted);
-}
 
-# Does a listener appear there?
-sub accepts
-{
-	my ($host, $port) = @_;
-	return wait_for(60,
-		sub { PgQuorum::Address::open_socket(PeerHost => $host, PeerPort => $port, Timeout => 5) });
-}
-
-sub await_listeners
-{
-	my ($member, $urls) = @_;
-	for my $address (addresses_of($urls))
+	my $is_own_port = any { $_ == $port } @own_ports;
+	my $can_listen = defined PgQuorum::Address::open_socket(
+		LocalHost => $host,
+		LocalPort => $port,
+		Listen => 1,
+		ReuseAddr => 1);
+	my $is_used_by_gateway = !$can_listen && $!{EADDRINUSE} && $is_own_port;
+	if (!$can_listen && !$is_used_by_gateway)
 	{
-		accepts(@$address)
-		  or fail(
-			'the member does not serve ' . PgQuorum::Address::with_port(@$address),
-			$member->try_sql('SELECT reason FROM quorum.status') || 'See the log of its server.');
+		fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.');
+	}
+
+	# Root has passed that test, but the server runs as another user.
+	if ($port < FIRST_UNPRIVILEGED_PORT && $> == 0)
+	{
+		fail("only root could serve $url", 'Choose a port above 1023.');
 	}
 	return;
 }
 
-# Sentences about the clients that these settings would leave out, or let in
-sub consequences
+# Returns the value of pg_quorum.listen_client_urls for the argument of "serve", which is a list
+# of URLs or "off".  Ends the command if one of them cannot be served.
+sub checked_urls
+{
+	my ($member, $option, $argument) = @_;
+	return '' if $argument eq 'off';
+	fail('the URL is empty', 'To serve nothing, write "off".') if $argument !~ /[^\s,]/;
+
+	# The argument gets the checks of the option --client-url.
+	my %as_option = ('client-url' => $argument, anonymous => $option->{anonymous} // 0);
+	PgQuorum::Options::check_values(\%as_option);
+	my @urls = split_urls($as_option{'client-url'} =~ s/\A\s+|\s+\z//gr);
+
+	my %settings = running_settings($member);
+	my @own_ports = map { $_->[1] // () } addresses_of($settings{'pg_quorum.listen_client_urls'});
+	require_servable($option, $_, @own_ports) for @urls;
+	return join(',', @urls);
+}
+
+# Wait until something accepts connections at this host and port.  Returns false if nothing does
+# after LISTEN_SECONDS.
+sub await_listener
+{
+	my ($host, $port) = @_;
+	return wait_for(LISTEN_SECONDS,
+		sub { PgQuorum::Address::open_socket(PeerHost => $host, PeerPort => $port, Timeout => 5) });
+}
+
+# Wait until the gateway listens at all $urls, or end the command.
+sub await_gateway
+{
+	my ($member, $urls) = @_;
+	for my $address (addresses_of($urls))
+	{
+		my ($host, $port) = @$address;
+		next if await_listener($host, $port);
+		my $explanation = $member->try_sql('SELECT reason FROM quorum.status');
+		fail('the member does not serve ' . PgQuorum::Address::with_port($host, $port),
+			$explanation || 'See the log of its server.');
+	}
+	return;
+}
+
+# The names of the settings in %wanted that have another value in the running server
+sub differing_settings
 {
 	my ($member, %wanted) = @_;
-	my %has = running_settings($member);
-	my %stays = map { (lc($_) => 1) } split(/,/, $wanted{'pg_quorum.listen_client_urls'});
-	my @served = split(/\s*,\s*/, $has{'pg_quorum.listen_client_urls'});
-	my @ended = grep { !$stays{ lc($_) } } @served;
-	my ($did_ask, $will_ask) = map { !!$_->{'pg_quorum.trusted_ca_file'} } \%has, \%wanted;
+	my %running = running_settings($member);
+	return grep { $running{$_} ne $wanted{$_} } sort keys %wanted;
+}
+
+# Does the member's certificate lack a host of $urls, although these use TLS?
+sub needs_new_certificate
+{
+	my ($member, $urls) = @_;
+	return 0 if !uses_tls($urls);
+	my @hosts = PgQuorum::Address::hosts_of_urls($urls);
+	return any { !PgQuorum::Certificates::names_host($member, $_) } @hosts;
+}
+
+# Sentences about the clients that the settings %wanted would shut out, or let in
+sub describe_effect_on_clients
+{
+	my ($member, %wanted) = @_;
+	my %running = running_settings($member);
+	my @old_urls = split_urls($running{'pg_quorum.listen_client_urls'});
+	my @new_urls = split_urls($wanted{'pg_quorum.listen_client_urls'});
+	my %stays = map { (lc($_) => 1) } @new_urls;
 	my @sentences;
-	push(@sentences,
-			'It will no longer serve '
-		  . join(', ', @ended)
-		  . '. To serve several URLs, name them all, with commas between them.')
-	  if @ended && %stays;
-	push(
-		@sentences,
-		'Clients will '
-		  . (
-			$will_ask
-			? 'need a certificate.'
-			: 'no longer need a certificate, so those with a revoked one get in too.')
-	) if $did_ask != $will_ask && grep { /https:/i && $stays{ lc($_) } } @served;
+
+	my @ending_urls = grep { !$stays{ lc($_) } } @old_urls;
+	if (@ending_urls && @new_urls)
+	{
+		push(@sentences,
+				'It will no longer serve '
+			  . join(', ', @ending_urls)
+			  . '. To serve several URLs, name them all, with commas between them.');
+	}
+
+	my $keeps_tls_url = any { uses_tls($_) && $stays{ lc($_) } } @old_urls;
+	my $did_verify = $running{'pg_quorum.trusted_ca_file'};
+	my $will_verify = $wanted{'pg_quorum.trusted_ca_file'};
+	if ($keeps_tls_url && $will_verify && !$did_verify)
+	{
+		push(@sentences, 'Clients will need a certificate.');
+	}
+	elsif ($keeps_tls_url && $did_verify && !$will_verify)
+	{
+		push(@sentences,
+			'Clients will no longer need a certificate, so those with a revoked one get in too.');
+	}
 	return @sentences;
 }
 
+# "pg_quorum serve [URLS|off]": let the member serve etcd's API at these URLs, or without an
+# argument say where it does.  If that changes anything, the member restarts when the cluster can
+# spare it.  Ends the command if the URLs or the restart are refused, or if the gateway does not
+# listen.
 sub serve
 {
-	my ($member, $option, $given) = @_;
+	my ($member, $option, $argument) = @_;
 	$member->must_run;
-	return describe($member) || say_line("This member does not serve etcd's API.")
-	  if !defined $given;
-	my $urls = checked_urls($member, $option, $given);
+	return report_gateway($member) if !defined $argument;
+
+	my $urls = checked_urls($member, $option, $argument);
 	my %wanted = (
 		'pg_quorum.allow_plain_listen' => 'off',
 		$member->gateway_settings($urls, $option->{anonymous}));
-	my $differs = sub {
-		my %has = running_settings($member);
-		return grep { $has{$_} ne $wanted{$_} } sort keys %wanted;
-	};
-	my $needs_names =
-	  $urls =~ /https:/i && grep { !PgQuorum::Certificates::names_host($member, $_) }
-	  PgQuorum::Address::hosts_of_urls($urls);
-	my $must_restart = $differs->() || $needs_names;
-	plan("Member \"$member->{name}\" will restart, and "
-		  . ($urls eq '' ? "no longer serve etcd's API." : "serve etcd's API at $urls."))
-	  if $must_restart;
-	plan(consequences($member, %wanted));
-	my $forced = { force => $option->{force} };
-	my $change = sub {
-		PgQuorum::Certificates::make($member, urls => $urls) if $needs_names;
+	my $needs_certificate = needs_new_certificate($member, $urls);
+	my @differing = differing_settings($member, %wanted);
+	my $must_restart = @differing || $needs_certificate;
+	if ($must_restart)
+	{
+		my $change = $urls eq '' ? "no longer serve etcd's API" : "serve etcd's API at $urls";
+		plan("Member \"$member->{name}\" will restart, and $change.");
+	}
+	plan(describe_effect_on_clients($member, %wanted));
+
+	if ($must_restart)
+	{
+		# The files change only once the restart is allowed, so that a command that is refused
+		# leaves nothing for the next start.  The restart also ends the connections that the
+		# earlier settings have let in.
+		my %restart_option = (force => $option->{force});
+		PgQuorum::Restart::in_turn(
+			$member,
+			\%restart_option,
+			sub {
+				PgQuorum::Certificates::make($member, urls => $urls) if $needs_certificate;
+				$member->set_own_settings(%wanted);
+				PgQuorum::Restart::restart($member, \%restart_option);
+			});
+	}
+	else
+	{
 		$member->set_own_settings(%wanted);
-		# this also ends the connections that earlier settings have let in
-		PgQuorum::Restart::restart($member, $forced) if $must_restart;
-	};
-	# a command that is refused must leave nothing for the next start
-	$must_restart ? PgQuorum::Restart::in_turn($member, $forced, $change) : $change->();
-	my ($overridden) = $differs->();
-	fail("postgresql.conf or ALTER SYSTEM sets \"$overridden\" otherwise",
-		'Remove that setting, and repeat this command.')
-	  if $overridden;
-	await_listeners($member, $urls);
-	return describe($member) || say_line("This member does not serve etcd's API.");
+	}
+
+	my ($overridden) = differing_settings($member, %wanted);
+	if ($overridden)
+	{
+		fail("postgresql.conf or ALTER SYSTEM sets \"$overridden\" otherwise",
+			'Remove that setting, and repeat this command.');
+	}
+	await_gateway($member, $urls);
+	report_gateway($member);
+	return;
 }
 
-# Copies of the certificate and the key at this path, for replace_files(), if they belong together
-sub copies_of_pair
+# If "$path.crt" and "$path.key" exist and belong together, returns the entries for
+# replace_files() that keep them with the suffix ".old".  Ends the command if that certificate
+# proves a later revocation than $stamp (see Revoke.pm), because the new one would be refused.
+sub backups_of_earlier_files
 {
 	my ($path, $stamp) = @_;
 	return if !-f "$path.crt" || !-f "$path.key";
-	my %text = map { ($_ => read_file("$path.$_")) } qw(crt key);
-	my ($is_no_certificate, $about) =
-	  capture(undef, $text{crt}, qw(openssl x509 -noout -serial -pubkey));
-	my ($is_no_key, $public) = capture(undef, $text{key}, qw(openssl pkey -pubout -passin pass:));
-	# a key with a passphrase cannot be compared
-	return if $is_no_certificate || !$is_no_key && index($about, $public) < 0;
-	fail(
-		"\"$path.crt\" was made after a revocation that this member does not know",
-		'Use a member that is up to date. After a recovery, repeat "pg_quorum revoke".'
-	) if PgQuorum::Revoke::stamp_in($about) > $stamp;
-	return map { { name => "$path.$_.old", content => $text{$_}, mode => oct(600) } } qw(key crt);
+	my $certificate = read_file("$path.crt");
+	my $key = read_file("$path.key");
+	my ($certificate_status, $serial_and_public_key) =
+	  capture(undef, $certificate, qw(openssl x509 -noout -serial -pubkey));
+	my ($key_status, $public_key) = capture(undef, $key, qw(openssl pkey -pubout -passin pass:));
+	return if $certificate_status != 0;
+
+	# A key with a passphrase cannot be compared, and is taken to be the right one.
+	return if $key_status == 0 && index($serial_and_public_key, $public_key) < 0;
+
+	if (PgQuorum::Revoke::stamp_in_serial($serial_and_public_key) > $stamp)
+	{
+		fail(
+			"\"$path.crt\" was made after a revocation that this member does not know",
+			'Use a member that is up to date. After a recovery, repeat "pg_quorum revoke".');
+	}
+	return (
+		{ name => "$path.key.old", content => $key, mode => oct(600) },
+		{ name => "$path.crt.old", content => $certificate, mode => oct(600) });
 }
 
+# End the command if the members would not accept this certificate of a client.
+sub verify_client_certificate
+{
+	my ($member, $certificate) = @_;
+	my ($status, $output) = capture(
+		$member->{user}, $certificate,
+		qw(openssl verify -purpose sslclient -CAfile),
+		$member->file('tls/ca.crt'));
+	return if $status == 0;
+	my $in_one_line = join(' ', split(' ', $output));
+	return fail("the members would refuse the new certificate: $in_one_line",
+		'See "pg_quorum doctor".');
+}
+
+# A URL at which a client reaches the member's gateway with TLS, for an example; else "URL"
+sub example_url
+{
+	my ($member) = @_;
+	return 'URL' if !$member->is_running;
+	my %settings = running_settings($member);
+	my ($url) = ($settings{'pg_quorum.listen_client_urls'} // '') =~ m{(https://[^,\s]+)}i;
+	return 'URL' if !defined $url;
+
+	# A client cannot use the address that stands for all of the machine's.
+	$url =~ s{//\K(?:0\.0\.0\.0|\[::\])}{PgQuorum::Address::in_url($member->{address})}e;
+	return $url;
+}
+
+# "pg_quorum client-certificate NAME": write ca.crt, NAME.crt and NAME.key into a folder, and
+# keep earlier ones of that name.  The member need not run.  Ends the command, and leaves these
+# files as they were, if the name or the folder is refused, or the certificate cannot be made.
 sub client_certificate
 {
 	my ($member, $option, $name) = @_;
 	my $days = $option->{days} // PgQuorum::Certificates::DAYS;
 	PgQuorum::Roles::check_name($name);
-	fail("a certificate for \"$name\" would overwrite the authority's, ca.crt",
-		'Choose another name.')
-	  if $name eq 'ca';
+	if ($name eq 'ca')
+	{
+		fail("a certificate for \"$name\" would overwrite the authority's, ca.crt",
+			'Choose another name.');
+	}
 	fail('--days is a number from 1 to 36500') if $days !~ /\A[1-9]\d{0,4}\z/a || $days > 36_500;
+
 	my $folder = File::Spec->rel2abs($option->{out} // $name);
 	my $authority = read_file($member->file('tls/ca.crt'), $member->{user});
-	fail("\"$folder\" has the certificate of another authority", 'Name another folder with --out.')
-	  if -e "$folder/ca.crt"
-	  && !PgQuorum::Certificates::descends_from($member, read_file("$folder/ca.crt"));
+	if (-e "$folder/ca.crt"
+		&& !PgQuorum::Certificates::descends_from($member, read_file("$folder/ca.crt")))
+	{
+		fail("\"$folder\" has the certificate of another authority",
+			'Name another folder with --out.');
+	}
 	PgQuorum::Certificates::require_finished($member);
-	fail("\"$folder\" belongs to the member", 'Name another folder with --out.')
-	  if -e "$folder/ca.key";
+	if (-e "$folder/ca.key")
+	{
+		fail("\"$folder\" belongs to the member", 'Name another folder with --out.');
+	}
+
 	my $validity = PgQuorum::Certificates::validity($authority, $days);
 	plan("A certificate for \"$name\" will be made in $folder, valid $validity.");
-	my $stamp = PgQuorum::Revoke::stamp_for($member, $name);
-	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days,
-		PgQuorum::Revoke::serial_with($stamp));
-	my ($is_bad, $verdict) = capture(
-		$member->{user}, $certificate,
-		qw(openssl verify -purpose sslclient -CAfile),
-		$member->file('tls/ca.crt'));
-	fail('the members would refuse the new certificate: ' . join(' ', split(' ', $verdict)),
-		'See "pg_quorum doctor".')
-	  if $is_bad;
+	my $stamp = PgQuorum::Revoke::last_stamp($member, $name);
+	my $serial = PgQuorum::Revoke::serial_with_stamp($stamp);
+	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days, $serial);
+	verify_client_certificate($member, $certificate);
+
+	# The lock is held until this function returns.
 	make_folder($folder, oct(700));
 	my $lock = PgQuorum::Lock::on_folder($folder);
-	my @copies = copies_of_pair("$folder/$name", $stamp);
-
-	# a full disk must not leave a new key beside an old certificate
-	replace_files(
-		@copies,
+	my @backups = backups_of_earlier_files("$folder/$name", $stamp);
+	my @new_files = (
 		{ name => "$folder/ca.crt", content => $authority, mode => oct(644) },
 		{ name => "$folder/$name.key", content => $key, mode => oct(600) },
-		{ name => "$folder/$name.crt", content => $certificate, mode => oct(644) }
-	) or fail("could not write the files in \"$folder\": $!");
+		{ name => "$folder/$name.crt", content => $certificate, mode => oct(644) });
+
+	# One call writes all, so that a full disk does not leave a new key beside an old certificate.
+	replace_files(@backups, @new_files) or fail("could not write the files in \"$folder\": $!");
 	sync_paths($folder);
-	my %has = $member->is_running ? running_settings($member) : ();
-	my ($url) = ($has{'pg_quorum.listen_client_urls'} // '') =~ m{(https://[^,\s]+)}i;
-	$url = ($url // 'URL') =~
-	  s{//\K(?:0\.0\.0\.0|\[::\])}{PgQuorum::Address::in_url($member->{address})}er;
+
+	my $url = example_url($member);
 	say_line("Give the client ca.crt, $name.crt and $name.key:");
 	say_line(
 		"  etcdctl --endpoints $url --cacert ca.crt --cert $name.crt --key $name.key endpoint health"
@@ -245,9 +406,11 @@ sub client_certificate
 	say_line(
 		"Through etcd's API it may do everything, or what the user \"$name\" may if authentication is enabled."
 	);
-	warning(
-		"the earlier files are now $name.crt.old and $name.key.old; only \"pg_quorum revoke $name\" ends a certificate"
-	) if @copies;
+	if (@backups)
+	{
+		warning("the earlier files are now $name.crt.old and $name.key.old; "
+			  . "only \"pg_quorum revoke $name\" ends a certificate");
+	}
 	return;
 }
 

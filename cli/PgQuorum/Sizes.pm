@@ -1,6 +1,9 @@
-# PgQuorum::Sizes - the settings of a new member that depend on its machine.
+# PgQuorum::Sizes - the settings of a new member that depend on its machine, and the limits of
+# that machine.
 #
-# docs/about/storage.md gives the reasons.
+# The limits come from /proc and from Linux's control groups (cgroups), so those of a container
+# count.  Amounts of memory and disk space are in bytes.  docs/about/storage.md gives the reasons
+# for the settings.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -17,125 +20,170 @@ use PgQuorum::Volume;
 
 use constant MB => 1024 * 1024;
 
-# Applications do not get these (src/member/network/reserve.c).
+# The connections that applications do not get; src/member/network/reserve.c has this number too.
 use constant OPERATOR_CONNECTIONS => 20;
 
-sub settings
+# $bytes as the value of a setting, but at least $min_mb and at most $max_mb megabytes
+sub clamped_size
 {
-	my ($member) = @_;
-	my $disk = disk($member);
-	return (
-		shared_buffers => share(memory() / 32, 32, 512),
-		wal_buffers => '4MB',
-		max_wal_size => share($disk / 32, 512, 1024),
-		min_wal_size => share($disk / 32, 32, 80),
-		wal_compression => has_lz4($member) ? 'lz4' : 'off');
+	my ($bytes, $min_mb, $max_mb) = @_;
+	my $megabytes = max($min_mb, min(int($bytes / MB), $max_mb));
+	return "${megabytes}MB";
 }
 
-# For a member whose clients speak SQL.  Each connection is a process.
-sub for_clients
-{
-	my $connections = max(
-		100,
-		min(int(memory() / (32 * MB)), 1000, map { int($_ / 2) } limits(qw(pids.max pids/pids.max)))
-	);
-	return (
-		max_connections => $connections + OPERATOR_CONNECTIONS,
-		'pg_quorum.max_watches' => max(1024, 10 * $connections),
-		# PostgreSQL multiplies these by the connections, and fills that memory at its start
-		$connections >= 500
-		? (max_locks_per_transaction => 16, max_pred_locks_per_transaction => 16)
-		: ());
-}
-
-# For a member that serves etcd's API.  With the defaults, its clients could fill a small container.
-sub for_little_memory
-{
-	my $memory = min(
-		memory() || (),
-		(rlimit('data size'))[0] // (),
-		map { $_ / 4 } (rlimit('address space'))[0] // ());
-	return () if !$memory || $memory >= 1024 * MB;
-	return (
-		shared_buffers => share($memory / 8, 8, 32),
-		maintenance_work_mem => share($memory / 16, 4, 64),
-		'pg_quorum.queue_size' => share($memory / 64, 4, 16),
-		'pg_quorum.client_memory' => share(($memory - 96 * MB) / 2, 16, 512));
-}
-
-# Bytes as a setting, within limits in megabytes
-sub share
-{
-	my ($bytes, $least, $most) = @_;
-	return max($least, min(int($bytes / MB), $most)) . 'MB';
-}
-
-# These files of this process's control group, and then of those above it.  In version 1, a name
-# begins with the controller.  A container may have its own group at the top.
+# Returns the paths of those files with @names that this process's control group and the groups
+# above it have; for each name, its own group comes first.  A name is "FILE" for version 2 of
+# cgroups, and "CONTROLLER/FILE" for version 1.
 sub group_files
 {
 	my (@names) = @_;
-	my %group =
-	  -r '/proc/self/cgroup' ? read_file('/proc/self/cgroup') =~ /^\d+:([^:]*):(.*)$/mg : ();
+
+	# Each line is "NUMBER:CONTROLLER:GROUP".  In version 2, the controller is empty.
+	my %group_of;
+	if (-r '/proc/self/cgroup')
+	{
+		%group_of = read_file('/proc/self/cgroup') =~ /^\d+:([^:]*):(.*)$/mg;
+	}
+
+	# The top counts too, because a container may see its own group there.
 	my @paths;
 	for my $name (@names)
 	{
 		my ($controller, $file) = $name =~ m{/} ? split(m{/}, $name) : ('', $name);
-		my @steps = ("/sys/fs/cgroup/$controller", ($group{$controller} // '') =~ m{([^/]+)}g);
-		push @paths, map { join('/', @steps[ 0 .. $_ ], $file) } reverse 0 .. $#steps;
+		my $group = $group_of{$controller} // '';
+		my @components = ("/sys/fs/cgroup/$controller", $group =~ m{([^/]+)}g);
+		while (@components)
+		{
+			push(@paths, join('/', @components, $file));
+			pop(@components);
+		}
 	}
 	return grep { -r } @paths;
 }
 
-# What these files allow
-sub limits
+# The numbers in the group_files() with @names.  A file that says "max" sets no limit.
+sub group_limits
 {
 	my (@names) = @_;
-	return map { read_file($_) =~ /^(\d+)$/ } group_files(@names);
+	my @limits;
+	for my $path (group_files(@names))
+	{
+		my ($limit) = read_file($path) =~ /^(\d+)$/;
+		push(@limits, $limit) if defined $limit;
+	}
+	return @limits;
 }
 
-# The soft and the hard limit of a resource; undef for none
+# Returns this process's soft and hard limit of a resource, each undef if it is unlimited; an
+# empty list if they are not known.  $resource is what follows "Max" in /proc/self/limits.
 sub rlimit
 {
-	my ($title) = @_;
+	my ($resource) = @_;
 	return if !-r '/proc/self/limits';
-	return map { /\d/ ? $_ : undef } read_file('/proc/self/limits') =~ /^Max $title +(\w+) +(\w+)/m;
+	my @soft_and_hard = read_file('/proc/self/limits') =~ /^Max $resource +(\w+) +(\w+)/m;
+	return map { /\d/ ? $_ : undef } @soft_and_hard;
 }
 
-# The memory of the machine, or the limit of a container
+# Returns the memory of the machine, or the limit of the control group if that is lower; 0 if
+# neither is known.
 sub memory_limit
 {
-	my @limits = limits(qw(memory.max memory/memory.limit_in_bytes));
-	push @limits, map { $_ * 1024 } read_file('/proc/meminfo') =~ /^MemTotal:\s+(\d+)/m
-	  if -r '/proc/meminfo';
+	my @limits = group_limits(qw(memory.max memory/memory.limit_in_bytes));
+	if (-r '/proc/meminfo')
+	{
+		my ($total_kb) = read_file('/proc/meminfo') =~ /^MemTotal:\s+(\d+)/m;
+		push(@limits, $total_kb * 1024) if defined $total_kb;
+	}
 	return min(@limits) // 0;
 }
 
-# The memory to plan with.  Above memory.high the kernel kills nothing, but slows all processes down.
+# Returns the memory to plan with; 0 if it is not known.  memory.high counts here too: above it,
+# the kernel kills nothing, but slows all processes down.
 sub memory
 {
-	return min(memory_limit() || (), limits('memory.high')) // 0;
+	my $hard_limit = memory_limit();
+	my @limits = group_limits('memory.high');
+	push(@limits, $hard_limit) if $hard_limit;
+	return min(@limits) // 0;
 }
 
-# The free space for the member's data
-sub disk
+# The free space for the member's data; 0 if it is not known
+sub free_disk_space
 {
 	my ($member) = @_;
 	my $space = PgQuorum::Volume::space($member->{data}, $member->{user});
-	warning(
-		"the free space is not known, so the member gets the least max_wal_size: $space->{error}")
-	  if defined $space->{error};
+	if (defined $space->{error})
+	{
+		warning(
+			"the free space is not known, so the member gets the least max_wal_size: $space->{error}"
+		);
+	}
 	return $space->{free} // 0;
 }
 
+# Was the member's PostgreSQL built with lz4?  If not, it refuses that value of the setting.
 sub has_lz4
 {
 	my ($member) = @_;
-	my ($status) = capture(
-		$member->{user}, undef, "$member->{bin}/postgres", '-C',
-		'wal_compression', '-D', $member->config_folder, '-c',
-		'wal_compression=lz4');
+	my @show_setting =
+	  ("$member->{bin}/postgres", '-C', 'wal_compression', '-D', $member->config_folder);
+	my ($status) = capture($member->{user}, undef, @show_setting, '-c', 'wal_compression=lz4');
 	return $status == 0;
+}
+
+# Returns the settings for the buffers and the WAL of any member, as a hash.  Its instance must
+# exist.  Warns if the free space is not known.
+sub settings
+{
+	my ($member) = @_;
+	my $free_space = free_disk_space($member);
+	return (
+		shared_buffers => clamped_size(memory() / 32, 32, 512),
+		wal_buffers => '4MB',
+		max_wal_size => clamped_size($free_space / 32, 512, 1024),
+		min_wal_size => clamped_size($free_space / 32, 32, 80),
+		wal_compression => has_lz4($member) ? 'lz4' : 'off');
+}
+
+# Returns the further settings of a member whose clients speak SQL, as a hash.  Each connection is
+# a process, so their number depends on the memory and on the limit of processes.
+sub for_clients
+{
+	my $by_memory = int(memory() / (32 * MB));
+	my @by_processes = map { int($_ / 2) } group_limits(qw(pids.max pids/pids.max));
+	my $connections = max(100, min($by_memory, @by_processes, 1000));
+	my %settings = (
+		max_connections => $connections + OPERATOR_CONNECTIONS,
+		'pg_quorum.max_watches' => max(1024, 10 * $connections));
+
+	# PostgreSQL multiplies these by the connections, and fills that memory at its start.
+	if ($connections >= 500)
+	{
+		$settings{max_locks_per_transaction} = 16;
+		$settings{max_pred_locks_per_transaction} = 16;
+	}
+	return %settings;
+}
+
+# Returns the settings that a member of "pg_quorum etcd" needs with less than 1 GB of memory, as a
+# hash; else an empty list.  With the defaults, its clients could fill a small container.
+sub for_little_memory
+{
+	my $planned = memory();
+	my ($data_limit) = rlimit('data size');
+	my ($address_limit) = rlimit('address space');
+	my @limits;
+	push(@limits, $planned) if $planned;
+	push(@limits, $data_limit) if defined $data_limit;
+	push(@limits, $address_limit / 4) if defined $address_limit;
+
+	my $memory = min(@limits);
+	return () if !$memory || $memory >= 1024 * MB;
+	return (
+		shared_buffers => clamped_size($memory / 8, 8, 32),
+		maintenance_work_mem => clamped_size($memory / 16, 4, 64),
+		'pg_quorum.queue_size' => clamped_size($memory / 64, 4, 16),
+		'pg_quorum.client_memory' => clamped_size(($memory - 96 * MB) / 2, 16, 512));
 }
 
 1;
