@@ -1,5 +1,21 @@
 # PgQuorum::Launcher - "pg_quorum etcd": a member in the foreground, with etcd's command line.
 #
+# The "launcher" is this process.  It turns etcd's flags into settings, makes a PostgreSQL instance
+# in the data directory, and stays the parent of the postmaster, the "server".  This module has the
+# steps of a start, and how it ends.  Launcher/README.md lists the other modules.
+#
+# The launcher makes no SQL call.  The server reports "events" through a pipe, each as a line with a
+# word and a cause (src/member/process/launcher.c):
+#
+#   ready      the member serves clients
+#   removed    it was removed from its cluster
+#   refused    etcd's files cannot be taken over
+#   outsider   the cluster was founded without this member
+#   awaited    the cluster awaits a new member in its place
+#   failed     it cannot serve for another cause
+#
+# After each event but "ready", the launcher stops the server.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -10,7 +26,6 @@ package PgQuorum::Launcher;
 use strict;
 use warnings;
 use Errno 'EADDRINUSE';
-use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
@@ -20,203 +35,292 @@ use PgQuorum::Etcd::Settings;
 use PgQuorum::Launcher::Copies;
 use PgQuorum::Launcher::FreePort;
 use PgQuorum::Launcher::Directory;
+use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Systemd;
 use PgQuorum::Launcher::Wording;
 
 # etcd starts with a majority of its first members, and has no SQL with which to end a quarantine.
-my %AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin' => 'on');
+my %SETTINGS_AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin' => 'on');
 
 # The launcher starts a crashed server again.  The postmaster would do so without a limit.
-my %SUPERVISED = (restart_after_crash => 'off', 'pg_quorum.restart_after_stall' => 'on');
+my %SETTINGS_FOR_SUPERVISION =
+  (restart_after_crash => 'off', 'pg_quorum.restart_after_stall' => 'on');
 
-# By the word with which the server asks to be stopped
-my %HINT =
+my %HINT_FOR_EVENT =
   (outsider =>
-	  'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, and start it with --initial-cluster-state existing.'
-	  . '  Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.');
+	  'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, '
+	  . 'and start it with --initial-cluster-state existing.  '
+	  . 'Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.');
 
-sub log_line { my (@line) = @_; return PgQuorum::Launcher::Log::line(@line) }
-
-sub check_peer_addresses
+# Run "pg_quorum etcd" with these arguments.  Returns when the member was stopped by a signal or
+# removed from its cluster.  Any other end is that of the program, mostly by fail().
+sub main
 {
-	my ($instance, $addresses) = @_;
-	for my $host (split(/\s*,\s*/, $addresses))
-	{
-		my ($ips, $problem) =
-		  $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Address::look_up($host);
-		# a machine need not have IPv6
-		my @errors = map { $instance->can_listen($_) ? () : $! } @$ips;
-		my ($in_use) = grep { $_ == EADDRINUSE } @errors;
-		fail(   'could not listen for peers on '
-			  . PgQuorum::Address::with_port($host, $instance->{port}) . ': '
-			  . ($problem // $in_use // $errors[0]))
-		  if $in_use || @errors == @$ips;
-	}
-	return;
-}
+	my (@arguments) = @_;
+	umask(oct(22));
 
-# Clear the paths of Unix sockets as etcd does, but keep what has contents.  If the server's user is
-# another one, it may not be able to make a socket there.  So that place gets a link.
-sub place_sockets
-{
-	my ($instance, $settings) = @_;
-	my $links = PgQuorum::Common::is_other($instance->{user});
-	my $count = 0;
-	my $place = sub {
-		my ($path) = @_;
-		remove_file($path) if -l $path || $links && -S $path || -f $path && -z _;
-		rmdir($path);    # unchecked: nobody can listen there if it stays
-		return $path if !$links;
-		my $name = 'data/.s.client.' . ++$count;
-		symlink($instance->shown . "/$name", $path) or fail("could not listen on \"$path\": $!");
-		return $instance->file($name);
-	};
-	s{\bunixs?://\K([^,]+)}{$place->("$1")}ge
-	  for @$settings{ sort grep { /\Apg_quorum\.listen_/ } keys %$settings };
-	return;
-}
-
-# The settings that the flags ask for
-sub settings_of
-{
-	my ($options, $instance, $copy) = @_;
-	return PgQuorum::Etcd::Settings::settings(
-		$options,
-		file => $copy,
-		self_signed => sub {
-			my ($side, @hosts) = @_;
-			my @paths = PgQuorum::Certificates::self_signed($instance->file("$side-tls"),
-				365 * $options->{'self-signed-cert-validity'}, @hosts);
-			return (
-				$copy->($paths[0], 'certificate', 'auto-tls'),
-				$copy->($paths[1], 'key', 'auto-tls'));
-		});
-}
-
-# Run the server until it ends for good.  Returns its status, whether it has been ready, and the word
-# and the cause with which it has asked to be stopped.
-sub serve
-{
-	my ($instance, $copies, $directory) = @_;
-	my %outcome;
-	my $look_at = 0;
-	my $reword = PgQuorum::Launcher::Wording::translator($instance, $copies);
-	$outcome{status} = $instance->serve(
-		endless => 1,
-		env => { PG_QUORUM_LAUNCHER_MAY_REPLACE => $directory->may_replace ? 1 : 0 },
-		reword => $reword,
-		hear => sub {
-			my ($word, $cause) = split(/ /, $_[0], 2);
-			if ($word ne 'ready')
-			{
-				return if PgQuorum::Launcher::Process::must_stop();
-				@outcome{qw(word cause)} = ($word, $reword->($cause));
-				return PgQuorum::Launcher::Process::stop();
-			}
-			return if $outcome{ready}++;
-			$directory->finish;
-			PgQuorum::Launcher::Systemd::ready();
-		},
-		tick => sub {
-			my ($pid) = @_;
-			return if clock_gettime(CLOCK_MONOTONIC) < $look_at;
-			$look_at = clock_gettime(CLOCK_MONOTONIC) + PgQuorum::Launcher::Process::TICK;
-			my @changed = $copies->refresh or return;
-			log_line(info => "file \"$_\" has changed") for @changed;
-			kill('HUP', $pid);
-		});
-	return \%outcome;
-}
-
-# End as etcd does.  It has the status 0 for a removed member too, so that nobody starts that again.
-sub conclude
-{
-	my ($instance, $outcome) = @_;
-	my ($word, $cause, $status) = @$outcome{qw(word cause status)};
-	if (($word // '') eq 'removed')
-	{
-		log_line(warn =>
-			  'the member has been permanently removed from the cluster; to add it again, first remove "'
-			  . $instance->{data_dir}
-			  . '"');
-		return;
-	}
-	fail('the member cannot serve: ' . $cause =~ s/\Anot on /could not listen on /r,
-		$HINT{$word} // $instance->lack)
-	  if $word;
-	return if PgQuorum::Launcher::Process::must_stop();
-	my $ending = 'the server has ended ' . PgQuorum::Launcher::Process::ending($status);
-	PgQuorum::Launcher::Systemd::give_up($ending);
-	fail($ending, $instance->lack // 'Its log gives the cause.');
-	return;
-}
-
-# Run the member that the data directory has or is to get.  Returns true if it has given way to a new one.
-sub run_member
-{
-	my ($options) = @_;
-	my $directory = PgQuorum::Launcher::Directory->look($options);
-	my $instance = $directory->take;
-	my $is_first = !$directory->has_instance;
-	PgQuorum::Etcd::Options::check_first_start($options) if $is_first && !$directory->has_files;
-	$options =
-	  PgQuorum::Discovery::completed($options, $instance, $is_first, $directory->has_files);
-	$directory->begin if $is_first;
-	$instance->choose_postgres;
-
-	PgQuorum::Launcher::FreePort::reserve($options);
-	my $copies = PgQuorum::Launcher::Copies->new($instance);
-	my $settings = settings_of($options, $instance, sub { $copies->add(@_) });
-	@$instance{qw(name port)} = ($options->{name}, $settings->{port});
-	check_peer_addresses($instance, $settings->{listen_addresses});
-	place_sockets($instance, $settings);
-	if (!$instance->is_made)
-	{
-		log_line(info => 'making a PostgreSQL instance in "' . $instance->shown . '"');
-		$instance->make;
-	}
-	$instance->configure(
-		PgQuorum::Etcd::Settings::as_text(
-			$instance->basic_settings, %AS_ETCD,
-			%SUPERVISED, %$settings,
-			$directory->takeover->settings($instance)),
-		PgQuorum::Etcd::Settings::peer_rule($options));
-
-	my $outcome = serve($instance, $copies, $directory);
-	$copies->remove;
-	my $word = $outcome->{word} // '';
-	return PgQuorum::Launcher::Process::resume() if $directory->give_way($word, $outcome->{ready});
-	$directory->leave_snapshot;
-	$directory->reopen if $word eq 'refused' && $directory->has_files;
-	conclude($instance, $outcome);
-	return 0;
+	# etcd needs no PATH, so its supervisor may have set none.
+	my @path = qw(/usr/sbin /usr/bin /sbin /bin);
+	unshift @path, $ENV{PATH} if $ENV{PATH};
+	local $ENV{PATH} = join(':', @path);
+	return PgQuorum::Launcher::Process::with_signal_handlers(sub { launch(@arguments) });
 }
 
 sub launch
 {
 	my (@arguments) = @_;
-	if (grep { $_ eq '--check' } @arguments)
+	my @flags = grep { $_ ne '--check' } @arguments;
+	if (@flags != @arguments)
 	{
 		require PgQuorum::Launcher::Check;
-		return PgQuorum::Launcher::Check::main(\&settings_of, grep { $_ ne '--check' } @arguments);
+		return PgQuorum::Launcher::Check::main(\&settings_of, @flags);
 	}
-	my ($options, @lines) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
+
+	my ($options, @log_entries) = PgQuorum::Etcd::Options::parse(\@arguments, \%ENV);
 	PgQuorum::Launcher::Log::open_outputs($options);
-	log_line(@$_) for @lines;
+	for my $entry (@log_entries)
+	{
+		PgQuorum::Launcher::Log::line(@$entry);
+	}
 	PgQuorum::Launcher::Instance->check_surroundings($options->{'data-dir'});
-	1 while run_member($options);
+
+	my $starts_again = 1;
+	while ($starts_again)
+	{
+		$starts_again = run_member($options);
+	}
 	return;
 }
 
-sub main
+# Run the member that the data directory has or is to get.  Returns true if its instance was set
+# aside, and a new member is to start in its place.
+sub run_member
 {
-	my (@arguments) = @_;
-	umask(oct(22));
-	# etcd needs no PATH
-	local $ENV{PATH} = join(':', $ENV{PATH} || (), qw(/usr/sbin /usr/bin /sbin /bin));
-	return PgQuorum::Launcher::Process::with_signals(sub { launch(@arguments) });
+	my ($given_options) = @_;
+	my $directory = PgQuorum::Launcher::Directory->look($given_options);
+	my $instance = $directory->take;
+	my $is_first_start = !$directory->has_instance;
+	my $has_etcd_database = $directory->has_etcd_database;
+	if ($is_first_start && !$has_etcd_database)
+	{
+		PgQuorum::Etcd::Options::check_first_start($given_options);
+	}
+	my $options =
+	  PgQuorum::Discovery::with_initial_cluster($given_options, $instance, $is_first_start,
+		$has_etcd_database);
+	$directory->begin if $is_first_start;
+	$instance->choose_postgres;
+
+	PgQuorum::Launcher::FreePort::replace_port_zero($options);
+	my $copies = PgQuorum::Launcher::Copies->new($instance);
+	set_up_instance($instance, $options, $copies, $directory->takeover);
+
+	my $outcome = run_server($instance, $copies, $directory);
+	$copies->remove;
+	if ($directory->set_aside_if_replaced($outcome->{event}, $outcome->{was_ready}))
+	{
+		PgQuorum::Launcher::Process::cancel_stop_request();
+		return !PgQuorum::Launcher::Process::must_stop();
+	}
+	$directory->leave_snapshot;
+	$directory->mark_instance_unfilled if $outcome->{event} eq 'refused' && $has_etcd_database;
+	end_as_etcd($instance, $outcome);
+	return 0;
+}
+
+# Make the instance if it is new, and write its configuration.
+sub set_up_instance
+{
+	my ($instance, $options, $copies, $takeover) = @_;
+	my $settings = settings_of($options, $instance, sub { $copies->add(@_) });
+	$instance->{name} = $options->{name};
+	$instance->{port} = $settings->{port};
+	check_peer_addresses($instance, $settings->{listen_addresses});
+	prepare_unix_sockets($instance, $settings);
+	if (!$instance->is_made)
+	{
+		PgQuorum::Launcher::Log::line(
+			info => 'making a PostgreSQL instance in "' . $instance->shown . '"');
+		$instance->make;
+	}
+
+	my %basic_settings = $instance->basic_settings;
+	my %takeover_settings = $takeover->prepare($instance);
+	my $text = PgQuorum::Etcd::Settings::as_text(%basic_settings, %SETTINGS_AS_ETCD,
+		%SETTINGS_FOR_SUPERVISION, %$settings, %takeover_settings);
+	$instance->configure($text, PgQuorum::Etcd::Settings::peer_rule($options));
+	return;
+}
+
+# The hash of the settings that the flags ask for.  $copy_file has the arguments and the result of
+# add() in Launcher/Copies.pm.  Launcher/Check.pm calls this too.
+sub settings_of
+{
+	my ($options, $instance, $copy_file) = @_;
+	my $make_self_signed = sub {
+		my ($side, @hosts) = @_;
+		my $days = 365 * $options->{'self-signed-cert-validity'};
+		my ($certificate, $key) =
+		  PgQuorum::Certificates::self_signed($instance->file("$side-tls"), $days, @hosts);
+		return ($copy_file->($certificate, 'certificate', 'auto-tls'),
+			$copy_file->($key, 'key', 'auto-tls'));
+	};
+	return PgQuorum::Etcd::Settings::settings(
+		$options,
+		file => $copy_file,
+		self_signed => $make_self_signed);
+}
+
+# End unless the server can listen on each host of listen_addresses.  One address of a host is
+# enough, since a machine need not have IPv6.  But none may be in use.
+sub check_peer_addresses
+{
+	my ($instance, $listen_addresses) = @_;
+	for my $host (split(/\s*,\s*/, $listen_addresses))
+	{
+		my ($ips, $lookup_problem) =
+		  $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Address::look_up($host);
+		my @errors;
+		for my $ip (@$ips)
+		{
+			push @errors, $! if !$instance->can_listen($ip);
+		}
+		my ($in_use) = grep { $_ == EADDRINUSE } @errors;
+		next if !$in_use && @errors < @$ips;
+
+		my $address = PgQuorum::Address::with_port($host, $instance->{port});
+		my $cause = $lookup_problem // $in_use // $errors[0];
+		fail("could not listen for peers on $address: $cause");
+	}
+	return;
+}
+
+# Prepare the path of each Unix socket in the settings pg_quorum.listen_*, and put the path there at
+# which the server is to listen.
+sub prepare_unix_sockets
+{
+	my ($instance, $settings) = @_;
+	my $count = 0;
+	my @names = grep { /\Apg_quorum\.listen_/ } keys %$settings;
+	for my $name (sort @names)
+	{
+		$settings->{$name} =~
+		  s{\bunixs?://\K([^,]+)}{prepare_unix_socket($instance, "$1", ++$count)}ge;
+	}
+	return;
+}
+
+# Clear the path of a socket as etcd does, but keep what has contents.  A server of another user may
+# not be able to make a socket there, so it listens in its own folder, and the path gets a link.
+# Returns the path for the server.
+sub prepare_unix_socket
+{
+	my ($instance, $path, $number) = @_;
+	my $needs_link = PgQuorum::Common::is_other($instance->{user});
+	my $is_empty_file = -f $path && -z _;
+	if (-l $path || $is_empty_file || ($needs_link && -S $path))
+	{
+		remove_file($path);
+	}
+	rmdir($path);    # unchecked: nobody can listen there if it stays
+	return $path if !$needs_link;
+
+	my $socket = "data/.s.client.$number";
+	symlink($instance->shown . "/$socket", $path) or fail("could not listen on \"$path\": $!");
+	return $instance->file($socket);
+}
+
+# Run the server until it ends for good.  Returns a hash:
+#
+#   status      its last exit status, as in $?
+#   was_ready   whether the member has been ready
+#   event       the event for which the launcher has stopped the server, or ""
+#   cause       the server's text for that event
+sub run_server
+{
+	my ($instance, $copies, $directory) = @_;
+	my %outcome = (event => '', was_ready => 0);
+	my $translate = PgQuorum::Launcher::Wording::translator($instance, $copies);
+
+	my $on_event = sub {
+		my ($line) = @_;
+		my ($event, $cause) = split(/ /, $line, 2);
+		if ($event eq 'ready')
+		{
+			return if $outcome{was_ready};
+			$outcome{was_ready} = 1;
+			$directory->finish;
+			PgQuorum::Launcher::Systemd::report_ready();
+		}
+		elsif (!PgQuorum::Launcher::Process::must_stop())
+		{
+			$outcome{event} = $event;
+			$outcome{cause} = $translate->($cause);
+			PgQuorum::Launcher::Process::request_stop();
+		}
+		return;
+	};
+
+	my $refresh_at = 0;
+	my $on_poll = sub {
+		my ($postmaster_pid) = @_;
+		return if PgQuorum::Common::now() < $refresh_at;
+		$refresh_at = PgQuorum::Common::now() + PgQuorum::Launcher::Process::POLL_SECONDS;
+		reload_changed_files($copies, $postmaster_pid);
+		return;
+	};
+
+	$outcome{status} = $instance->serve(
+		always_restart => 1,
+		env => { PG_QUORUM_LAUNCHER_MAY_REPLACE => $directory->may_be_replaced ? 1 : 0 },
+		rewrite_line => $translate,
+		on_event => $on_event,
+		on_poll => $on_poll);
+	return \%outcome;
+}
+
+# If certificates or keys have changed, give the server new copies, and have it read them.
+sub reload_changed_files
+{
+	my ($copies, $postmaster_pid) = @_;
+	my @changed = $copies->refresh;
+	return if !@changed;
+	for my $path (@changed)
+	{
+		PgQuorum::Launcher::Log::line(info => "file \"$path\" has changed");
+	}
+	kill('HUP', $postmaster_pid);
+	return;
+}
+
+# Return if etcd would end with status 0 after this outcome of run_server(); otherwise call fail().
+# It has the status 0 for a removed member too, so that no supervisor starts that again.
+sub end_as_etcd
+{
+	my ($instance, $outcome) = @_;
+	my $event = $outcome->{event};
+	if ($event eq 'removed')
+	{
+		my $text = 'the member has been permanently removed from the cluster; '
+		  . "to add it again, first remove \"$instance->{data_dir}\"";
+		PgQuorum::Launcher::Log::line(warn => $text);
+		return;
+	}
+	if ($event)
+	{
+		my $cause = $outcome->{cause} =~ s/\Anot on /could not listen on /r;
+		my $hint = $HINT_FOR_EVENT{$event} // $instance->failure_hint;
+		fail("the member cannot serve: $cause", $hint);
+	}
+	return if PgQuorum::Launcher::Process::must_stop();
+
+	my $message =
+	  'the server has ended ' . PgQuorum::Launcher::Process::describe_status($outcome->{status});
+	PgQuorum::Launcher::Systemd::die_for_restart($message);
+	fail($message, $instance->failure_hint // 'Its log gives the cause.');
+	return;
 }
 
 1;

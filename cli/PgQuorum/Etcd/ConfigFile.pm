@@ -1,5 +1,8 @@
 # PgQuorum::Etcd::ConfigFile - reads flags from etcd's configuration file, in YAML or JSON.
 #
+# The key of most flags is their name.  Some are in "sections", which are nested mappings.  Here
+# such a key is written with dots, as in "peer-transport-security.cert-file".
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -9,177 +12,277 @@ package PgQuorum::Etcd::ConfigFile;
 
 use strict;
 use warnings;
-use List::Util 'first';
+use List::Util 'any';
 use PgQuorum::Common;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Sources;
-use PgQuorum::Etcd::Values qw(value_of shown);
+use PgQuorum::Etcd::Values qw(value_of quoted);
 
-# The flags whose keys are in sections.  The key of any other flag is its name.
-my %flag_at = (
-	(   map { ("client-transport-security.$_" => $_, "peer-transport-security.$_" => "peer-$_") }
-		  qw(cert-file key-file client-cert-file client-key-file client-cert-auth trusted-ca-file auto-tls)
-	),
+# The names of the flags that are in sections, by their keys
+my %FLAG_OF_KEY = (
 	'client-transport-security.allowed-hostname' => 'client-cert-allowed-hostname',
 	'peer-transport-security.allowed-hostname' => 'peer-cert-allowed-hostname',
 	'peer-transport-security.allowed-cn' => 'peer-cert-allowed-cn',
 	'peer-transport-security.skip-client-san-verification' => 'peer-skip-client-san-verification',
-	(map { ("socket-options.$_" => "socket-$_") } qw(reuse-port reuse-address)),
+	'socket-options.reuse-port' => 'socket-reuse-port',
+	'socket-options.reuse-address' => 'socket-reuse-address',
 	'discovery-config.token' => 'discovery-token',
-	(   map { ("discovery-config.client.$_" => "discovery-$_") }
-		  qw(endpoints request-timeout dial-timeout keepalive-time keepalive-timeout)),
-	(   map { ("discovery-config.client.secure.$_" => "discovery-$_") }
-		  qw(cert key cacert insecure-transport insecure-skip-tls-verify)),
 	'discovery-config.client.auth.username' => 'discovery-user',
 	'discovery-config.client.auth.password' => 'discovery-password');
-my %key_of = reverse %flag_at;
+for my $name (
+	qw(cert-file key-file client-cert-file client-key-file client-cert-auth trusted-ca-file auto-tls)
+  )
+{
+	$FLAG_OF_KEY{"client-transport-security.$name"} = $name;
+	$FLAG_OF_KEY{"peer-transport-security.$name"} = "peer-$name";
+}
+for my $name (qw(endpoints request-timeout dial-timeout keepalive-time keepalive-timeout))
+{
+	$FLAG_OF_KEY{"discovery-config.client.$name"} = "discovery-$name";
+}
+for my $name (qw(cert key cacert insecure-transport insecure-skip-tls-verify))
+{
+	$FLAG_OF_KEY{"discovery-config.client.secure.$name"} = "discovery-$name";
+}
 
-# etcd has no keys for these, but takes the names of its fields in Go.
-@flag_at{qw(clienttlsinfo.crlfile peertlsinfo.crlfile)} = qw(client-crl-file peer-crl-file);
+# The flags that count only in their section, and their keys there
+my %KEY_OF_FLAG = reverse %FLAG_OF_KEY;
+
+# etcd has no keys for these two, but takes the names of its fields in Go.  We take the flags' names
+# too.
+$FLAG_OF_KEY{'clienttlsinfo.crlfile'} = 'client-crl-file';
+$FLAG_OF_KEY{'peertlsinfo.crlfile'} = 'peer-crl-file';
+
+# Read a configuration file.  Returns the given flags, as Sources.pm describes them; an array of the
+# keys that have no effect, as Strays.pm describes them; and log entries, each [level, text].  Calls
+# fail() if the file cannot be read, or a value is invalid.
+sub flags_in
+{
+	my ($file) = @_;
+	my %value_of_key = flatten(load_yaml($file), '');
+	my (%given, @strays, @log_entries);
+	for my $key (sort keys %value_of_key)
+	{
+		my $value = $value_of_key{$key};
+		my $label = quoted($key) . ' in ' . quoted($file);
+		next if is_empty($key, $value);
+		fail("$label is not a section", 'Its keys follow in the next lines, indented.')
+		  if is_section($key);
+
+		my $spelling = $FLAG_OF_KEY{$key} // $key;
+		my $flag = PgQuorum::Etcd::Flags::find($spelling);
+		my $belongs_in_section = exists $KEY_OF_FLAG{$key};
+		if (!$flag || $belongs_in_section)
+		{
+			push @strays, stray_of_key($key, $value, $label);
+			next;
+		}
+
+		my $on_invalid =
+		  is_unread_by_etcd($key, $flag) ? \&PgQuorum::Etcd::Sources::warn_and_ignore : \&fail;
+		my $text = as_flag_text($flag->{type}, $value);
+		if (defined $text)
+		{
+			push @log_entries,
+			  PgQuorum::Etcd::Sources::add_given(\%given, $spelling, $text, $label, $on_invalid);
+		}
+		else
+		{
+			push @log_entries,
+			  $on_invalid->("$label has a list or a section where a value is expected");
+		}
+	}
+	return (\%given, \@strays, @log_entries);
+}
 
 sub is_section
 {
 	my ($key) = @_;
-	return scalar grep { index($_, "$key.") == 0 } keys %flag_at;
+	return any { index($_, "$key.") == 0 } keys %FLAG_OF_KEY;
 }
 
-# Returns what is given, as Sources.pm describes it; an array of the keys that have no effect, as
-# Strays.pm describes them; and lines for the log.
-sub flags_in
-{
-	my ($file) = @_;
-	my %entries = entries(load($file), '');
-	my (%given, @strays, @lines);
-	for my $key (sort keys %entries)
-	{
-		my $value = $entries{$key};
-		my $label = shown($key) . ' in ' . shown($file);
-		my $spelling = $flag_at{$key} // $key;
-		my $flag = PgQuorum::Etcd::Flags::find($spelling);
-		next if is_empty($key, $value);
-		fail("$label is not a section", 'Its keys follow in the next lines, indented.')
-		  if is_section($key);
-		if (!$flag || $key_of{$key})
-		{
-			push @strays, stray($key, $value, $label);
-			next;
-		}
-		my $fail = is_unread($key, $flag) ? \&PgQuorum::Etcd::Sources::pass_over : \&fail;
-		my $text = as_text($flag->{type}, $value);
-		push @lines,
-		  defined $text
-		  ? PgQuorum::Etcd::Sources::give(\%given, $spelling, $text, $label, $fail)
-		  : $fail->("$label has a list or a section where a value is expected");
-	}
-	return (\%given, \@strays, @lines);
-}
-
-# YAML::XS gives NULL as a text, with or without quotes.  It stays one where the default would be
-# another member, or would let more sites in.
+# Does the value leave the flag at its default?
 sub is_empty
 {
 	my ($key, $value) = @_;
-	return !@$value if ref $value eq 'ARRAY';
-	return ($value // '') eq ''
-	  || $value =~ /\AN(?:ull|ULL)\z/ && $key !~ /\A(?:name|data-dir|initial-cluster-token|cors)\z/;
+	return @$value == 0 if ref $value eq 'ARRAY';
+	return 1 if !defined $value || $value eq '';
+
+	# YAML::XS gives NULL as a text, with or without quotes.  It stays one where the default would
+	# be another member, or would let more sites in.
+	return 0 if $key =~ /\A(?:name|data-dir|initial-cluster-token|cors)\z/;
+	return $value eq 'Null' || $value eq 'NULL';
 }
 
 # Does etcd 3.7 not look for this flag in its file?
-sub is_unread
+sub is_unread_by_etcd
 {
 	my ($key, $flag) = @_;
-	return
-		 PgQuorum::Etcd::Flags::is_removed($key)
-	  || $flag->{type} eq 'anything'
-	  || $key =~ /\A(?:raft-.*|discovery-fallback|version|config-file)\z/;
+	return 1 if PgQuorum::Etcd::Flags::is_removed($key) || $flag->{type} eq 'anything';
+	return scalar($key =~ /\A(?:raft-.*|discovery-fallback|version|config-file)\z/);
 }
 
-# A key that etcd does not have, with the flag that it seems to mean.  "ca-file" is that of etcd 3.3.
-sub stray
+# The stray of Strays.pm for a key that etcd does not have
+sub stray_of_key
 {
 	my ($key, $value, $label) = @_;
-	my ($side) = $key =~ /\A(client|peer)-transport-security\./;
-	my $name = $key =~ s/.*\.//sr =~ s/\A(?=skip-client-san)/peer-/r;
-	$name =~ s/\Aca-file\z/trusted-ca-file/ if $side;
-	my $flag = first { defined } map { PgQuorum::Etcd::Flags::find($_) } $side ? "$side-$name" : (),
-	  $name;
-	# whatever else is set in these sections looks like a protection
-	$flag //= { name => '', type => 'bool', default => 'false', security => $side };
-	my $right = $key_of{ $flag->{name} };
+	my $flag = flag_meant_by($key);
+	my $flag_value = '';
+	if ($value !~ /\A(?:0|false)\z/i)
+	{
+		my $text = as_flag_text($flag->{type}, $value) // "$value";
+		($flag_value) = value_of($flag->{type}, $text);
+	}
+	my $right_key = $KEY_OF_FLAG{ $flag->{name} };
 	return {
 		flag => $flag,
 		label => $label,
-		value => $value =~ /\A(?:0|false)\z/i
-		? ''
-		: (value_of($flag->{type}, as_text($flag->{type}, $value) // "$value"))[0],
+		value => $flag_value,
 		why => 'there is no such key',
-		hint => 'Remove it' . ($right ? ", or make it \"$right\"." : '.')
+		hint => $right_key ? "Remove it, or make it \"$right_key\"." : 'Remove it.'
 	};
 }
 
-# The first document of the file
-sub load
+# The flag that an unknown key seems to mean, or a made-up flag without a name
+sub flag_meant_by
+{
+	my ($key) = @_;
+	my ($side) = $key =~ /\A(client|peer)-transport-security\./;
+	my $name = $key =~ s/.*\.//sr;
+	$name = "peer-$name" if $name =~ /\Askip-client-san/;
+
+	my $flag;
+	if ($side)
+	{
+		# This is the name in etcd 3.3.
+		$name = 'trusted-ca-file' if $name eq 'ca-file';
+		$flag = PgQuorum::Etcd::Flags::find("$side-$name");
+	}
+	$flag //= PgQuorum::Etcd::Flags::find($name);
+
+	# Whatever else is set in the two sections for security looks like a protection.
+	return $flag // { name => '', type => 'bool', default => 'false', security => $side };
+}
+
+# The first document of the file, as a hash
+sub load_yaml
 {
 	my ($file) = @_;
-	fail('configuration file ' . shown($file) . ' is a folder') if -d $file;
+	my $subject = 'configuration file ' . quoted($file);
+	fail("$subject is a folder") if -d $file;
 	my $text = read_file($file);
-	eval { require YAML::XS; 1 }
-	  or fail('--config-file needs the Perl module YAML::XS',
-		'Install the package libyaml-libyaml-perl or perl-YAML-LibYAML.');
+	my $is_loaded = eval { require YAML::XS; 1 };
+	if (!$is_loaded)
+	{
+		fail('--config-file needs the Perl module YAML::XS',
+			'Install the package libyaml-libyaml-perl or perl-YAML-LibYAML.');
+	}
+
 	no warnings 'once';    ## no critic (ProhibitNoWarnings)
 	local $YAML::XS::Boolean = 'JSON::PP';
 	local $YAML::XS::LoadBlessed = 0;
 	local $YAML::XS::LoadCode = 0;
 	my ($document) = eval { YAML::XS::Load($text) };
-	fail('configuration file ' . shown($file) . ' is not valid YAML', problem($@)) if $@;
-	fail('configuration file ' . shown($file) . ' does not consist of lines like "name: infra1"')
-	  if defined $document && ref $document ne 'HASH';
+	fail("$subject is not valid YAML", describe_yaml_error($@)) if $@;
+	if (defined $document && ref $document ne 'HASH')
+	{
+		fail("$subject does not consist of lines like \"name: infra1\"");
+	}
 	return $document // {};
 }
 
 # An error of YAML::XS in one line
-sub problem
+sub describe_yaml_error
 {
 	my ($error) = @_;
-	my ($what, $where) = $error =~ /The problem:\s*(.*)\s*was found at document: \d+(?:, (line.*))?/
-	  or return $error =~ s/\s+/ /gr;
+	my ($what, $where) =
+	  $error =~ /The problem:\s*(.*)\s*was found at document: \d+(?:, (line.*))?/;
+	return $error =~ s/\s+/ /gr if !defined $what;
 	return ucfirst($what) . ($where ? " ($where)." : '.');
 }
 
-# The keys and values of a mapping and of its sections, with keys like "section.key".  As in
-# etcd, the case of keys does not matter, and "<<" merges other mappings.
-sub entries
+# The keys and values of a mapping and of its sections, each key with $prefix before it.  Of two
+# equal keys, the later one counts.  As in etcd, the case of keys does not matter, and "<<" merges
+# other mappings.  @ancestors are the mappings that contain this one: an alias of YAML can lead back
+# to them.
+sub flatten
 {
-	my ($mapping, $prefix, @within) = @_;
-	return if grep { $_ == $mapping } @within;
-	my $merged = $mapping->{'<<'};
-	my @entries = map { entries($_, $prefix, $mapping, @within) }
-	  grep { ref eq 'HASH' } reverse(ref $merged eq 'ARRAY' ? @$merged : $merged);
-	for my $name (grep { $_ ne '<<' } sort keys %$mapping)
+	my ($mapping, $prefix, @ancestors) = @_;
+	return if any { $_ == $mapping } @ancestors;
+	push @ancestors, $mapping;
+
+	# Of the merged mappings the first one wins, and the mapping's own keys win over all.
+	my @pairs;
+	my @merged = ref $mapping->{'<<'} eq 'ARRAY' ? @{ $mapping->{'<<'} } : ($mapping->{'<<'});
+	for my $other (reverse @merged)
 	{
-		my ($key, $value) = ($prefix . bytes(lc $name), $mapping->{$name});
-		push @entries, ref $value eq 'HASH'
-		  && is_section($key) ? entries($value, "$key.", $mapping, @within) : ($key => $value);
+		push @pairs, flatten($other, $prefix, @ancestors) if ref $other eq 'HASH';
 	}
-	return @entries;
+	for my $name (sort keys %$mapping)
+	{
+		next if $name eq '<<';
+		my $key = $prefix . as_utf8(lc $name);
+		my $value = $mapping->{$name};
+		if (ref $value eq 'HASH' && is_section($key))
+		{
+			push @pairs, flatten($value, "$key.", @ancestors);
+		}
+		else
+		{
+			push @pairs, $key => $value;
+		}
+	}
+	return @pairs;
 }
 
-sub bytes { my ($text) = @_; utf8::encode($text); return $text }
+# YAML::XS gives characters, but the command line has bytes.
+sub as_utf8
+{
+	my ($text) = @_;
+	utf8::encode($text);
+	return $text;
+}
 
-# A value as it would be written on the command line; undef if it cannot be
-sub as_text
+# A value of YAML as it would be written on the command line for a flag of this type.  Returns undef
+# in scalar context if it cannot be: for a mapping, or for a list where the flag takes none.
+sub as_flag_text
 {
 	my ($type, $value) = @_;
-	my @items = ref $value eq 'ARRAY' && $type =~ /list|urls|gates/ ? @$value : $value;
-	return if grep { ref && ref ne 'JSON::PP::Boolean' } @items;
-	my $text = join(',', map { ref ? ($_ ? 'true' : 'false') : bytes($_ // '') } @items);
-	return 'true' if $type eq 'bool' && $text =~ /\A(?:y|yes|on)\z/i;
-	return 'false' if $type eq 'bool' && $text =~ /\A(?:n|no|off)\z/i;
-	$text = sprintf('%.0f', $text)
-	  if $type =~ /integer|unsigned|duration/
-	  && $text =~ /\A-?\d+(?=[.e])(?:\.\d*)?(?:e\+?\d+)?\z/ai
-	  && $text == int($text);
-	return $type eq 'duration' && $text =~ /\A-?[\d_]+\z/a ? $text =~ tr/_//dr . 'ns' : $text;
+	my $takes_list = $type =~ /list|urls|gates/;
+	my @items = $takes_list && ref $value eq 'ARRAY' ? @$value : ($value);
+	my @texts;
+	for my $item (@items)
+	{
+		if (ref $item eq 'JSON::PP::Boolean')
+		{
+			push @texts, $item ? 'true' : 'false';
+			next;
+		}
+		return if ref $item;
+		push @texts, as_utf8($item // '');
+	}
+	my $text = join(',', @texts);
+
+	if ($type eq 'bool')
+	{
+		return 'true' if $text =~ /\A(?:y|yes|on)\z/i;
+		return 'false' if $text =~ /\A(?:n|no|off)\z/i;
+	}
+
+	# A whole number may be written as 1e9 or as 5.0.
+	my $is_float = $text =~ /\A-?\d+(?=[.e])(?:\.\d*)?(?:e\+?\d+)?\z/ai;
+	if ($type =~ /integer|unsigned|duration/ && $is_float && $text == int($text))
+	{
+		$text = sprintf('%.0f', $text);
+	}
+
+	# A duration without a unit is in nanoseconds.
+	if ($type eq 'duration' && $text =~ /\A-?[\d_]+\z/a)
+	{
+		$text =~ tr/_//d;
+		$text .= 'ns';
+	}
+	return $text;
 }
 
 1;

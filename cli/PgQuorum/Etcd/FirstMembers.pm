@@ -1,6 +1,7 @@
-# PgQuorum::Etcd::FirstMembers - reads --name and --initial-cluster.
+# PgQuorum::Etcd::FirstMembers - reads --name, and the list of members in --initial-cluster.
 #
-# etcd reads the list only while it has no data.  So what is wrong with it ends only a first start.
+# The list has items NAME=URL, and a member can have several.  etcd reads it only while it has no
+# data.  So what is wrong with it ends only a first start.  $options is the hash of Options.pm.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,66 +13,97 @@ package PgQuorum::Etcd::FirstMembers;
 use strict;
 use warnings;
 use List::Util qw(any uniq);
-use PgQuorum::Etcd::Values qw(value_of shown);
+use PgQuorum::Etcd::Values qw(value_of quoted);
 
-# Those of the server
-use constant { NAME_BYTES => 253, MEMBERS => 16 };
+# The limits of the server
+use constant { MAX_NAME_BYTES => 253, MAX_MEMBERS => 16 };
 
 # The nearest name that the server takes
 sub possible_name
 {
-	my ($name) = @_;
-	return substr($name, 0, NAME_BYTES) =~ s/\A\s+|\s+\z//gar =~ tr/\0-\x1f=,;/_/r;
+	my ($given) = @_;
+	my $name = substr($given, 0, MAX_NAME_BYTES);
+	$name =~ s/\A\s+|\s+\z//ga;
+	$name =~ tr/\0-\x1f=,;/_/;
+	return $name;
 }
 
-# Returns an array of pairs of a name and a URL, or undef if the list is of no use.  A message and a
-# hint follow if it is wrong.
-sub listed
+# Parse "initial-cluster".  Returns an array with [name, URL] for each item, or undef if the list is
+# of no use.  If anything is wrong with it, a message follows, and perhaps a hint.
+sub parse_list
 {
 	my ($options) = @_;
-	my (@members, %seen);
+	my (@members, %is_listed);
 	for my $item (@{ value_of(list => $options->{'initial-cluster'}) })
 	{
-		my ($name, $text) = $item =~ /\A([^=]*)=(.+)\z/s
-		  or
-		  return (undef, '--initial-cluster has ' . shown($item) . ' where NAME=URL is expected');
-		my ($urls, $problem) = value_of(urls => $text);
-		return (undef, '--initial-cluster has the invalid URL ' . shown($text), $problem) if !$urls;
-		return (undef, "--initial-cluster has the duplicate URL $text") if $seen{ $urls->[0] }++;
-		$name = possible_name($name);
-		return (undef,
-			'--initial-cluster has the port 0 for ' . shown($name) . ', which is not this member')
-		  if $urls->[0] =~ /\Ahttp.*:0\z/ && $name ne $options->{name};
-		push @members, [ $name, $urls->[0] ];
+		my ($given_name, $text) = $item =~ /\A([^=]*)=(.+)\z/s;
+		return (undef, '--initial-cluster has ' . quoted($item) . ' where NAME=URL is expected')
+		  if !defined $text;
+		my ($urls, $hint) = value_of(urls => $text);
+		return (undef, '--initial-cluster has the invalid URL ' . quoted($text), $hint) if !$urls;
+
+		my $url = $urls->[0];
+		return (undef, "--initial-cluster has the duplicate URL $text") if $is_listed{$url};
+		$is_listed{$url} = 1;
+		my $name = possible_name($given_name);
+		if ($url =~ /\Ahttp.*:0\z/ && $name ne $options->{name})
+		{
+			return (undef,
+					'--initial-cluster has the port 0 for '
+				  . quoted($name)
+				  . ', which is not this member');
+		}
+		push @members, [ $name, $url ];
 	}
-	my @names = uniq map { $_->[0] } @members;
-	return (undef, '--initial-cluster has more than ' . MEMBERS . ' members') if @names > MEMBERS;
+
+	my @names = uniq(map { $_->[0] } @members);
+	return (undef, '--initial-cluster has more than ' . MAX_MEMBERS . ' members')
+	  if @names > MAX_MEMBERS;
 	return \@members if any { $_ eq $options->{name} } @names;
-	# the server finds its peers by the list, but a single name is likely a former one of this member
-	return (@names > 1 ? \@members : undef,
-		'could not find local name ' . shown($options->{name}) . ' in --initial-cluster');
+
+	# The server finds its peers by the list, but a single name is likely a former one of this
+	# member.
+	my $usable = @names > 1 ? \@members : undef;
+	return ($usable,
+		'could not find local name ' . quoted($options->{name}) . ' in --initial-cluster');
 }
 
-# Leave what the server takes in the options.  If the list is wrong,
-# "initial_cluster_problem" has the arguments for fail().  Returns lines for the log.
-sub complete
+# Change "name" and "initial-cluster" to what the server takes.  $is_default says whether the list
+# is etcd's default.  Returns entries for the log, each [level, text].  It sets two more keys:
+#
+#   has_initial_cluster       whether a list was given, and is of use
+#   initial_cluster_problem   if the list is wrong, an array of the arguments for fail()
+sub normalize
 {
 	my ($options, $is_default) = @_;
-	my $given = $options->{name};
-	my $name = $options->{name} = possible_name($given) =~ s/\A\z/default/r;
-	$options->{'initial-cluster'} =
-	  join(',', map { "$name=$_" } @{ $options->{'initial-advertise-peer-urls'} })
-	  if $is_default && $given ne 'default';
+	my @log_entries;
+	my $given_name = $options->{name};
+	my $name = possible_name($given_name);
+	$name = 'default' if $name eq '';
+	$options->{name} = $name;
+	push @log_entries, [ warn => '--name is ' . quoted($name) . ', the nearest that is possible' ]
+	  if $name ne $given_name;
 
-	my ($members, @problem) = $options->{'initial-cluster'} eq '' ? [] : listed($options);
-	$options->{'initial-cluster'} = join(',', map { join('=', @$_) } @{ $members // [] });
-	$options->{initial_cluster_problem} = \@problem if @problem;
+	if ($is_default && $given_name ne 'default')
+	{
+		my @items = map { "$name=$_" } @{ $options->{'initial-advertise-peer-urls'} };
+		$options->{'initial-cluster'} = join(',', @items);
+	}
+
+	if ($options->{'initial-cluster'} ne '')
+	{
+		my ($members, @problem) = parse_list($options);
+		my @items = map { "$_->[0]=$_->[1]" } @{ $members // [] };
+		$options->{'initial-cluster'} = join(',', @items);
+		if (@problem)
+		{
+			$options->{initial_cluster_problem} = \@problem;
+			push @log_entries,
+			  [ warn => $members ? $problem[0] : "$problem[0]; the list is ignored" ];
+		}
+	}
 	$options->{has_initial_cluster} = !$is_default && $options->{'initial-cluster'} ne '';
-	return (
-		$name ne $given
-		? [ warn => '--name is ' . shown($name) . ', the nearest that is possible' ]
-		: (),
-		@problem ? [ warn => $problem[0] . ($members ? '' : '; the list is ignored') ] : ());
+	return @log_entries;
 }
 
 1;

@@ -1,5 +1,24 @@
 # PgQuorum::Etcd::Flags - every flag of etcd 3.5 to 3.7, and what becomes of it here.
 #
+# A flag is a hash with its "name", its "type" of Values.pm, the text of etcd's "default", and at
+# least one of these keys:
+#
+#   setting => NAME   the value becomes the setting pg_quorum.NAME
+#   does    => TEXT   it is honoured in another way
+#   ignored => WHY    it has no effect, and one line of the log says so
+#   refused => WHY    as in etcd 3.7, it ends the command as an argument, and is ignored elsewhere
+#
+# These keys are optional:
+#
+#   limits            the least and the most value; another one is brought within them
+#   unit              what the value is divided by for the setting; a duration is in milliseconds
+#   zero              the value that 0 stands for
+#   experimental      whether etcd 3.5 or 3.6 has the flag as --experimental-NAME
+#   security          whether it can ask for a protection
+#
+# A "spelling" is the name of a flag, or its name with "experimental-".  A "gate" is a feature gate
+# of --feature-gates.  It has the form of a flag, with the type "gate".
+#
 # docs/etcd/flags.md has the same table; t/manual/command_reference.pl compares them.
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -11,22 +30,15 @@ package PgQuorum::Etcd::Flags;
 
 use strict;
 use warnings;
+use List::Util qw(first pairs);
 
 use constant FOR_DISCOVERY => 'is for --discovery-endpoints';
 
-# What etcd 3.7 does not have any more.  It passes over such variables and keys, whatever their values.
+# The spellings that etcd 3.7 does not have any more
 my $REMOVED = qr/\A(?:experimental-.*|proxy.*|enable-v2|discovery|discovery-proxy)\z/;
 
-# A row is a name, a type of Values.pm, etcd's default, and:
-#
-#   setting => NAME   the value becomes pg_quorum.NAME, within "limits" and in "unit"s of it
-#   does    => TEXT   it is honoured in another way
-#   ignored => WHY    it has no effect, and one line of the log says so
-#   refused => WHY    as in etcd 3.7, it ends the command as an argument, and is ignored elsewhere
-#
-#   experimental      etcd 3.5 or 3.6 has it as --experimental-NAME
-#   zero              what 0 stands for
-my @general = (
+# A row is the name, the type and the default of a flag, and then its other keys with their values.
+my @GENERAL_ROWS = (
 	[ 'name', 'text', 'default', setting => 'member_name' ],
 	[ 'data-dir', 'path', '', does => 'holds the PostgreSQL instance; the default is NAME.etcd' ],
 	[
@@ -212,7 +224,8 @@ my @general = (
 		ignored => 'the v2 API is not served',
 		text => [qw(v2-deprecation discovery-fallback discovery-proxy)],
 		unsigned => [
-			qw(proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout)
+			qw(proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout
+			  proxy-read-timeout)
 		]),
 	rows(
 		ignored => 'the Raft log is in PostgreSQL, and is cut to --snapshot-catchup-entries',
@@ -275,12 +288,13 @@ my @general = (
 	rows(
 		ignored => 'etcd ignores it too',
 		anything => [
-			qw(cluster-active-size cluster-remove-delay cluster-sync-interval config force max-result-buffer max-retry-attempts
-			  peer-heartbeat-interval peer-election-timeout retry-interval snapshot v vv test.coverprofile test.outputdir)
+			qw(cluster-active-size cluster-remove-delay cluster-sync-interval config force
+			  max-result-buffer max-retry-attempts peer-heartbeat-interval peer-election-timeout
+			  retry-interval snapshot v vv test.coverprofile test.outputdir)
 		]));
 
 # These can ask for a protection.  None is ever ignored.
-my @security = (
+my @SECURITY_ROWS = (
 	[ 'cert-file', 'path', '', setting => 'cert_file' ],
 	[ 'key-file', 'path', '', setting => 'key_file' ],
 	[ 'trusted-ca-file', 'path', '', setting => 'trusted_ca_file' ],
@@ -332,72 +346,97 @@ my @security = (
 		does => 'sets pg_quorum.bcrypt_cost, which is 7 without it'
 	]);
 
-# Rows with the same treatment and no default, from pairs of a type and names
+my @ALL = map { flag_of_row($_) } @GENERAL_ROWS;
+push @ALL, map { flag_of_row($_, security => 1) } @SECURITY_ROWS;
+
+my %FLAG_OF_SPELLING;
+for my $flag (flags())
+{
+	for my $spelling (spellings($flag))
+	{
+		$FLAG_OF_SPELLING{$spelling} = $flag;
+	}
+}
+
+# Rows for flags that have no default, and share one key with its value, such as "ignored" and the
+# cause.  Pairs of a type and an array of names follow.  A name can begin with "[experimental-]".
 sub rows
 {
-	my ($treatment, $why, @groups) = @_;
+	my ($key, $text, @types_and_names) = @_;
 	my @rows;
-	while (my ($type, $names) = splice(@groups, 0, 2))
+	for my $pair (pairs(@types_and_names))
 	{
-		push @rows, map {
-			[
-				s/^\[experimental-\]//r, $type, $type eq 'bool' ? 'false' : '',
-				$treatment => $why,
-				experimental => scalar(/^\[/)
-			]
-		} @$names;
+		my ($type, $names) = @$pair;
+		my $default = $type eq 'bool' ? 'false' : '';
+		for my $listed_name (@$names)
+		{
+			my $name = $listed_name =~ s/\A\[experimental-\]//r;
+			my $is_experimental = $name ne $listed_name;
+			push @rows, [ $name, $type, $default, $key => $text, experimental => $is_experimental ];
+		}
 	}
 	return @rows;
 }
 
-sub from_row
+sub flag_of_row
 {
-	my ($row, @more) = @_;
-	my ($name, $type, $default, %rest) = @$row;
-	return { name => $name, type => $type, default => $default, %rest, @more };
+	my ($row, %added_keys) = @_;
+	my ($name, $type, $default, %other_keys) = @$row;
+	return { name => $name, type => $type, default => $default, %other_keys, %added_keys };
 }
 
-my @all = ((map { from_row($_) } @general), (map { from_row($_, security => 1) } @security));
-my %by_spelling;
-for my $flag (flags()) { $by_spelling{$_} = $flag for spellings($flag) }
-
+# The list of all flags, in the order of the help
 sub flags
 {
-	return grep { $_->{type} ne 'gate' } @all;
+	return grep { $_->{type} ne 'gate' } @ALL;
 }
 
+# The list of all gates
 sub gates
 {
-	return grep { $_->{type} eq 'gate' } @all;
+	return grep { $_->{type} eq 'gate' } @ALL;
 }
 
+# The names of the flags with the URLs at which the gateway listens
+sub client_listeners
+{
+	return qw(listen-client-urls listen-client-http-urls listen-metrics-urls);
+}
+
+# The list of the spellings of a flag, with its name first
 sub spellings
 {
 	my ($flag) = @_;
-	return ($flag->{name}, $flag->{experimental} ? "experimental-$flag->{name}" : ());
+	my @spellings = ($flag->{name});
+	push @spellings, "experimental-$flag->{name}" if $flag->{experimental};
+	return @spellings;
 }
 
-# The flag with this spelling, without dashes in front; undef if there is none.
-sub find { my ($spelling) = @_; return $by_spelling{$spelling} }
+# The flag with this spelling, without dashes in front; undef if there is none
+sub find { my ($spelling) = @_; return $FLAG_OF_SPELLING{$spelling} }
 
+# The gate with this name; undef if there is none
 sub find_gate
 {
 	my ($name) = @_;
-	return (grep { $_->{name} eq $name } gates())[0];
+	return first { $_->{name} eq $name } gates();
 }
 
+# Does etcd 3.7 lack this spelling?  Then it ignores such a variable or key, whatever its value.
 sub is_removed { my ($spelling) = @_; return scalar($spelling =~ $REMOVED) }
 
-# What becomes of a flag, for --help and the manual
+# The words for what becomes of a flag or a gate, for --help and the manual
 sub treatment
 {
 	my ($flag) = @_;
 	return "ignored: $flag->{ignored}" if $flag->{ignored};
-	return $flag->{does} // "sets pg_quorum.$flag->{setting}" if !$flag->{refused};
-	return
-		'refused as an argument'
-	  . ($flag->{default} =~ /\A(?:|false)\z/ ? '' : " unless it is $flag->{default}")
-	  . ": $flag->{refused}";
+	if ($flag->{refused})
+	{
+		my $has_default = $flag->{default} ne '' && $flag->{default} ne 'false';
+		my $exception = $has_default ? " unless it is $flag->{default}" : '';
+		return "refused as an argument$exception: $flag->{refused}";
+	}
+	return $flag->{does} // "sets pg_quorum.$flag->{setting}";
 }
 
 1;

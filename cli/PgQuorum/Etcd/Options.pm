@@ -1,5 +1,15 @@
 # PgQuorum::Etcd::Options - from etcd's command line and environment to the value of each flag.
 #
+# The result is the "options": a hash with the value (see Values.pm) of each flag that is honoured,
+# by the flag's name.  Three more keys are added by FirstMembers.pm and LogFlags.pm:
+# has_initial_cluster, initial_cluster_problem and log_rotation.
+#
+# The log is not open while the flags are read.  So functions return "log entries", each [level,
+# text].
+#
+# During "pg_quorum etcd --check", fail() records the problem and returns (Launcher/Findings.pm).
+# So parse() and what it calls have no effects, and may go on after a failure.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -10,6 +20,7 @@ package PgQuorum::Etcd::Options;
 use strict;
 use warnings;
 use File::Spec;
+use List::Util qw(max min);
 use Socket qw(AF_INET SOCK_DGRAM inet_ntoa);
 use PgQuorum::Address;
 use PgQuorum::Common;
@@ -23,84 +34,115 @@ use PgQuorum::Etcd::PeerPort;
 use PgQuorum::Etcd::Sources;
 use PgQuorum::Etcd::Strays;
 use PgQuorum::Etcd::Tls;
-use PgQuorum::Etcd::Values qw(default_of same shown url_parts);
+use PgQuorum::Etcd::Values qw(default_of is_same_value quoted url_parts);
 
 # GATEWAY_VERSION of the extension
 use constant ETCD_VERSION => '3.7.0';
 
+# The request of ioctl() for the address of a network interface
 use constant SIOCGIFADDR => 0x8915;
 
-# Returns a hash with the value of each flag that is honoured, and lines for the log as
-# [level, text].  Ends the program, with etcd's status, if no member is to be started.
+# Read an array of arguments and a hash of variables.  Returns the options, and then log entries.
+# Ends the program, with etcd's status, after a mistake, after --help and after --version.
 sub parse
 {
 	my ($arguments, $environment) = @_;
-	my $given = PgQuorum::Etcd::Sources::from_arguments(@$arguments) // print_and_exit(help());
-	print_and_exit('etcd Version: ' . ETCD_VERSION . "\nImplementation: pg_quorum\n")
-	  if $given->{version} && $given->{version}{value};
+	my $given = PgQuorum::Etcd::Sources::from_arguments(@$arguments);
+	print_and_exit(help()) if !defined $given;
+	if (given_value($given, 'version'))
+	{
+		print_and_exit('etcd Version: ' . ETCD_VERSION . "\nImplementation: pg_quorum\n");
+	}
 
-	my $file =
-	  $given->{'config-file'} && $given->{'config-file'}{value} || $environment->{ETCD_CONFIG_FILE};
-	my (@lines, @strays);
+	my $file = given_value($given, 'config-file') || $environment->{ETCD_CONFIG_FILE};
+	my (@log_entries, @strays);
 	if ($file)
 	{
+		# The file replaces the command line and the variables.
 		@strays = PgQuorum::Etcd::Strays::beside_file($file, $given, $environment);
-		($given, my $stray_keys, @lines) = PgQuorum::Etcd::ConfigFile::flags_in($file);
+		my ($given_in_file, $stray_keys, @file_entries) =
+		  PgQuorum::Etcd::ConfigFile::flags_in($file);
+		$given = $given_in_file;
 		push @strays, @$stray_keys;
-		unshift @lines, [ info => 'read the configuration file ' . shown($file) ];
+		@log_entries = ([ info => 'read the configuration file ' . quoted($file) ], @file_entries);
 	}
 	else
 	{
-		@lines = PgQuorum::Etcd::Sources::add_environment($given, $environment);
-		fail('--advertise-client-urls is required when --listen-client-urls is set explicitly')
-		  if $given->{'listen-client-urls'} && !$given->{'advertise-client-urls'};
+		@log_entries = PgQuorum::Etcd::Sources::add_environment($given, $environment);
+		if ($given->{'listen-client-urls'} && !$given->{'advertise-client-urls'})
+		{
+			fail('--advertise-client-urls is required when --listen-client-urls is set explicitly');
+		}
 	}
 
-	my %options = map { ($_->{name} => default_of($_)) }
-	  grep { $_->{setting} || $_->{does} } PgQuorum::Etcd::Flags::flags();
-	for my $spelling (sort keys %$given)
+	my $options = default_options();
+	push @log_entries, apply_given_flags($options, $given);
+	$options->{'self-signed-cert-validity'} ||= 1 if $file;
+
+	# The cost 0 stands for our own default, which is not etcd's.
+	if (   !$given->{'bcrypt-cost'}
+		|| !PgQuorum::Etcd::Checks::is_bcrypt_cost($options->{'bcrypt-cost'}))
 	{
-		my $one = $given->{$spelling};
-		my $newer = $given->{ $one->{flag}{name} } // $one;
-		fail("cannot set --$spelling and --$one->{flag}{name} at the same time",
-			"Use --$one->{flag}{name}.")
-		  if $newer != $one && $one->{is_argument};
-		push @lines, $newer == $one
-		  ? take(\%options, $one)
-		  : [ warn => "$one->{label} is ignored: $newer->{label} replaces it" ];
+		$options->{'bcrypt-cost'} = 0;
 	}
-	$options{'self-signed-cert-validity'} ||= 1 if $file;
-	$options{'bcrypt-cost'} = 0
-	  if !$given->{'bcrypt-cost'} || !PgQuorum::Etcd::Checks::is_cost($options{'bcrypt-cost'});
-	push @lines, map { PgQuorum::Etcd::Strays::pass_over(\%options, $_) } @strays;
-	push @lines, complete(\%options), PgQuorum::Etcd::Checks::check(\%options);
-	push @lines, map { limit(\%options, $_) } grep { $_->{limits} } PgQuorum::Etcd::Flags::flags();
-	make_absolute(\%options);
-	return (\%options, @lines);
+
+	for my $stray (@strays)
+	{
+		push @log_entries, PgQuorum::Etcd::Strays::check($options, $stray);
+	}
+	push @log_entries, normalize($options);
+	push @log_entries, PgQuorum::Etcd::Checks::check($options);
+	for my $flag (grep { $_->{limits} } PgQuorum::Etcd::Flags::flags())
+	{
+		push @log_entries, apply_limits($options, $flag);
+	}
+	make_socket_paths_absolute($options);
+	return ($options, @log_entries);
 }
 
-# What etcd checks only while it has no data
+# Call fail() if the options do not name the first members in exactly one usable way.  etcd checks
+# that only while it has no data.
 sub check_first_start
 {
 	my ($options) = @_;
 	return fail(@{ $options->{initial_cluster_problem} }) if $options->{initial_cluster_problem};
-	my $ways = grep { $_ } $options->{has_initial_cluster}, $options->{'discovery-srv'},
-	  scalar @{ $options->{'discovery-endpoints'} };
-	my $choose = 'Choose one of --initial-cluster, --discovery-endpoints and --discovery-srv.';
-	fail('multiple discovery or bootstrap flags are set', $choose) if $ways > 1;
+
+	my $has_endpoints = @{ $options->{'discovery-endpoints'} } > 0;
+	my $has_token = $options->{'discovery-token'} ne '';
+	my $ways = 0;
+	$ways++ if $options->{has_initial_cluster};
+	$ways++ if $options->{'discovery-srv'};
+	$ways++ if $has_endpoints;
+
+	my $hint = 'Choose one of --initial-cluster, --discovery-endpoints and --discovery-srv.';
+	fail('multiple discovery or bootstrap flags are set', $hint) if $ways > 1;
 	fail('both --discovery-token and --discovery-endpoints must be set')
-	  if $options->{'discovery-token'} ne '' xor @{ $options->{'discovery-endpoints'} };
-	fail('--discovery needs the v2 API; without it, each member would found a cluster of its own',
-		$choose)
-	  if !$ways && $options->{discovery} ne '';
-	fail(
-		'--discovery-srv-name needs --discovery-srv; without it, each member would found a cluster of its own',
-		$choose) if !$ways && $options->{'discovery-srv-name'} ne '';
-	return if $ways && !$options->{has_initial_cluster};
-	return PgQuorum::Etcd::Checks::check_initial_cluster($options);
+	  if $has_token xor $has_endpoints;
+	if ($ways == 0)
+	{
+		my $danger = 'without it, each member would found a cluster of its own';
+		fail("--discovery needs the v2 API; $danger", $hint) if $options->{discovery} ne '';
+		fail("--discovery-srv-name needs --discovery-srv; $danger", $hint)
+		  if $options->{'discovery-srv-name'} ne '';
+	}
+
+	# A list that discovery finds is checked then.
+	my $uses_discovery = $ways > 0 && !$options->{has_initial_cluster};
+	PgQuorum::Etcd::Checks::check_initial_cluster($options) if !$uses_discovery;
+	return;
 }
 
-sub print_and_exit { my ($text) = @_; say_text($text); close_output(); exit 0 }
+# ---------------------------------------------------------------------------
+# Help
+# ---------------------------------------------------------------------------
+
+sub print_and_exit
+{
+	my ($text) = @_;
+	say_text($text);
+	close_output();
+	exit 0;
+}
 
 sub help
 {
@@ -116,112 +158,194 @@ flags, which may be running.  The exit status is 0 if so.
 TEXT
 	for my $flag (PgQuorum::Etcd::Flags::flags())
 	{
-		$text .= '  '
-		  . join(', ', map { "--$_" } PgQuorum::Etcd::Flags::spellings($flag))
-		  . ($flag->{ignored} ? '' : " '$flag->{default}'")
-		  . "\n    "
-		  . PgQuorum::Etcd::Flags::treatment($flag) . "\n";
+		my $spellings = join(', ', map { "--$_" } PgQuorum::Etcd::Flags::spellings($flag));
+		my $default = $flag->{ignored} ? '' : " '$flag->{default}'";
+		$text .= "  $spellings$default\n";
+		$text .= '    ' . PgQuorum::Etcd::Flags::treatment($flag) . "\n";
 	}
-	return "$text\nFeature gates:\n"
-	  . join('',
-		map { "  $_->{name}\n    " . PgQuorum::Etcd::Flags::treatment($_) . "\n" }
-		  PgQuorum::Etcd::Flags::gates());
+	$text .= "\nFeature gates:\n";
+	for my $gate (PgQuorum::Etcd::Flags::gates())
+	{
+		$text .= "  $gate->{name}\n";
+		$text .= '    ' . PgQuorum::Etcd::Flags::treatment($gate) . "\n";
+	}
+	return $text;
 }
 
-# Honour, ignore or refuse a flag that was given.  Returns lines for the log.
-sub take
+# ---------------------------------------------------------------------------
+# From the given flags of Sources.pm to the options
+# ---------------------------------------------------------------------------
+
+# The value of a flag; undef if it was not given
+sub given_value
+{
+	my ($given, $spelling) = @_;
+	return $given->{$spelling} ? $given->{$spelling}{value} : undef;
+}
+
+sub default_options
+{
+	my %options;
+	for my $flag (PgQuorum::Etcd::Flags::flags())
+	{
+		my $is_honoured = $flag->{setting} || $flag->{does};
+		$options{ $flag->{name} } = default_of($flag) if $is_honoured;
+	}
+	return \%options;
+}
+
+# Returns log entries.
+sub apply_given_flags
 {
 	my ($options, $given) = @_;
-	my ($flag, $value, $label) = @$given{qw(flag value label)};
+	my @log_entries;
+	for my $spelling (sort keys %$given)
+	{
+		my $entry = $given->{$spelling};
+		my $name = $entry->{flag}{name};
+
+		# --NAME replaces --experimental-NAME.
+		if ($spelling ne $name && $given->{$name})
+		{
+			fail("cannot set --$spelling and --$name at the same time", "Use --$name.")
+			  if $entry->{is_argument};
+			push @log_entries,
+			  [ warn => "$entry->{label} is ignored: $given->{$name}{label} replaces it" ];
+			next;
+		}
+		push @log_entries, apply_flag($options, $entry);
+	}
+	return @log_entries;
+}
+
+# Honour, ignore or refuse one given flag.  Returns log entries.
+sub apply_flag
+{
+	my ($options, $entry) = @_;
+	my ($flag, $value, $label) = @$entry{qw(flag value label)};
 	return [ info => "$label is ignored: $flag->{ignored}" ] if $flag->{ignored};
 	if ($flag->{refused})
 	{
-		return if same($value, default_of($flag));
-		fail("$label is not supported: $flag->{refused}", 'Remove it.') if $given->{is_argument};
+		return if is_same_value($value, default_of($flag));
+		fail("$label is not supported: $flag->{refused}", 'Remove it.') if $entry->{is_argument};
 		return [ warn => "$label is ignored: $flag->{refused}" ];
 	}
-	$options->{ $flag->{name} } = $value if ref $value ne 'ARRAY' || @$value;
-	return ref $value eq 'HASH'
-	  ? map {
-		take($options, { flag => PgQuorum::Etcd::Flags::find_gate($_), label => "feature gate $_" })
-	  } sort keys %$value
-	  : ();
+
+	# An empty list leaves the default.
+	my $is_empty_list = ref $value eq 'ARRAY' && !@$value;
+	$options->{ $flag->{name} } = $value if !$is_empty_list;
+	return if $flag->{type} ne 'gates';
+
+	my @log_entries;
+	for my $name (sort keys %$value)
+	{
+		my $gate = PgQuorum::Etcd::Flags::find_gate($name);
+		push @log_entries, apply_flag($options, { flag => $gate, label => "feature gate $name" });
+	}
+	return @log_entries;
 }
 
-# The defaults that depend on other flags, and one spelling for each value.  Returns lines for the log.
-sub complete
+sub has_default
+{
+	my ($options, $name) = @_;
+	return is_same_value($options->{$name}, default_of(PgQuorum::Etcd::Flags::find($name)));
+}
+
+# Fill in the defaults that depend on other flags, and give each value one spelling.  Returns log
+# entries.
+sub normalize
 {
 	my ($options) = @_;
-	my $is_default =
-	  sub { return same($options->{ $_[0] }, default_of(PgQuorum::Etcd::Flags::find($_[0]))) };
-	my @lines;
-	for (
-		[qw(listen-peer-urls initial-advertise-peer-urls)],
-		[qw(listen-client-urls advertise-client-urls)])
-	{
-		my ($listen, $advertise) = @$_;
-		my (undef, $host, $port) = url_parts((sort @{ $options->{$listen} })[0]);
-		next if !defined $port || $host ne '0.0.0.0' || !$is_default->($advertise);
-		my $address = default_address() // next;
-		$options->{$advertise} = ["http://$address:$port"];
-		push @lines, [ info => "--$advertise is http://$address:$port, after the default route" ];
-	}
+	my @log_entries;
+	push @log_entries,
+	  advertise_default_address($options, 'listen-peer-urls', 'initial-advertise-peer-urls');
+	push @log_entries,
+	  advertise_default_address($options, 'listen-client-urls', 'advertise-client-urls');
 	$options->{'data-dir'} ||= File::Spec->rel2abs("$options->{name}.etcd");
-	$options->{$_} ||= PgQuorum::Etcd::Flags::find($_)->{default}
-	  for qw(auto-compaction-mode auto-compaction-retention tls-min-version log-level);
-	$options->{'log-level'} =
-	  lc($options->{'log-level'}) =~ s/\Adpanic\z/panic/r =~ s/\Awarning\z/warn/r;
-	$options->{'auto-compaction-retention'} =~ s/\A\+(?=\d)//;
-	# as in etcd, either of them turns pings off
-	$options->{'grpc-keepalive-interval'} = 0 if $options->{'grpc-keepalive-timeout'} <= 0;
-	PgQuorum::Etcd::LogFlags::complete($options);
-	return (
-		@lines,
-		PgQuorum::Etcd::FirstMembers::complete($options, $is_default->('initial-cluster')),
-		PgQuorum::Etcd::PeerPort::choose($options),
-		PgQuorum::Etcd::AuthToken::complete($options),
-		PgQuorum::Etcd::Tls::drop_unused_files($options));
-}
-
-# The paths of sockets.  The launcher and its server run in other directories.
-sub make_absolute
-{
-	my ($options) = @_;
-	for my $urls (@$options{qw(listen-client-urls listen-client-http-urls listen-metrics-urls)})
+	for my $name (qw(auto-compaction-mode auto-compaction-retention tls-min-version log-level))
 	{
-		s{\A(unixs?):(?://)?(.+)}{"$1://" . File::Spec->rel2abs("$2")}se for @$urls;
+		$options->{$name} ||= PgQuorum::Etcd::Flags::find($name)->{default};
 	}
-	return;
+
+	my %level_of_alias = (dpanic => 'panic', warning => 'warn');
+	my $level = lc($options->{'log-level'});
+	$options->{'log-level'} = $level_of_alias{$level} // $level;
+	$options->{'auto-compaction-retention'} =~ s/\A\+(?=\d)//;
+
+	# As in etcd, either of the two flags turns pings off.
+	$options->{'grpc-keepalive-interval'} = 0 if $options->{'grpc-keepalive-timeout'} <= 0;
+
+	PgQuorum::Etcd::LogFlags::normalize($options);
+	my $has_default_cluster = has_default($options, 'initial-cluster');
+	push @log_entries, PgQuorum::Etcd::FirstMembers::normalize($options, $has_default_cluster);
+	push @log_entries, PgQuorum::Etcd::PeerPort::choose_port($options);
+	push @log_entries, PgQuorum::Etcd::AuthToken::normalize($options);
+	push @log_entries, PgQuorum::Etcd::Tls::drop_unused_files($options);
+	return @log_entries;
 }
 
-# The IPv4 address of the interface that has the default route; undef if there is none.
-sub default_address
+# If a member listens on 0.0.0.0 and advertises the default, etcd advertises the address of the
+# default route.  The arguments are the names of two such flags.  Returns log entries.
+sub advertise_default_address
 {
-	my ($interface) =
-	  -r '/proc/net/route'
-	  ? read_file('/proc/net/route') =~ /^(\S+)\t0{8}\t(?:\S+\t){5}0{8}\t/m
-	  : ()
-	  or return;
-	socket(my $socket, AF_INET, SOCK_DGRAM, 0) or return;
-	my $request = pack('a16 x24', $interface);
-	return ioctl($socket, SIOCGIFADDR, $request) ? inet_ntoa(substr($request, 20, 4)) : undef;
+	my ($options, $listen_flag, $advertise_flag) = @_;
+	my ($first_url) = sort @{ $options->{$listen_flag} };
+	my (undef, $host, $port) = url_parts($first_url);
+	return if !defined $port || $host ne '0.0.0.0' || !has_default($options, $advertise_flag);
+
+	my $address = default_route_address();
+	return if !defined $address;
+	$options->{$advertise_flag} = ["http://$address:$port"];
+	return [ info => "--$advertise_flag is http://$address:$port, after the default route" ];
 }
 
-# Bring a number within the limits of its setting.  Returns lines for the log.
-sub limit
+# The IPv4 address of the interface that has the default route; undef in scalar context if there is
+# none
+sub default_route_address
+{
+	return if !-r '/proc/net/route';
+
+	# The default route has 0 as its destination and, six columns further, as its mask.
+	my ($interface) = read_file('/proc/net/route') =~ /^(\S+)\t0{8}\t(?:\S+\t){5}0{8}\t/m;
+	return if !defined $interface;
+
+	# A struct ifreq: the name, and a struct sockaddr_in with the address in its bytes 4 to 7
+	my $request = pack('a16 x24', $interface);
+	socket(my $socket, AF_INET, SOCK_DGRAM, 0) or return;
+	ioctl($socket, SIOCGIFADDR, $request) or return;
+	return inet_ntoa(substr($request, 20, 4));
+}
+
+# Bring the number of a flag within the limits of its setting.  Returns log entries.
+sub apply_limits
 {
 	my ($options, $flag) = @_;
-	my $value = $options->{ $flag->{name} } || $flag->{zero} // 0;
+	my $name = $flag->{name};
+	my $value = $options->{$name} || $flag->{zero} || 0;
 	my ($least, $most) = @{ $flag->{limits} };
-	my $limited = $options->{ $flag->{name} } =
-	  $value < $least ? $least : $value > $most ? $most : $value;
-	# what is below 0 turns something off, as 0 does here
+	my $limited = min(max($value, $least), $most);
+	$options->{$name} = $limited;
+
+	# In etcd, a number below 0 turns something off, as 0 does here.
 	return if $limited == $value || $limited == 0;
-	return [warn => "--$flag->{name} is $limited"
-		  . ($flag->{type} eq 'duration' ? 'ms' : '')
-		  . ', the '
-		  . ($limited > $value ? 'least' : 'most')
-		  . ' that is possible' ];
+	my $unit = $flag->{type} eq 'duration' ? 'ms' : '';
+	my $bound = $limited > $value ? 'least' : 'most';
+	return [ warn => "--$name is $limited$unit, the $bound that is possible" ];
+}
+
+# The launcher and its server run in other directories than the caller.
+sub make_socket_paths_absolute
+{
+	my ($options) = @_;
+	for my $name (PgQuorum::Etcd::Flags::client_listeners())
+	{
+		for my $url (@{ $options->{$name} })
+		{
+			my ($scheme, $path) = $url =~ m{\A(unixs?):(?://)?(.+)}s;
+			$url = "$scheme://" . File::Spec->rel2abs($path) if defined $path;
+		}
+	}
+	return;
 }
 
 1;

@@ -4,6 +4,8 @@
 # is enough.  A relay from the other ports would hide the peer's address, against which its
 # certificate is checked.
 #
+# A "listener" is a scheme with a port, such as "https 2380".  $options is the hash of Options.pm.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -13,71 +15,103 @@ package PgQuorum::Etcd::PeerPort;
 
 use strict;
 use warnings;
-use List::Util qw(any first uniq);
+use List::Util qw(first uniq);
 use PgQuorum::Common;
-use PgQuorum::Etcd::Values qw(value_of shown url_parts);
+use PgQuorum::Etcd::Values qw(value_of quoted url_parts);
+
+my $UNIX_SOCKET_HINT =
+	'PostgreSQL has no TLS on Unix sockets, and cannot tell one for peers from that for its '
+  . 'superuser.  Use a URL such as http://127.0.0.1:2380.';
 
 sub is_tcp { my ($url) = @_; return $url !~ /\Aunix/i }
 
-sub scheme_and_port
+# The listener of a URL; "" for a Unix socket
+sub listener_of
 {
 	my ($url) = @_;
-	return is_tcp($url) ? join(' ', (url_parts($url))[ 0, 2 ]) : '';
+	return '' if !is_tcp($url);
+	my ($scheme, undef, $port) = url_parts($url);
+	return "$scheme $port";
 }
 
-sub items { my ($options) = @_; return @{ value_of(list => $options->{'initial-cluster'}) } }
+# The items NAME=URL of --initial-cluster
+sub cluster_items
+{
+	my ($options) = @_;
+	return @{ value_of(list => $options->{'initial-cluster'}) };
+}
 
-sub names
+# The names in such items, each once
+sub member_names
 {
 	my (@items) = @_;
-	return uniq map { s/=.*//sr } @items;
+	my @names = uniq(map { s/=.*//sr } @items);
+	return @names;
 }
 
-# Leave those of --listen-peer-urls on which the server listens: URLs of one scheme and port, or
-# else one Unix socket, which stands for no listener.  Returns lines for the log.
-sub choose
+# Keep only the URLs of one listener in "listen-peer-urls": an advertised one, with https if
+# possible.  If there are only Unix sockets, one of them stays, and stands for no listener.  Returns
+# entries for the log, each [level, text].  Calls fail() if it cannot tell at which listener the
+# other members arrive.
+sub choose_port
 {
 	my ($options) = @_;
-	my @all = @{ $options->{'listen-peer-urls'} };
-	my @ports = uniq map { scheme_and_port($_) } grep({ /\Ahttps:/ } @all), grep { /\Ahttp:/ } @all;
+	my @urls = @{ $options->{'listen-peer-urls'} };
+	my @https_urls = grep { /\Ahttps:/ } @urls;
+	my @http_urls = grep { /\Ahttp:/ } @urls;
+	my @listeners = uniq(map { listener_of($_) } @https_urls, @http_urls);
 	my %is_advertised =
-	  map { (scheme_and_port($_) => 1) } @{ $options->{'initial-advertise-peer-urls'} };
-	my $chosen = first { $is_advertised{$_} } @ports;
-	fail(
-		'--listen-peer-urls has several ports or schemes, and --initial-advertise-peer-urls has none of them',
-		'PostgreSQL listens on one port.  Keep the URLs at which the other members arrive.'
-	) if !$chosen && @ports > 1 && names(items($options)) > 1;
-	$chosen //= $ports[0] // 'none';
-	$options->{'listen-peer-urls'} =
-	  [ @ports ? grep { scheme_and_port($_) eq $chosen } @all : $all[0] ];
-	return map {
-		[ warn =>
-			  "$_ of --listen-peer-urls is not opened: members connect to the one TCP port of PostgreSQL"
-		]
-	  }
-	  grep { scheme_and_port($_) ne $chosen } @all;
+	  map { (listener_of($_) => 1) } @{ $options->{'initial-advertise-peer-urls'} };
+
+	my $chosen = first { $is_advertised{$_} } @listeners;
+	if (!$chosen && @listeners > 1 && member_names(cluster_items($options)) > 1)
+	{
+		fail(
+			'--listen-peer-urls has several ports or schemes, and --initial-advertise-peer-urls has none of them',
+			'PostgreSQL listens on one port.  Keep the URLs at which the other members arrive.');
+	}
+	$chosen //= $listeners[0] // 'none';
+
+	my (@opened, @log_entries);
+	for my $url (@urls)
+	{
+		if (listener_of($url) eq $chosen)
+		{
+			push @opened, $url;
+			next;
+		}
+		my $text =
+		  "$url of --listen-peer-urls is not opened: members connect to the one TCP port of PostgreSQL";
+		push @log_entries, [ warn => $text ];
+	}
+	$options->{'listen-peer-urls'} = @opened ? \@opened : [ $urls[0] ];
+	return @log_entries;
 }
 
-# The value of pg_quorum.initial_cluster.  A member without others needs no address.
-sub initial_cluster
+# "initial-cluster" without its Unix sockets.  Calls fail() if that leaves a member without an
+# address, unless it is the only member.
+sub cluster_by_tcp
 {
 	my ($options) = @_;
-	my @all = items($options);
-	my @kept = grep { is_tcp(s/\A[^=]*=//r) } @all;
-	my $rule =
-	  'PostgreSQL has no TLS on Unix sockets, and cannot tell one for peers from that for its superuser.  Use a URL such as http://127.0.0.1:2380.';
-	for my $name (names(@all) > 1 ? names(@all) : ())
+	my @items = cluster_items($options);
+	my @tcp_items = grep { is_tcp(s/\A[^=]*=//r) } @items;
+	my @names = member_names(@items);
+	if (@names > 1)
 	{
-		fail('--listen-peer-urls has only Unix sockets, but members connect to each other by TCP',
-			$rule)
-		  if !is_tcp($options->{'listen-peer-urls'}[0]);
-		fail(
-			'--initial-cluster has only Unix sockets for '
-			  . shown($name)
-			  . ', but members connect to each other by TCP',
-			$rule) if !any { $_ eq $name } names(@kept);
+		my $reason = 'but members connect to each other by TCP';
+		if (!is_tcp($options->{'listen-peer-urls'}[0]))
+		{
+			fail("--listen-peer-urls has only Unix sockets, $reason", $UNIX_SOCKET_HINT);
+		}
+		my %has_tcp = map { ($_ => 1) } member_names(@tcp_items);
+		for my $name (@names)
+		{
+			next if $has_tcp{$name};
+			fail('--initial-cluster has only Unix sockets for ' . quoted($name) . ", $reason",
+				$UNIX_SOCKET_HINT);
+		}
 	}
-	return join(',', @kept);
+	return join(',', @tcp_items);
 }
 
 1;

@@ -1,10 +1,16 @@
-# PgQuorum::Etcd::Strays - options that are given where they have no effect.
+# PgQuorum::Etcd::Strays - flags that are given where they have no effect.
 #
-# These are flags and variables beside a configuration file, and keys that the file does not have.
-# etcd passes over them, also when that leaves a member without a protection that they ask for.
+# A "stray" is a flag or a variable beside a configuration file, or a key in that file that etcd
+# does not have.  etcd ignores them, also when that leaves a member without a protection that they
+# ask for.  We refuse to start in that case.
 #
-# A stray is a hash with the "flag", its "value" (undef if that is invalid), a "label", "why" it has
-# no effect, and a "hint".
+# A stray is a hash:
+#
+#   flag    the flag of Flags.pm that it means
+#   value   its value of Values.pm; undef if that is invalid
+#   label   how a message names it
+#   why     why it has no effect
+#   hint    what to do about it
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -20,52 +26,75 @@ use PgQuorum::Common;
 use PgQuorum::Etcd::Checks;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Sources;
-use PgQuorum::Etcd::Values qw(value_of default_of same shown);
+use PgQuorum::Etcd::Values qw(value_of default_of is_same_value quoted);
 
+# The strays beside a configuration file, sorted by their labels.  $arguments has the flags that the
+# command line has given, as Sources.pm describes them.
 sub beside_file
 {
 	my ($file, $arguments, $environment) = @_;
-	my %spelling_of = PgQuorum::Etcd::Sources::variables($environment);
-	my @all = values %$arguments;
-	for my $name (grep { $environment->{$_} ne '' } keys %spelling_of)
+	my @given = values %$arguments;
+	my %spelling_of = PgQuorum::Etcd::Sources::flag_variables($environment);
+	for my $name (keys %spelling_of)
 	{
+		next if $environment->{$name} eq '';
 		my $flag = PgQuorum::Etcd::Flags::find($spelling_of{$name});
 		my ($value) = value_of($flag->{type}, $environment->{$name});
-		# a script may have written the contents of such a variable into a file
+
+		# A variable may have the contents of a file, which a script has written into that file.
 		$value //= '' if $flag->{type} eq 'path';
-		push @all, { flag => $flag, label => $name, value => $value };
+		push @given, { flag => $flag, label => $name, value => $value };
 	}
-	my %cause = (
-		why => 'the configuration file replaces all flags and variables',
-		hint => 'Move it into ' . shown($file) . ', or remove it.');
-	return map { +{ %$_, %cause } }
-	  sort { $a->{label} cmp $b->{label} } grep { $_->{flag}{name} ne 'config-file' } @all;
+
+	my $why = 'the configuration file replaces all flags and variables';
+	my $hint = 'Move it into ' . quoted($file) . ', or remove it.';
+	my @strays;
+	for my $entry (sort { $a->{label} cmp $b->{label} } @given)
+	{
+		next if $entry->{flag}{name} eq 'config-file';
+		push @strays, { %$entry, why => $why, hint => $hint };
+	}
+	return @strays;
 }
 
-# Does this value of a flag ask for a protection that the options do not give?
-sub asks_more
-{
-	my ($options, $flag, $value) = @_;
-	my $name = $flag->{name};
-	return 0 if !$flag->{security};
-	return 1 if !defined $value;
-	return 0 if any { same($_, $value) } '', default_of($flag), $options->{$name} // ();
-	return !$options->{"$1trusted-ca-file"} if $name =~ /\A(peer-|)client-cert-auth\z/;
-	return !$options->{"$1cert-file"} if $name =~ /\A(peer-|)auto-tls\z/;
-	return $value > 0 && $value < $options->{$name} if $name eq 'auth-token-ttl';
-	return $name ne 'bcrypt-cost'
-	  || $value > max($flag->{default}, $options->{$name})
-	  && PgQuorum::Etcd::Checks::is_cost($value);
-}
-
-# Returns a line for the log, or ends the program.
-sub pass_over
+# Call fail() if a stray asks for a protection that the options of Options.pm do not give.
+# Otherwise return an entry for the log, [level, text].
+sub check
 {
 	my ($options, $stray) = @_;
-	fail("$stray->{label} would have no effect, and concerns security: $stray->{why}",
-		$stray->{hint})
-	  if asks_more($options, @$stray{qw(flag value)});
+	if (asks_for_more_protection($options, $stray->{flag}, $stray->{value}))
+	{
+		fail("$stray->{label} would have no effect, and concerns security: $stray->{why}",
+			$stray->{hint});
+	}
 	return [ warn => "$stray->{label} is ignored: $stray->{why}" ];
+}
+
+sub asks_for_more_protection
+{
+	my ($options, $flag, $value) = @_;
+	return 0 if !$flag->{security};
+	return 1 if !defined $value;
+
+	my $name = $flag->{name};
+	my $effective = $options->{$name};
+	my @harmless = ('', default_of($flag));
+	push @harmless, $effective if defined $effective;
+	return 0 if any { is_same_value($_, $value) } @harmless;
+
+	# Another flag may give the same protection.
+	my $prefix = $name =~ /\Apeer-/ ? 'peer-' : '';
+	return !$options->{"${prefix}trusted-ca-file"} if $name eq "${prefix}client-cert-auth";
+	return !$options->{"${prefix}cert-file"} if $name eq "${prefix}auto-tls";
+
+	# Of these numbers, only a stricter one protects.
+	return $value > 0 && $value < $effective if $name eq 'auth-token-ttl';
+	if ($name eq 'bcrypt-cost')
+	{
+		return $value > max($flag->{default}, $effective)
+		  && PgQuorum::Etcd::Checks::is_bcrypt_cost($value);
+	}
+	return 1;
 }
 
 1;

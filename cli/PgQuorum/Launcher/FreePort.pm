@@ -1,4 +1,7 @@
-# PgQuorum::Launcher::FreePort - a port for peers in place of 0, which PostgreSQL does not take.
+# PgQuorum::Launcher::FreePort - a free port for peers in place of the port 0.
+#
+# etcd lets the kernel choose if --listen-peer-urls has the port 0.  PostgreSQL does not take that
+# port.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,21 +15,37 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Common;
 
-# While this socket is open, the kernel chooses its port for nobody else.  It does not listen, so the
-# server can.
+# While this socket is open, the kernel chooses its port for nobody else.  It does not listen, so
+# the server can.
 my $reservation;
 
-sub reserve
+# If "listen-peer-urls" of the options has the port 0, put a free port into these URLs, which all
+# have the same one (Etcd/PeerPort.pm).  Calls fail() if there is no free port.
+sub replace_port_zero
 {
 	my ($options) = @_;
 	my $urls = $options->{'listen-peer-urls'};
 	return if $urls->[0] !~ /\Ahttp.*:0\z/;
-	$reservation //=
-	  PgQuorum::Address::open_socket(LocalHost => $_, LocalPort => 0, ReuseAddr => 1, V6Only => 0)
-	  for '::', '0.0.0.0';
+
+	$reservation //= bind_free_port('::') // bind_free_port('0.0.0.0');
 	fail("could not find a free port for peers: $!") if !$reservation;
-	s/0\z/$reservation->sockport/e for @$urls;
+	my $port = $reservation->sockport;
+	for my $url (@$urls)
+	{
+		$url =~ s/0\z/$port/;
+	}
 	return;
+}
+
+# Returns the socket; undef and $! if that fails.
+sub bind_free_port
+{
+	my ($address) = @_;
+	return PgQuorum::Address::open_socket(
+		LocalHost => $address,
+		LocalPort => 0,
+		ReuseAddr => 1,
+		V6Only => 0);
 }
 
 1;

@@ -1,4 +1,8 @@
-# PgQuorum::Launcher::Levels - etcd's level for each message of the server.
+# PgQuorum::Launcher::Levels - etcd's log level for each message of the server.
+#
+# The flag --log-level and the log in JSON have etcd's levels: debug, info, warn, error and fatal.
+# A line of the server has PostgreSQL's severity, as in "2026-03-01 12:30:05.123 GMT [57] LOG:
+# text".
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,7 +14,7 @@ package PgQuorum::Launcher::Levels;
 use strict;
 use warnings;
 
-my %LEVEL = (
+my %LEVEL_OF_SEVERITY = (
 	DEBUG => 'debug',
 	INFO => 'info',
 	NOTICE => 'info',
@@ -20,8 +24,8 @@ my %LEVEL = (
 	FATAL => 'fatal',
 	PANIC => 'fatal');
 
-# PostgreSQL has the level LOG both for routine and for trouble.  This lists how the routine messages
-# begin, so that no trouble is hidden because it was forgotten here.
+# PostgreSQL has the severity LOG both for routine and for trouble.  This lists how the routine
+# messages begin, so that no trouble is hidden because it was forgotten here.
 my $ROUTINE = join('|', split(/\n/, <<'PATTERNS'));
 starting PostgreSQL
 (?:listening|gateway listens) on
@@ -45,17 +49,25 @@ gateway has loaded
 ready to serve client requests
 PATTERNS
 
-# The level of the message that begins with this line; undef if the line continues a message.
-# What is not in the server's form comes from a program that has failed.
+# The level of the message that begins with this line.  Returns undef in scalar context if the line
+# continues a message, as an indented line, a DETAIL or a HINT does.
 sub of_line
 {
 	my ($line) = @_;
 	return if $line =~ /\A\t/;
-	my ($label, $text) = $line =~ /\A[^[]*\[\d+\] ([A-Z]+):  (.*)/ or return 'fatal';
-	return $label eq 'LOG' && $text =~ /\A(?:$ROUTINE)/ ? 'info' : $LEVEL{$label};
+	my ($severity, $text) = $line =~ /\A[^[]*\[\d+\] ([A-Z]+):  (.*)/;
+
+	# What is not in the server's form comes from a program that has failed.
+	return 'fatal' if !defined $severity;
+	return 'info' if $severity eq 'LOG' && $text =~ /\A(?:$ROUTINE)/;
+	return $LEVEL_OF_SEVERITY{$severity};
 }
 
-# Programs wait for this line, which earlier releases show also at higher levels.
-sub is_awaited { my ($line) = @_; return scalar($line =~ / LOG:  ready to serve client requests$/) }
+# Does this line say that the member is ready?  Programs wait for it, so it is shown at every level.
+sub is_ready_line
+{
+	my ($line) = @_;
+	return scalar($line =~ / LOG:  ready to serve client requests$/);
+}
 
 1;

@@ -1,7 +1,8 @@
-# PgQuorum::Launcher::Scratch - the instance that "pg_quorum etcd --check" throws away.
+# PgQuorum::Launcher::Scratch - the temporary instance of "pg_quorum etcd --check".
 #
-# Its folder stays if all processes are killed at once.  No copy of a key may stay with it, so the
-# folder "run" has only links to open files without a name.
+# It is a PgQuorum::Launcher::Instance, with one difference.  Its folder stays if all processes are
+# killed at once, and no copy of a key may stay with it.  So the folder "run" has only links to
+# files that are open and have no name.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -17,28 +18,27 @@ use Fcntl ':DEFAULT';
 use PgQuorum::Files;
 use PgQuorum::Launcher::Process;
 
-# Open a file for the server, whose user may not be able to.  Returns its path there; undef and $! if that fails.
-sub lend
+# Open a file or a folder for the server, whose user may not be able to.  $flags are added to those
+# of sysopen().  Returns the path by which the server reaches it; undef and $! if it cannot be
+# opened.
+sub open_for_server
 {
 	my ($self, $path, $flags) = @_;
 	sysopen(my $handle, $path, O_RDONLY | O_NONBLOCK | $flags) or return;
-	push @{ $self->{lent} }, $handle;
-	return '/proc/self/fd/' . PgQuorum::Launcher::Process::bequeath($handle);
+	push @{ $self->{open_files} }, $handle;
+	return '/proc/self/fd/' . PgQuorum::Launcher::Process::make_inheritable($handle);
 }
 
-sub put
+# As in Instance.pm, but the new file loses its name to a link before it gets its contents.
+sub fill_draft
 {
-	my ($self, $name, $content) = @_;
-	my $path = $self->file("run/$name");
-	my $fill = sub {
-		my ($out, $draft) = @_;
-		my $target = $self->lend($draft, 0) // return 0;
-		$self->give($draft);
-		return unlink($draft) && symlink($target, $draft) && write_all($out, $content);
-	};
-	return replace_files({ name => $path, mode => oct(600), content => $fill, no_sync => 1 })
-	  ? $path
-	  : undef;
+	my ($self, $out, $draft, $content) = @_;
+	my $open_path = $self->open_for_server($draft, 0);
+	return 0 if !defined $open_path;
+	$self->give_to_server($draft);
+	unlink($draft) or return 0;
+	symlink($open_path, $draft) or return 0;
+	return write_all($out, $content);
 }
 
 1;

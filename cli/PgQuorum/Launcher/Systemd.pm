@@ -1,4 +1,7 @@
-# PgQuorum::Launcher::Systemd - telling a unit with Type=notify how the member does.
+# PgQuorum::Launcher::Systemd - telling a unit of systemd with Type=notify how the member does.
+#
+# Without the variable NOTIFY_SOCKET, these functions do nothing.  A message that cannot be sent
+# only gets a warning in the log.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,37 +16,54 @@ use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
 use PgQuorum::Common;
 use PgQuorum::Launcher::Log;
 
-my $is_ready;
+my $has_been_ready;
 
 # As sd_notify(3)
 sub notify
 {
 	my ($state) = @_;
-	my $path = $ENV{NOTIFY_SOCKET} or return;
-	my $socket;
-	socket($socket, AF_UNIX, SOCK_DGRAM, 0)
-	  and send($socket, $state, 0, pack_sockaddr_un($path =~ s/\A@/\0/r))
-	  or PgQuorum::Launcher::Log::line(warn => "could not notify systemd: $!");
+	my $path = $ENV{NOTIFY_SOCKET};
+	return if !$path;
+
+	# "@" stands for the abstract namespace.
+	$path =~ s/\A@/\0/;
+	if (socket(my $socket, AF_UNIX, SOCK_DGRAM, 0))
+	{
+		my $is_sent = send($socket, $state, 0, pack_sockaddr_un($path));
+		return if $is_sent;
+	}
+	PgQuorum::Launcher::Log::line(warn => "could not notify systemd: $!");
 	return;
 }
 
-sub ready { $is_ready = 1; return notify('READY=1') }
-
-# A takeover or a recovery can outlast the start timeout, and would then begin again for ever.
-# Listeners other than systemd may expect only what etcd sends.
-sub still_working
+# Say that the member serves clients.
+sub report_ready
 {
-	notify('EXTEND_TIMEOUT_USEC=60000000') if !$is_ready && $ENV{INVOCATION_ID};
+	$has_been_ready = 1;
+	notify('READY=1');
 	return;
 }
 
-# The server keeps failing.  If it has served, systemd is to decide about another start, as for an etcd
-# that was killed.  Debian's unit does so only after a signal.  Returns in all other cases.
-sub give_up
+# Ask for another minute to start.  A takeover or a recovery can outlast the start timeout, and
+# would then begin again for ever.
+sub extend_start_timeout
 {
-	my ($cause) = @_;
-	return if !$is_ready || !$ENV{NOTIFY_SOCKET};
-	warning("$cause; ending by SIGKILL, so that systemd can start the member again");
+	return if $has_been_ready;
+
+	# Only systemd sets this.  Other listeners may expect only what etcd sends.
+	return if !$ENV{INVOCATION_ID};
+	notify('EXTEND_TIMEOUT_USEC=60000000');
+	return;
+}
+
+# For a server that keeps failing.  If it has served under systemd, print $message and end this
+# process by SIGKILL: systemd is to decide about another start, and Debian's unit for etcd restarts
+# only after a signal.  Returns in all other cases.
+sub die_for_restart
+{
+	my ($message) = @_;
+	return if !$has_been_ready || !$ENV{NOTIFY_SOCKET};
+	warning("$message; ending by SIGKILL, so that systemd can start the member again");
 	kill('KILL', $$);
 	return;
 }

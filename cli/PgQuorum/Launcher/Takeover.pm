@@ -1,8 +1,12 @@
 # PgQuorum::Launcher::Takeover - etcd's own files in the data directory.
 #
-# An instance that is made beside them takes their data over (pg_quorum.etcd_data_dir).  The folder
-# "etcd" gives the server access to them until the member has been ready once.  Directory.pm decides
-# whether they count.
+# These are the bbolt database member/snap/db, the snapshots beside it, and the segments of the WAL.
+# In a "takeover", the server of a new instance loads their data (pg_quorum.etcd_data_dir).  It
+# reads them through the folder "etcd" of the instance, which exists until the member has been ready
+# once.  Directory.pm says whether the files count.
+#
+# The "fingerprint" of a database is a line with its size, the time of its last change, and a hash
+# of its beginning.  Each start of etcd changes the hash.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -19,149 +23,211 @@ use PgQuorum::Bolt;
 use PgQuorum::Common;
 use PgQuorum::Launcher::Log;
 
-# The two meta pages of a database are within so many bytes.  Each start of etcd changes one.
+# So much is read of a file.  It includes the two meta pages of a database.
 use constant HEAD_BYTES => 128 * 1024;
 
-# The types of the records that "etcdutl snapshot restore" writes to the WAL: a checksum, the ids, an empty
-# snapshot, an entry for each member, the state, and a snapshot.  An etcd that takes part adds more.
-my $RESTORED = qr/\A415(2+)35\z/;
+# The types of the records that "etcdutl snapshot restore" writes to the WAL: a checksum (4), the
+# ids (1), an empty snapshot (5), an entry for each member (2), the hard state (3), and a snapshot
+# (5).  An etcd that takes part in a cluster adds more.
+my $RECORDS_OF_RESTORE = qr/\A415(2+)35\z/;
 
-# Look for etcd's files.
+# Look for etcd's files.  $wal_dir is the value of --wal-dir, which may be empty.  Returns the
+# object, also if there are no files.  Calls fail() if they cannot be read.
 sub new
 {
 	my ($class, $data_dir, $wal_dir) = @_;
-	my $self = bless {
-		data_dir => $data_dir,
+	my %folders = (
 		member => "$data_dir/member",
 		snap => "$data_dir/member/snap",
-		wal => $wal_dir || "$data_dir/member/wal",
-		mark => ''
-	}, $class;
+		wal => $wal_dir || "$data_dir/member/wal");
+	my $self = bless { data_dir => $data_dir, folders => \%folders, fingerprint => '' }, $class;
 	$self->{segments} = [ $self->files('wal') ];
-	my $db = "$self->{snap}/db";
-	sysopen($self->{db}, $db, O_RDONLY | O_NONBLOCK)
-	  or return $!{ENOENT} ? $self : fail("could not open \"$db\": $!");
-	defined sysread($self->{db}, my $head, HEAD_BYTES) or fail("could not read \"$db\": $!");
-	# only release 1.1 compares the time
-	$self->{mark} = join(' ', (stat($self->{db}))[ 7, 9 ], sha256_hex($head)) . "\n";
-	my ($entries) = $self->record_types =~ $RESTORED;
-	my $meta = meta_of($self->{db});
-	$self->{is_restored} =
-	  $entries && ($meta->{consistent_index} // '') eq pack('Q>', length($entries));
+
+	my $path = "$folders{snap}/db";
+	if (!sysopen($self->{database}, $path, O_RDONLY | O_NONBLOCK))
+	{
+		return $self if $!{ENOENT};
+		fail("could not open \"$path\": $!");
+	}
+	my $count = sysread($self->{database}, my $head, HEAD_BYTES);
+	fail("could not read \"$path\": $!") if !defined $count;
+	my ($size, $changed_at) = (stat($self->{database}))[ 7, 9 ];
+	$self->{fingerprint} = "$size $changed_at " . sha256_hex($head) . "\n";
+	$self->{is_restored} = $self->looks_restored;
 	return $self;
 }
 
-# A digit for each of the first records of a WAL that has only one segment; see src/backup/wal.c
-sub record_types
+# The path of etcd's folder "member", "snap" or "wal"
+sub folder { my ($self, $name) = @_; return $self->{folders}{$name} }
+
+# Did new() find a database?
+sub has_database { my ($self) = @_; return $self->{fingerprint} ne '' }
+
+# Did new() find a segment of the WAL?
+sub has_wal { my ($self) = @_; return @{ $self->{segments} } > 0 }
+
+# Are the files those of "etcdutl snapshot restore", on which no etcd has run?
+sub is_restored { my ($self) = @_; return $self->{is_restored} }
+
+# The fingerprint of the database; "" if there is no database
+sub fingerprint { my ($self) = @_; return $self->{fingerprint} }
+
+# Is this stored fingerprint, which may be undef, that of the database?
+sub has_fingerprint
+{
+	my ($self, $stored) = @_;
+	return defined $stored && without_time($stored) eq without_time($self->{fingerprint});
+}
+
+# A copy of a file has another time.  Fingerprints have it only because release 1.1 compares it.
+sub without_time
+{
+	my ($fingerprint) = @_;
+	return $fingerprint =~ s/ \S+ / /r;
+}
+
+# After a restore, the database has applied the entries of the WAL, and no others.
+sub looks_restored
+{
+	my ($self) = @_;
+	my ($entries) = $self->wal_record_types =~ $RECORDS_OF_RESTORE;
+	my $consistent_index = read_meta_bucket($self->{database})->{consistent_index} // '';
+	return 0 if !defined $entries;
+	return $consistent_index eq pack('Q>', length($entries));
+}
+
+# A digit for the type of each of the first records; "" unless the WAL has exactly one segment.
+# src/backup/wal.c describes the format.
+sub wal_record_types
 {
 	my ($self) = @_;
 	return '' if @{ $self->{segments} } != 1;
-	my $path = "$self->{wal}/$self->{segments}[0]";
-	my ($in, $bytes, $types) = (undef, '', '');
-	sysopen($in, $path, O_RDONLY | O_NONBLOCK) and defined sysread($in, $bytes, HEAD_BYTES)
-	  or fail("could not read \"$path\": $!");
+	my $path = $self->folder('wal') . "/$self->{segments}[0]";
+	sysopen(my $in, $path, O_RDONLY | O_NONBLOCK) or fail("could not read \"$path\": $!");
+	my $count = sysread($in, my $bytes, HEAD_BYTES);
+	fail("could not read \"$path\": $!") if !defined $count;
+
+	# A frame has 8 bytes for the length and the padding.  The record begins with a tag and its
+	# type.
+	my $types = '';
 	while (length($bytes) >= 10)
 	{
 		my ($length, $padding, $type) = unpack('V x3 C x C', $bytes);
 		last if $length == 0;
 		$types .= $type;
-		substr($bytes, 0, 8 + $length + $padding % 8, '');
+		my $frame_bytes = 8 + $length + $padding % 8;
+		substr($bytes, 0, $frame_bytes, '');
 	}
 	return $types;
 }
 
-# The bucket "meta" of an open database; empty if that cannot be read
-sub meta_of
+# The bucket "meta" of an open database, as a hash; an empty one if it cannot be read
+sub read_meta_bucket
 {
 	my ($in) = @_;
-	return eval { PgQuorum::Bolt->new({ in => $in, size => -s $in })->bucket('meta') } // {};
+	my $bucket = eval { PgQuorum::Bolt->new({ in => $in, size => -s $in })->bucket('meta') };
+	return $bucket // {};
 }
 
-# Which state of which cluster a snapshot file of ours has; nothing for other files.  "etcdutl defrag"
-# keeps it, but a restore and a running etcd change the consistent index.
-sub label_of
+# The label of a snapshot file that our server has written, in hexadecimal digits.  It says which
+# state of which cluster the file has.  Returns nothing for any other file, or if there is none.
+#
+# "etcdutl defrag" keeps the label.  So do a restore and a running etcd, but they change the
+# consistent index, which then differs from the index in the label.
+sub snapshot_label
 {
 	my ($path) = @_;
 	sysopen(my $in, $path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW) or return;
-	my ($label, $index) = @{ meta_of($in) }{qw(pg_quorum.label consistent_index)};
-	return if !defined $index || ($label // '') !~ /\A.{8}\Q$index\E/s;
+	my $meta = read_meta_bucket($in);
+	my $label = $meta->{'pg_quorum.label'} // '';
+	my $index = $meta->{consistent_index};
+	return if !defined $index || $label !~ /\A.{8}\Q$index\E/s;
 	return unpack('H*', $label);
 }
 
-# The database is not one of etcd.
-sub disown { my ($self) = @_; @$self{qw(db mark is_restored)} = (undef, '', 0); return }
+# Go on as if new() had found no database.  This is for a file that is a snapshot of our server.
+sub forget_database
+{
+	my ($self) = @_;
+	$self->{database} = undef;
+	$self->{fingerprint} = '';
+	$self->{is_restored} = 0;
+	return;
+}
 
-# The lock is kept, so that no etcd starts on the files beside the launcher.
+# Lock the database for the life of this object, so that no etcd starts on it beside the launcher.
+# Calls fail() if an etcd has it already.
 sub keep_etcd_out
 {
 	my ($self) = @_;
-	return if !$self->has_files;
-	flock($self->{db}, LOCK_SH | LOCK_NB)
+	return if !$self->has_database;
+	flock($self->{database}, LOCK_SH | LOCK_NB)
 	  or fail("the data directory \"$self->{data_dir}\" is in use by a running etcd",
 		'Stop etcd on all machines first.');
 	return;
 }
 
-sub mark { my ($self) = @_; return $self->{mark} }
-
-sub has_mark
-{
-	my ($self, $mark) = @_;
-	return defined $mark && $mark =~ s/ \S+ / /r eq $self->{mark} =~ s/ \S+ / /r;
-}
-sub has_files { my ($self) = @_; return $self->{mark} ne '' }
-sub is_restored { my ($self) = @_; return $self->{is_restored} }
-sub wal_folder { my ($self) = @_; return @{ $self->{segments} } ? $self->{wal} : undef }
-
 # Has another database been put there since new()?
-sub is_replaced
+sub is_database_replaced
 {
 	my ($self) = @_;
-	my $db = "$self->{snap}/db";
-	return -e $db && !($self->has_files && is_same_file($db, $self->{db}));
+	my $path = $self->folder('snap') . '/db';
+	return 0 if !-e $path;
+	return 1 if !$self->has_database;
+	return !is_same_file($path, $self->{database});
 }
 
-# The names of the files that count in the folder "snap" or "wal"
+# The names of the files that a takeover reads in the folder "snap" or "wal".  Calls fail() if the
+# folder exists and cannot be read.
 sub files
 {
 	my ($self, $name) = @_;
-	return
-	  grep { $name eq 'wal' ? /\.wal\z/ : /(?:\Adb|\.snap|\.snap\.db)\z/ } files_in($self->{$name});
+	my $pattern = $name eq 'wal' ? qr/\.wal\z/ : qr/(?:\Adb|\.snap|\.snap\.db)\z/;
+	return grep { $_ =~ $pattern } files_in($self->folder($name));
 }
 
-# Link a folder of etcd, or copy its files if the server's user is another one.
-sub offer
+# If the takeover of this instance is unfinished, fill its folder "etcd" anew, and return the
+# setting for the server as a name and a value.  Otherwise return the empty list.  Calls fail() if a
+# step fails.
+sub prepare
+{
+	my ($self, $instance) = @_;
+	return if !-d $instance->file('etcd');
+	$instance->make_empty_folder('etcd');
+	if ($self->has_database)
+	{
+		PgQuorum::Launcher::Log::line(
+			info => 'found the files of etcd in "' . $self->folder('member') . '"');
+		$instance->make_empty_folder('etcd/member');
+		$self->provide_folder($instance, 'snap');
+		$self->provide_folder($instance, 'wal');
+	}
+	return ('pg_quorum.etcd_data_dir' => $instance->file('etcd'));
+}
+
+# Link a folder of etcd into the instance.  If the server runs as another user, copy its files
+# instead.
+sub provide_folder
 {
 	my ($self, $instance, $name) = @_;
-	my ($from, $to) = ($self->{$name}, $instance->file("etcd/member/$name"));
+	my $from = $self->folder($name);
+	my $to = $instance->file("etcd/member/$name");
 	if (!PgQuorum::Common::is_other($instance->{user}))
 	{
 		symlink($from, $to) or fail("could not create a link to \"$from\": $!");
 		return;
 	}
-	$instance->renew_folder("etcd/member/$name");
-	my @files = $self->files($name);
-	run(undef, undef, 'sh', '-c',
-		'umask 077 && exec cp -P --no-preserve=mode --reflink=auto -t "$0" "$@"',
-		$to, map { "$from/$_" } @files)
-	  if @files;
-	$instance->give("$to/$_") for @files;
-	return;
-}
 
-# The settings for the takeover; none if there is none, or if it is over.
-sub settings
-{
-	my ($self, $instance) = @_;
-	return () if !-d $instance->file('etcd');
-	$instance->renew_folder('etcd');
-	if ($self->has_files)
+	$instance->make_empty_folder("etcd/member/$name");
+	my @files = $self->files($name);
+	return if !@files;
+	my $script = 'umask 077 && exec cp -P --no-preserve=mode --reflink=auto -t "$0" "$@"';
+	run(undef, undef, 'sh', '-c', $script, $to, map { "$from/$_" } @files);
+	for my $file (@files)
 	{
-		PgQuorum::Launcher::Log::line(info => "found the files of etcd in \"$self->{member}\"");
-		$instance->renew_folder('etcd/member');
-		$self->offer($instance, $_) for qw(snap wal);
+		$instance->give_to_server("$to/$file");
 	}
-	return ('pg_quorum.etcd_data_dir' => $instance->file('etcd'));
+	return;
 }
 
 1;

@@ -1,6 +1,7 @@
 # PgQuorum::Launcher::Wording - the server's messages in the terms of the operator.
 #
-# The server knows settings and copies of files.  The operator has given flags and the originals.
+# The server knows settings, copies of files, and paths below /proc/self/fd.  The operator of
+# "pg_quorum etcd" knows the flags, the original files, and the data directory.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -13,30 +14,36 @@ use strict;
 use warnings;
 use PgQuorum::Etcd::Flags;
 
-# The name of a flag's setting, and the flag; nothing if it has none
-sub setting_and_flag
+# The name of the setting that a flag of Etcd/Flags.pm sets; undef if there is none
+sub setting_of_flag
 {
 	my ($flag) = @_;
-	my ($setting) =
-	  $flag->{setting}
-	  ? "pg_quorum.$flag->{setting}"
-	  : ($flag->{does} // '') =~ /\Asets (pg_quorum\.\w+|ssl_\w+)/;
-	return $setting ? ($setting => "--$flag->{name}") : ();
+	return "pg_quorum.$flag->{setting}" if $flag->{setting};
+	my ($setting) = ($flag->{does} // '') =~ /\Asets (pg_quorum\.\w+|ssl_\w+)/;
+	return $setting;
 }
 
-# Returns a function that rewords a line.  A statement of SQL stays as it was sent.
+# Returns a function that takes a line of the server, and returns it in the operator's terms.  The
+# arguments are objects of Instance.pm and Copies.pm; copies that are added later are not known.
 sub translator
 {
 	my ($instance, $copies) = @_;
-	my %term = (
-		(map { setting_and_flag($_) } PgQuorum::Etcd::Flags::flags()),
-		$copies->originals, $instance->{folder} => $instance->shown);
-	my $any = join('|', map { quotemeta } sort { length $b <=> length $a } keys %term);
+	my %replacement_for = ($copies->originals, $instance->{folder} => $instance->shown);
+	for my $flag (PgQuorum::Etcd::Flags::flags())
+	{
+		my $setting = setting_of_flag($flag);
+		$replacement_for{$setting} = "--$flag->{name}" if $setting;
+	}
+
+	# The longest comes first, because the path of a copy begins with that of the instance.
+	my @terms = sort { length($b) <=> length($a) } keys %replacement_for;
+	my $any_term = join('|', map { quotemeta } @terms);
 	return sub {
 		my ($line) = @_;
-		return $line =~ /\A\t|\] STATEMENT:  /
-		  ? $line
-		  : $line =~ s/(?<!\w)($any)(?!\w)/$term{$1}/gr;
+
+		# A statement of SQL, and its indented further lines, stay as they were sent.
+		return $line if $line =~ /\A\t|\] STATEMENT:  /;
+		return $line =~ s/(?<!\w)($any_term)(?!\w)/$replacement_for{$1}/gr;
 	};
 }
 
