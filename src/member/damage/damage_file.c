@@ -34,14 +34,14 @@ read_file(void)
 	long long	repaired;
 	int			in_log;
 	unsigned int kind;
-	int			n;
+	int			nfields;
 
 	if (file == NULL)
 		return note;
-	n = fscanf(file, DAMAGE_LINES, &found, &in_log, &note.block, &kind,
-			   &note.repairs, &repaired);
+	nfields = fscanf(file, DAMAGE_LINES, &found, &in_log, &note.block, &kind,
+					 &note.repairs, &repaired);
 	FreeFile(file);
-	if (n != 6 || kind > DAMAGE_CONTENTS || !IS_VALID_TIMESTAMP(found) ||
+	if (nfields != 6 || kind > DAMAGE_CONTENTS || !IS_VALID_TIMESTAMP(found) ||
 		!IS_VALID_TIMESTAMP(repaired))
 		return (DamageNote) {0};
 	note.found_at = found;
@@ -51,17 +51,28 @@ read_file(void)
 	return note;
 }
 
-/* A disk that fails must not end the flusher */
+/* Returns false, with errno set, if it cannot */
+static bool
+write_temporary_file(const DamageNote *note)
+{
+	FILE	   *file = AllocateFile(DAMAGE_TMP_FILE, PG_BINARY_W);
+	int			printed;
+
+	if (file == NULL)
+		return false;
+	printed = fprintf(file, DAMAGE_LINES, (long long) note->found_at,
+					  note->in_log, note->block, (unsigned int) note->kind,
+					  note->repairs, (long long) note->repaired_at);
+	if (FreeFile(file) != 0)
+		return false;
+	return printed > 0;
+}
+
+/* Errors are only logged: a disk that fails must not end the flusher */
 static void
 write_file(const DamageNote *note)
 {
-	FILE	   *file = AllocateFile(DAMAGE_TMP_FILE, PG_BINARY_W);
-	bool		written = file != NULL &&
-		fprintf(file, DAMAGE_LINES, (long long) note->found_at, note->in_log,
-				note->block, (unsigned int) note->kind, note->repairs,
-				(long long) note->repaired_at) > 0;
-
-	if (file != NULL && FreeFile(file) == 0 && written)
+	if (write_temporary_file(note))
 		(void) durable_rename(DAMAGE_TMP_FILE, DAMAGE_FILE, LOG);
 	else
 		ereport(LOG,
@@ -78,14 +89,14 @@ damage_file_load(void)
 void
 damage_file_update(void)
 {
-	static DamageNote saved;
-	static bool is_known = false;
+	static DamageNote saved;	/* what the file has */
+	static bool saved_is_known = false;
 	DamageNote	note = damage_get();
 	char		text[MEMBER_REASON_LEN];
 
-	if (!is_known)
+	if (!saved_is_known)
 		saved = read_file();
-	is_known = true;
+	saved_is_known = true;
 	if (note.found_at == saved.found_at && note.kind == saved.kind &&
 		note.repaired_at == saved.repaired_at)
 		return;

@@ -3,6 +3,8 @@
  * damage_file.h
  *	  Keeping the note of damage in a file.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -13,10 +15,13 @@
 #ifndef PGQ_MEMBER_DAMAGE_FILE_H
 #define PGQ_MEMBER_DAMAGE_FILE_H
 
-/* When shared memory is created */
+/* Read the note into new shared memory.  A bad or missing file means no damage. */
 extern void damage_file_load(void);
 
-/* In the flusher: write the file if the note has changed, and log that */
+/*
+ * In the flusher: write the file if the note has changed, and log that.
+ * A failure to write is logged too, and raises no error.
+ */
 extern void damage_file_update(void);
 
 #endif							/* PGQ_MEMBER_DAMAGE_FILE_H */

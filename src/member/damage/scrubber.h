@@ -16,6 +16,10 @@
 /* In the raft worker, between turns: start a scrubber if one is due */
 extern void scrubber_launch(void);
 
+/*
+ * The entry point of a scrubber.  It leaves what it has found in the note of
+ * damage (shmem/damage.h).
+ */
 extern PGDLLEXPORT void member_scrubber_main(Datum arg);
 
 #endif							/* PGQ_MEMBER_SCRUBBER_H */

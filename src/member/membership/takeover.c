@@ -35,21 +35,23 @@
 /* Commands of the load that may be proposed and not applied */
 #define LOAD_WINDOW				16
 
+/* It exists while this member has its directory open */
 typedef struct Takeover
 {
 	EtcdDir    *dir;
-	Quorum__EtcdPosition position;
+	Quorum__EtcdPosition position;	/* how new the directory is */
 	int			voters;			/* of etcd, also those that have never run */
 
 	/* the load */
-	uint64		term;			/* in which it has begun; 0: it has not */
-	uint64		import;			/* its random number */
-	bool		proposed;		/* all of it */
+	uint64		load_term;		/* in which it has begun; 0: it has not */
+	uint64		import_id;		/* the random number in its commands */
+	bool		all_proposed;
 	StoreError	error;			/* of the first command that was refused */
 	ClockTime	logged_at;
 } Takeover;
 
-static const Quorum__EtcdPosition none = QUORUM__ETCD_POSITION__INIT;
+/* Stands for a missing directory, and is older than any other */
+static const Quorum__EtcdPosition no_position = QUORUM__ETCD_POSITION__INIT;
 
 const char *
 takeover_refusal(void)
@@ -57,6 +59,7 @@ takeover_refusal(void)
 	return member_shared->takeover_refusal;
 }
 
+/* Log the reason, and keep it for takeover_refusal() */
 static void
 refuse(const char *why)
 {
@@ -85,7 +88,8 @@ takeover_check_members(const EtcdDir *dir)
 
 		if (member->id == dir->member_id)
 			self = member;
-		name_is_listed |= strcmp(member->name, setting_member_name) == 0;
+		if (strcmp(member->name, setting_member_name) == 0)
+			name_is_listed = true;
 		if (strlen(member->name) >= MEMBER_NAME_LEN)
 			return psprintf("The name of member \"%s\" is too long.",
 							member->name);
@@ -103,8 +107,9 @@ takeover_check_members(const EtcdDir *dir)
 	return NULL;
 }
 
+/* A store that is to be restored from a copy awaits its contents too */
 static bool
-awaits_etcd(const Quorum__StoreMeta *meta)
+awaits_takeover(const Quorum__StoreMeta *meta)
 {
 	return meta->awaits_contents && !meta->origin->restore;
 }
@@ -133,7 +138,7 @@ hash_members(List *records, bool all_names)
 
 /* Was the store made from a directory like the one that is open? */
 static bool
-fits(const Quorum__StoreMeta *meta)
+store_fits_directory(const Quorum__StoreMeta *meta)
 {
 	Founding	plan = {.origin = QUORUM__ORIGIN__INIT};
 
@@ -158,53 +163,77 @@ close_directory(void)
 }
 
 /*
+ * The meta of a store with which this member may have taken part; else NULL.
+ * This loads worker->meta, which founding_pending() needs.
+ */
+static const Quorum__StoreMeta *
+read_founded_store(void)
+{
+	if (!identity_load())
+		return NULL;
+	if (!store_is_formatted(worker->tree_rel) || founding_pending())
+		return NULL;
+	return store_read_meta(worker->tree_rel);
+}
+
+static Takeover *
+create_takeover(EtcdDir *dir)
+{
+	Takeover   *takeover = MemoryContextAllocZero(worker->context,
+												  sizeof(Takeover));
+	ListCell   *lc;
+
+	takeover->dir = dir;
+	foreach(lc, dir->members)
+	{
+		const Etcdserverpb__Member *member = lfirst(lc);
+
+		if (!member->islearner)
+			takeover->voters++;
+	}
+	quorum__etcd_position__init(&takeover->position);
+	takeover->position.term = dir->last_term;
+	takeover->position.index = dir->last_index;
+	takeover->position.revision = dir->revision;
+	return takeover;
+}
+
+/*
  * The directory is read anew at each start, because etcd may have run again
  * since an attempt that failed.
  */
 bool
 takeover_open(void)
 {
-	const Quorum__StoreMeta *founded = NULL;
-	const char *wrong = NULL;
+	const Quorum__StoreMeta *founded;
+	const char *problem = NULL;
 	MemoryContext old;
-	Takeover   *t;
 	EtcdDir    *dir;
-	ListCell   *lc;
 
 	if (setting_etcd_data_dir[0] == '\0')
 		return true;
-	if (identity_load() && store_is_formatted(worker->tree_rel) &&
-		!founding_pending())
-		founded = store_read_meta(worker->tree_rel);
-	if (founded != NULL && !awaits_etcd(founded))
+	founded = read_founded_store();
+	if (founded != NULL && !awaits_takeover(founded))
 		return true;
 	old = MemoryContextSwitchTo(worker->context);
-	dir = etcd_dir_open(setting_etcd_data_dir, &wrong);
+	dir = etcd_dir_open(setting_etcd_data_dir, &problem);
 	MemoryContextSwitchTo(old);
 	if (dir == NULL)
 	{
-		refuse(wrong);
+		refuse(problem);
 		return false;
 	}
-	t = worker->takeover = MemoryContextAllocZero(worker->context,
-												  sizeof(Takeover));
-	t->dir = dir;
-	wrong = takeover_check_members(dir);
-	if (wrong == NULL && founded != NULL && !fits(founded))
-		wrong = "Its cluster or its members are not those with which the takeover has begun.";
-	if (wrong != NULL)
+	worker->takeover = create_takeover(dir);
+	problem = takeover_check_members(dir);
+	if (problem == NULL && founded != NULL && !store_fits_directory(founded))
+		problem = "Its cluster or its members are not those with which the takeover has begun.";
+	if (problem != NULL)
 	{
-		refuse(wrong);
+		refuse(problem);
 		close_directory();
 		return false;
 	}
-	foreach(lc, dir->members)
-		t->voters += !((Etcdserverpb__Member *) lfirst(lc))->islearner;
-	quorum__etcd_position__init(&t->position);
-	t->position.term = dir->last_term;
-	t->position.index = dir->last_index;
-	t->position.revision = dir->revision;
-	worker->etcd_position = &t->position;
+	worker->etcd_position = &worker->takeover->position;
 	ereport(LOG,
 			(errmsg("found a data directory of etcd, whose log ends at index " UINT64_FORMAT " of term " UINT64_FORMAT,
 					dir->last_index, dir->last_term)));
@@ -213,7 +242,7 @@ takeover_open(void)
 
 /* A member that has never run is one that was added and has not joined */
 static Quorum__Member *
-record_of(const Etcdserverpb__Member *member)
+make_member_record(const Etcdserverpb__Member *member)
 {
 	Quorum__Member *record = palloc(sizeof(Quorum__Member));
 
@@ -237,12 +266,13 @@ takeover_plan(Founding *plan)
 
 	Assert(worker->takeover != NULL);
 	dir = worker->takeover->dir;
-	plan->cluster_id = plan->origin.etcd_cluster = dir->cluster_id;
+	plan->cluster_id = dir->cluster_id;
+	plan->origin.etcd_cluster = dir->cluster_id;
 	plan->member_id = dir->member_id;
 	plan->members = NIL;
 	foreach(lc, dir->members)
 	{
-		Quorum__Member *record = record_of(lfirst(lc));
+		Quorum__Member *record = make_member_record(lfirst(lc));
 		const char *id = psprintf(UINT64_FORMAT, record->id);
 
 		plan->members = lappend(plan->members, record);
@@ -279,20 +309,30 @@ takeover_continue_term(void)
 
 /* ---------- who loads ---------- */
 
-/* A directory counts only if the cluster was founded from its kind */
 void
 takeover_receive(uint64 from, const Quorum__PeerBatch *batch)
 {
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	Peer	   *peer;
 
-	if (likely(!awaits_etcd(store_meta(worker->store))) ||
-		(peer = peers_find(from)) == NULL)
+	if (likely(!awaits_takeover(meta)))
 		return;
-	peer->etcd_position = batch->etcd_position == NULL ||
-		founding_difference(store_meta(worker->store)->origin, batch->origin) ?
-		none : *batch->etcd_position;
+	peer = peers_find(from);
+	if (peer == NULL)
+		return;
+
+	/* a directory counts only if it has the ids and members of this cluster */
+	if (batch->etcd_position != NULL &&
+		founding_difference(meta->origin, batch->origin) == NULL)
+		peer->etcd_position = *batch->etcd_position;
+	else
+		peer->etcd_position = no_position;
 }
 
+/*
+ * Positive if a is newer, negative if b is.  The logs are compared as in Raft's
+ * elections; between equal ones, the revision of the database decides.
+ */
 static int
 position_compare(const Quorum__EtcdPosition *a, const Quorum__EtcdPosition *b)
 {
@@ -300,15 +340,20 @@ position_compare(const Quorum__EtcdPosition *a, const Quorum__EtcdPosition *b)
 		return a->term < b->term ? -1 : 1;
 	if (a->index != b->index)
 		return a->index < b->index ? -1 : 1;
-	return a->revision < b->revision ? -1 : a->revision > b->revision;
+	if (a->revision != b->revision)
+		return a->revision < b->revision ? -1 : 1;
+	return 0;
 }
 
+/* Does the open directory list this member as a voter?  False if none is open. */
 static bool
-voted_in_etcd(const Takeover *t, uint64 id)
+was_etcd_voter(uint64 id)
 {
 	ListCell   *lc;
 
-	foreach(lc, t != NULL ? t->dir->members : NIL)
+	if (worker->takeover == NULL)
+		return false;
+	foreach(lc, worker->takeover->dir->members)
 	{
 		const Etcdserverpb__Member *member = lfirst(lc);
 
@@ -323,29 +368,32 @@ voted_in_etcd(const Takeover *t, uint64 id)
  * or quorum.new_cluster()?
  */
 static bool
-is_forced(const Takeover *t)
+is_forced(const Takeover *takeover)
 {
 	return worker->npeers == 0 &&
 		(worker->meta.forced_at != 0 ||
-		 worker->meta.cluster_id != t->dir->cluster_id);
+		 worker->meta.cluster_id != takeover->dir->cluster_id);
 }
 
-/* What the voters that can be reached have told of their directories */
-typedef struct Survey
+/* How this member's directory compares with those of the connected voters */
+typedef struct Comparison
 {
-	int			heard;			/* voters of etcd, with this member */
-	Peer	   *newer;			/* has the newest, if this member has not */
-	bool		first;			/* none with an equal one has a lower id */
-} Survey;
+	int			voters;			/* of etcd that were compared, with this one */
+	Peer	   *newer;			/* has the newest; NULL if this member has */
+	bool		own_is_best;	/* it is the newest, and no member with an
+								 * equal one has a lower id */
+} Comparison;
 
-static Survey
-survey(void)
+static Comparison
+compare_directories(void)
 {
-	const Takeover *t = worker->takeover;
-	const Quorum__EtcdPosition *newest = t != NULL ? &t->position : &none;
-	Survey		result = {.first = true};
+	const Quorum__EtcdPosition *newest = &no_position;
+	Comparison	result = {.own_is_best = true};
 
-	result.heard = voted_in_etcd(t, worker->meta.member_id);
+	if (worker->takeover != NULL)
+		newest = &worker->takeover->position;
+	if (was_etcd_voter(worker->meta.member_id))
+		result.voters++;
 	for (int i = 0; i < worker->npeers; i++)
 	{
 		Peer	   *peer = &worker->peers[i];
@@ -354,7 +402,8 @@ survey(void)
 		if (peer->is_learner || peer->etcd_position.index == 0 ||
 			!peers_connected(peer))
 			continue;
-		result.heard += voted_in_etcd(t, peer->id);
+		if (was_etcd_voter(peer->id))
+			result.voters++;
 		order = position_compare(&peer->etcd_position, newest);
 		if (order > 0)
 		{
@@ -362,15 +411,11 @@ survey(void)
 			newest = &peer->etcd_position;
 		}
 		if (order > 0 || (order == 0 && peer->id < worker->meta.member_id))
-			result.first = false;
+			result.own_is_best = false;
 	}
 	return result;
 }
 
-/*
- * Clients are waiting, so the member that will load does not let an election
- * timeout pass first.
- */
 void
 takeover_tick(void)
 {
@@ -380,12 +425,13 @@ takeover_tick(void)
 		return;
 	raft_status(worker->raft, &status);
 	if (status.leader == 0 && !status.learner && founding_pending() &&
-		survey().first)
+		compare_directories().own_is_best)
 		(void) raft_campaign(worker->raft);
 }
 
 /* ---------- the load ---------- */
 
+/* Refuse the takeover, and start over into the idle phase */
 static void
 give_up(const char *why)
 {
@@ -395,7 +441,7 @@ give_up(const char *why)
 
 /* Why the store has refused a command of the load */
 static const char *
-explain(StoreError error)
+explain_refusal(StoreError error)
 {
 	switch (error)
 	{
@@ -408,85 +454,90 @@ explain(StoreError error)
 	}
 }
 
-/* Begin the load if this leader is the one to do it.  t may be NULL. */
+/*
+ * Begin the load and return true, if this leader is the one to do it.  takeover
+ * is NULL if it has no directory, and can only hand over.
+ */
 static bool
-begin_load(Takeover *t, uint64 term)
+begin_load(Takeover *takeover, uint64 term)
 {
-	Survey		others = survey();
+	Comparison	comparison = compare_directories();
 
-	if (others.newer != NULL)
+	if (comparison.newer != NULL)
 	{
 		ereport(LOG,
 				(errmsg("handing leadership over to member \"%s\"",
-						others.newer->name),
+						comparison.newer->name),
 				 errdetail("It has a newer data directory of etcd.")));
-		(void) raft_transfer(worker->raft, others.newer->id);
+		(void) raft_transfer(worker->raft, comparison.newer->id);
 		return false;
 	}
-	if (t == NULL)
+	if (takeover == NULL)
 		return false;
-	if (others.heard <= t->voters / 2 && !is_forced(t))
+	if (comparison.voters <= takeover->voters / 2 && !is_forced(takeover))
 	{
-		if (worker_may_log(&t->logged_at))
+		if (worker_may_log(&takeover->logged_at))
 			ereport(LOG,
 					(errmsg("waiting for the data directories of a majority of etcd"),
 					 errdetail("Only %d of its %d voters can be compared.",
-							   others.heard, t->voters),
+							   comparison.voters, takeover->voters),
 					 errhint("Start the others.  If they are lost, use pg_quorum.force_new_cluster.")));
 		return false;
 	}
-	if (t->dir->unloadable != NULL)
+	if (takeover->dir->unloadable != NULL)
 	{
-		give_up(t->dir->unloadable);
+		give_up(takeover->dir->unloadable);
 		return false;
 	}
-	t->term = term;
-	t->import = world_random_number();
-	t->proposed = false;
-	t->error = STORE_OK;
-	t->logged_at = clock_now();
-	etcd_dir_begin(t->dir, t->import);
+	takeover->load_term = term;
+	takeover->import_id = world_random_number();
+	takeover->all_proposed = false;
+	takeover->error = STORE_OK;
+	takeover->logged_at = clock_now();
+	etcd_dir_begin(takeover->dir, takeover->import_id);
 	ereport(LOG,
 			(errmsg("loading the data directory of etcd, with a database of " UINT64_FORMAT " bytes",
-					t->dir->size)));
+					takeover->dir->size)));
 	return true;
 }
 
 static void
-propose_next(Takeover *t)
+propose_next(Takeover *takeover)
 {
-	const char *wrong = NULL;
-	Quorum__Command *command = etcd_dir_next(t->dir, &wrong);
+	const char *problem = NULL;
+	Quorum__Command *command = etcd_dir_next(takeover->dir, &problem);
 
 	if (command == NULL)
 	{
-		give_up(wrong);
+		give_up(problem);
 		return;
 	}
 	command->import->takeover = true;
-	t->proposed = command->import->last;
+	takeover->all_proposed = command->import->last;
+
+	/* a load cannot go on without one of its commands, so begin it again */
 	if (!requests_propose(command))
-		t->term = 0;
+		takeover->load_term = 0;
 	worker_again();
-	if (clock_exceeds(t->logged_at, clock_now(), LOG_PROGRESS_MS))
+	if (clock_exceeds(takeover->logged_at, clock_now(), LOG_PROGRESS_MS))
 	{
-		t->logged_at = clock_now();
+		takeover->logged_at = clock_now();
 		ereport(LOG,
 				(errmsg("loaded " UINT64_FORMAT " changes of keys from the data directory of etcd",
-						t->dir->keys)));
+						takeover->dir->keys)));
 	}
 }
 
 static void
-finish(Takeover *t)
+finish_takeover(Takeover *takeover)
 {
 	ereport(LOG,
 			(errmsg("etcd is taken over at revision " INT64_FORMAT,
 					store_meta(worker->store)->revision)));
-	if (t->dir->lost_passwords > 0)
+	if (takeover->dir->lost_passwords > 0)
 		ereport(WARNING,
 				(errmsg("%d users were taken over without their passwords",
-						t->dir->lost_passwords),
+						takeover->dir->lost_passwords),
 				 errhint("Set them with quorum.user_change_password().")));
 	close_directory();
 }
@@ -494,39 +545,48 @@ finish(Takeover *t)
 void
 takeover_run(void)
 {
-	Takeover   *t = worker->takeover;
+	Takeover   *takeover = worker->takeover;
 	struct raft_status status;
 
-	if (likely(!awaits_etcd(store_meta(worker->store))))
+	if (likely(!awaits_takeover(store_meta(worker->store))))
 	{
-		if (t != NULL)
-			finish(t);
+		if (takeover != NULL)
+			finish_takeover(takeover);
 		return;
 	}
 
-	/* an earlier leader's load may be complete in the log */
+	/* apply the log first: an earlier leader's load may be complete in it */
 	raft_status(worker->raft, &status);
 	if (status.role != RAFT_LEADER || status.transferee != 0 ||
 		worker->applied_term != status.term)
 		return;
-	if ((t == NULL || t->term != status.term) && !begin_load(t, status.term))
+	if (takeover == NULL || takeover->load_term != status.term)
+	{
+		if (!begin_load(takeover, status.term))
+			return;
+	}
+	if (takeover->error != STORE_OK)
+	{
+		give_up(explain_refusal(takeover->error));
 		return;
-	if (t->error != STORE_OK)
-		give_up(explain(t->error));
-	else if (!t->proposed && status.last - worker->applied < LOAD_WINDOW &&
-			 !(FAULT_WANTED("hold_takeover") && t->dir->keys > 0))
-		propose_next(t);
+	}
+	if (takeover->all_proposed || status.last - worker->applied >= LOAD_WINDOW)
+		return;
+	if (FAULT_WANTED("hold_takeover") && takeover->dir->keys > 0)
+		return;
+	propose_next(takeover);
 }
 
 void
 takeover_applied(const Quorum__Command *command, StoreError error)
 {
-	Takeover   *t = worker->takeover;
+	Takeover   *takeover = worker->takeover;
 
-	if (unlikely(t != NULL) && t->error == STORE_OK && command != NULL &&
-		command->op_case == QUORUM__COMMAND__OP_IMPORT &&
-		command->import->copy == t->import)
-		t->error = error;
+	if (likely(takeover == NULL) || takeover->error != STORE_OK)
+		return;
+	if (command != NULL && command->op_case == QUORUM__COMMAND__OP_IMPORT &&
+		command->import->copy == takeover->import_id)
+		takeover->error = error;
 }
 
 const char *

@@ -17,16 +17,18 @@
 #include "member/membership/founding.h"
 #include "store/store.h"
 
-/* What keeps this instance from being the directory's member, or NULL */
+/* Sentences on why this instance cannot be the directory's member, or NULL */
 extern const char *takeover_check_members(const EtcdDir *dir);
 
 /*
- * The others are for the raft worker; the last one also outside of a turn.
+ * The other functions are for the raft worker.  All but takeover_refusal() must
+ * be called in a turn.
  */
 
 /*
- * At the start: open pg_quorum.etcd_data_dir, unless its time has passed.
- * Returns false if the takeover is refused.
+ * At the start: open pg_quorum.etcd_data_dir and set worker->takeover, unless the
+ * setting is empty or the store has its contents.  Returns false, and logs why,
+ * if the directory is needed and cannot be used.
  */
 extern bool takeover_open(void);
 
@@ -39,11 +41,23 @@ extern void takeover_plan(Founding *plan);
  */
 extern void takeover_continue_term(void);
 
+/* Note how new the directory of a peer is, as its batch says */
 extern void takeover_receive(uint64 from, const Quorum__PeerBatch *batch);
+
+/*
+ * At each tick.  Clients are waiting, so the member with the newest directory
+ * campaigns without waiting for an election timeout.
+ */
 extern void takeover_tick(void);
 
-/* On the leader: propose the next part of the contents */
+/*
+ * In each turn.  The leader proposes the next part of the contents, or hands over
+ * to a member with a newer directory.  If the load fails, it becomes idle.  Each
+ * member closes its directory when the contents are there.
+ */
 extern void takeover_run(void);
+
+/* A command, which may be NULL, was applied: note if the load has failed by it */
 extern void takeover_applied(const Quorum__Command *command, StoreError error);
 
 /* What a cluster without its contents is waiting for, palloc'd */
