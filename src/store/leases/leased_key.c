@@ -22,6 +22,7 @@
 #include "postgres.h"
 
 #include "util/bytes.h"
+#include "store/leases/admission.h"
 #include "store/leases/leased_key.h"
 
 StoreError
@@ -158,46 +159,58 @@ queue_prefix_of(ProtobufCBinaryData key, ProtobufCBinaryData *end)
 	return key;
 }
 
+/* The permits that a version takes ahead of the key with this token */
+static int64
+permits_ahead_of(const KeyVersion *other, int64 token, int64 capacity)
+{
+	ProtobufCBinaryData value = bytes_of(NULL, 0);
+
+	if (admission_uses_values(capacity))
+		value = bytes_of(other->value, other->value_len);
+	return admission_permits_ahead(capacity, token, other->create_revision,
+								   value);
+}
+
 /* Do the keys that are older than this token leave no room for one permit? */
 static bool
 must_wait(Store *store, const Quorum__LeasedDeleteRequest *request, int64 token)
 {
 	ProtobufCBinaryData end;
 	ProtobufCBinaryData prefix = queue_prefix_of(request->key, &end);
-	bool		weigh = request->capacity > 1;
-	int64		room = request->capacity;
+	int64		capacity = request->capacity;
+	bool		want_value = admission_uses_values(capacity);
+	int64		ahead = 0;
+	bool		waits = false;
 	KeyVersion	other;
 	KeyRange	range;
 	ViewScan   *scan;
 
 	if (request->leave == NULL)
 	{
-		for (size_t i = 0; i < request->n_before && room > 0; i++)
+		for (size_t i = 0; i < request->n_before && !waits; i++)
 		{
 			ProtobufCBinaryData key = bytes_concat(prefix,
 												   request->before[i].data,
 												   request->before[i].len);
 
 			if (key.len > 0 && key.len <= STORE_MAX_KEY_BYTES &&
-				find_key(store, &key, weigh, &other) &&
-				other.create_revision < token)
-				room -= weigh ?
-					store_queue_permits(other.value, other.value_len) : 1;
+				find_key(store, &key, want_value, &other))
+				ahead += permits_ahead_of(&other, token, capacity);
+			waits = admission_excess(capacity, ahead, 1) > 0;
 			pfree(key.data);
 		}
-		return room <= 0;
+		return waits;
 	}
 	key_range_set(&range, (char *) prefix.data, prefix.len, (char *) end.data,
 				  end.len);
 	scan = view_scan_begin(&store->view, &range, store->view.latest);
-	while (room > 0 && view_scan_next(scan, weigh, &other))
+	while (!waits && view_scan_next(scan, want_value, &other))
 	{
-		if (other.create_revision < token)
-			room -= weigh ?
-				store_queue_permits(other.value, other.value_len) : 1;
+		ahead += permits_ahead_of(&other, token, capacity);
+		waits = admission_excess(capacity, ahead, 1) > 0;
 	}
 	view_scan_end(scan);
-	return room <= 0;
+	return waits;
 }
 
 /* Does the request apply to its key, which has this create revision? */
