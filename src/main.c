@@ -35,8 +35,8 @@
 #include "util/progress.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
-#include "sql/poll/patience.h"
-#include "sql/poll/traffic.h"
+#include "sql/poll/interval.h"
+#include "sql/poll/leader_wait.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
@@ -62,8 +62,8 @@ shmem_request(void)
 		previous_shmem_request();
 	RequestAddinShmemSpace(member_shmem_size());
 	RequestAddinShmemSpace(notify_shmem_size());
-	RequestAddinShmemSpace(patience_shmem_size());
-	RequestAddinShmemSpace(traffic_shmem_size());
+	RequestAddinShmemSpace(leader_wait_shmem_size());
+	RequestAddinShmemSpace(poll_interval_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
 	RequestAddinShmemSpace(progress_shmem_size());
 	gate_shmem_request();
@@ -78,8 +78,8 @@ shmem_startup(void)
 	member_shmem_init();
 	damage_file_load();
 	notify_shmem_init();
-	patience_shmem_init();
-	traffic_shmem_init();
+	leader_wait_shmem_init();
+	poll_interval_shmem_init();
 	proxy_shmem_init();
 	progress_shmem_init();
 	gate_shmem_init();

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * contender.c
- *	  One call that wants a place in a queue, and waits to be admitted.
+ *	  One call that puts a key into a queue, and waits until it is admitted.
  *
  *   ENTER -> READ -> WON                    if there is room at once
  *            READ -> WAIT -> READ ...
@@ -33,7 +33,8 @@ contender_init(Contender *c, ProtobufCBinaryData prefix, int64 lease)
 	c->prefix = prefix;
 	c->key = queue_key(prefix, lease);
 	c->lease = lease;
-	c->capacity = c->permits = 1;
+	c->capacity = 1;
+	c->permits = 1;
 	c->step = CONTENDER_REFUSED;
 }
 
@@ -50,11 +51,14 @@ contender_begin(Contender *c, Relation store)
 	c->entered_at = meta->revision;
 
 	queue_scan_init(&c->scan, c->prefix, c->token, c->capacity);
+	/* for write_leased_leave_of_version_1() */
 	if (c->cluster_version < CLUSTER_VERSION_LEAVE && c->shared && c->ttl != 0)
 		c->scan.names_wanted = c->capacity + SPARE_NAMES;
 	c->step = c->token == 0 ? CONTENDER_ENTER : CONTENDER_READ;
-	c->owns = c->has_value = true;
-	c->waited = c->admitted = false;
+	c->owns = true;
+	c->has_value = true;
+	c->waited = false;
+	c->admitted = false;
 }
 
 /* ----------------------------------------------------------------
@@ -62,6 +66,7 @@ contender_begin(Contender *c, Relation store)
  * ----------------------------------------------------------------
  */
 
+/* The command that creates the key, or else finds it */
 static void
 write_enter(const Contender *c, ContenderCommand *space)
 {
@@ -79,7 +84,7 @@ write_enter(const Contender *c, ContenderCommand *space)
 		t->command.leased_put = &space->put;
 		return;
 	}
-	/* a comparison on a range holds for each key, so here only for none */
+	/* "create revision = 0" holds for a range only if the range is empty */
 	if (c->only_if_empty)
 	{
 		t->compare.key = c->prefix;
@@ -93,40 +98,80 @@ write_enter(const Contender *c, ContenderCommand *space)
 	t->txn.n_failure = 1;
 }
 
-/*
- * A leave for members that do not know QueueLeave.  It deletes a key in fewer
- * cases, and never in more.
- */
+/* Fill space->deletion and the command, without a QueueLeave so far. */
 static void
-write_leave_of_version_1(const Contender *c, ContenderCommand *space)
+write_leased_delete(const Contender *c, ContenderCommand *space)
+{
+	Quorum__Command *command = &space->outer.command;
+
+	quorum__leased_delete_request__init(&space->deletion);
+	space->deletion.key = c->key;
+	space->deletion.lease = c->ttl != 0 ? c->lease : 0;
+	space->deletion.create_revision = c->token;
+
+	/* with a capacity, the key is deleted only while it waits */
+	space->deletion.capacity = c->shared ? c->capacity : 0;
+	quorum__command__init(command);
+	command->op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
+	command->leased_delete = &space->deletion;
+}
+
+static void
+write_queue_leave(const Contender *c, ContenderCommand *space)
+{
+	write_leased_delete(c, space);
+	quorum__queue_leave__init(&space->leave);
+	space->leave.created_after = c->entered_at;
+	/* calls with a ttl find a key by reading, which the log does not show */
+	space->leave.unless_found = c->token != 0 && c->ttl == 0;
+	space->deletion.leave = &space->leave;
+}
+
+/*
+ * Members of cluster version 1 do not know QueueLeave.  The next two commands
+ * delete a key in fewer cases than that does, and never in more.
+ */
+
+/* For a key with a lease of its own.  Only the named keys count as ahead. */
+static void
+write_leased_leave_of_version_1(const Contender *c, ContenderCommand *space)
+{
+	const List *names = c->scan.seen.names;
+	int			nnames = list_length(names);
+
+	write_leased_delete(c, space);
+	space->deletion.n_before = nnames;
+	space->deletion.before = palloc(nnames * sizeof(ProtobufCBinaryData));
+	for (int i = 0; i < nnames; i++)
+		space->deletion.before[i] = *(ProtobufCBinaryData *) list_nth(names, i);
+}
+
+/* For a key with a client's lease */
+static void
+write_txn_leave_of_version_1(const Contender *c, ContenderCommand *space)
 {
 	KeyTxn	   *outer = &space->outer;
 	KeyTxn	   *deletion = c->shared ? &space->inner : outer;
-	const List *names = c->scan.seen.names;
+	int64		created_after = c->token != 0 ? c->token - 1 : c->entered_at;
 
-	if (c->ttl != 0)
+	if (c->token != 0)
+		key_txn_delete(deletion, c->key, c->token);
+	else
 	{
-		/* a transaction can neither count keys nor revoke a lease */
-		space->deletion.leave = NULL;
-		space->deletion.n_before = list_length(names);
-		space->deletion.before = palloc(list_length(names) *
-										sizeof(ProtobufCBinaryData));
-		for (int i = 0; i < list_length(names); i++)
-			space->deletion.before[i] =
-				*(ProtobufCBinaryData *) list_nth(names, i);
-		return;
-	}
-	key_txn_delete(deletion, c->key, c->token != 0 ? c->token : c->entered_at);
-	if (c->token == 0)
+		key_txn_delete(deletion, c->key, created_after);
 		deletion->compare.result =
 			ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER;
+	}
 	if (!c->shared)
 		return;
 
-	/* unless all keys of the queue are as new as the own one can be */
+	/*
+	 * A shared key must stay if it is the first.  So the outer transaction
+	 * asks whether all keys of the queue are as new as it, and deletes on
+	 * failure.
+	 */
 	Assert(c->capacity == 1);
-	key_txn_delete(outer, c->prefix,
-				   c->token != 0 ? c->token - 1 : c->entered_at);
+	key_txn_delete(outer, c->prefix, created_after);
 	outer->compare.range_end = c->scan.request.range_end;
 	outer->compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER;
 	outer->failure.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
@@ -135,29 +180,22 @@ write_leave_of_version_1(const Contender *c, ContenderCommand *space)
 	outer->txn.n_failure = 1;
 }
 
+/* The command that deletes the key, unless that would take a lock from others */
 static void
 write_leave(const Contender *c, ContenderCommand *space)
 {
-	Quorum__Command *command = &space->outer.command;
+	if (c->cluster_version >= CLUSTER_VERSION_LEAVE)
+		write_queue_leave(c, space);
+	else if (c->ttl != 0)
+		write_leased_leave_of_version_1(c, space);
+	else
+		write_txn_leave_of_version_1(c, space);
 
-	quorum__queue_leave__init(&space->leave);
-	space->leave.created_after = c->entered_at;
-	/* calls with a ttl find a key by reading, which the log does not show */
-	space->leave.unless_found = c->token != 0 && c->ttl == 0;
-	quorum__leased_delete_request__init(&space->deletion);
-	space->deletion.key = c->key;
-	space->deletion.lease = c->ttl != 0 ? c->lease : 0;
-	space->deletion.create_revision = c->token;
-	space->deletion.capacity = c->shared ? c->capacity : 0;
-	space->deletion.leave = &space->leave;
-	quorum__command__init(command);
-	command->op_case = QUORUM__COMMAND__OP_LEASED_DELETE;
-	command->leased_delete = &space->deletion;
-	if (c->cluster_version < CLUSTER_VERSION_LEAVE)
-		write_leave_of_version_1(c, space);
-
-	/* its own key goes whatever the caller may do by now; another's does not */
-	command->internal = !c->shared || c->token != 0;
+	/*
+	 * An internal command needs no permission.  A call may always take back
+	 * its own key, but not one that may be another call's.
+	 */
+	space->outer.command.internal = !c->shared || c->token != 0;
 }
 
 Quorum__Command *
@@ -173,44 +211,61 @@ contender_command(const Contender *c, ContenderCommand *space)
 	return &space->outer.command;
 }
 
+/* The command of CONTENDER_ENTER was applied without an error. */
 static void
-take_place(Contender *c, const Quorum__Result *result)
+enter_applied(Contender *c, const Quorum__Result *result)
 {
-	c->owns = c->ttl != 0 || result->txn->succeeded;
-	c->has_value = c->owns || !c->sets_value;
-	if (c->owns)
+	bool		created = c->ttl != 0 || result->txn->succeeded;
+
+	if (created)
 		c->token = result->revision;
-	else if (result->txn->responses[0]->response_range->n_kvs > 0)
-		c->token =
-			result->txn->responses[0]->response_range->kvs[0]->create_revision;
+	else
+	{
+		const Etcdserverpb__RangeResponse *found =
+			result->txn->responses[0]->response_range;
+
+		/* with only_if_empty, another key can be what failed the comparison */
+		if (found->n_kvs > 0)
+			c->token = found->kvs[0]->create_revision;
+	}
+	c->owns = created;
+	c->has_value = created || !c->sets_value;
 	c->scan.token = c->token;
 	c->entered_at = result->revision;
+
 	if (c->token == 0)
 		c->step = CONTENDER_REFUSED;
+	else if (created && c->only_if_empty)
+		c->step = CONTENDER_WON;
 	else
-		c->step = c->owns && c->only_if_empty ? CONTENDER_WON : CONTENDER_READ;
+		c->step = CONTENDER_READ;
 }
 
 StoreError
 contender_executed(Contender *c, const Quorum__Result *result)
 {
 	StoreError	error = result != NULL ? result->error : STORE_OK;
-	bool		done = result != NULL && error == STORE_OK;
+	bool		applied = result != NULL && error == STORE_OK;
 
 	Assert(c->step <= CONTENDER_LEAVE);
 	if (c->step == CONTENDER_LEAVE)
 	{
-		/* another call may have been told by now that the key is admitted */
-		c->step = error == STORE_CONDITION_FAILED && c->token != 0 ?
-			CONTENDER_READ : CONTENDER_LEFT;
+		/* a key is spared if another call may have been told that it holds */
+		bool		spared = error == STORE_CONDITION_FAILED && c->token != 0;
+
+		c->step = spared ? CONTENDER_READ : CONTENDER_LEFT;
 		return STORE_OK;
 	}
-	if (c->step == CONTENDER_ENTER && done)
-		take_place(c, result);
-	else if (c->step == CONTENDER_ENTER)
+
+	if (c->step == CONTENDER_SET_VALUE)
+	{
+		if (applied)
+			c->step = result->txn->succeeded ? CONTENDER_READ : CONTENDER_LOST;
+	}
+	else if (applied)
+		enter_applied(c, result);
+	else
 		c->step = CONTENDER_REFUSED;
-	else if (done)
-		c->step = result->txn->succeeded ? CONTENDER_READ : CONTENDER_LOST;
 	return error == STORE_CONDITION_FAILED ? STORE_OK : error;
 }
 
@@ -248,28 +303,20 @@ read_own_key(Contender *c, Relation store)
 	return STORE_OK;
 }
 
-StoreError
-contender_read(Contender *c, Relation store, const StoreCaller *caller,
-			   int usec)
+/* Read a slice of the queue, and decide if that is enough. */
+static StoreError
+read_queue(Contender *c, Relation store, const StoreCaller *caller, int usec)
 {
-	const QueueSight *seen = &c->scan.seen;
-	StoreError	error;
+	const QueueSummary *seen = &c->scan.seen;
+	StoreError	error = queue_scan_slice(&c->scan, store, caller, usec);
 
-	Assert(c->step == CONTENDER_READ && c->token != 0);
-	/* no key can come before an admitted one, so only its own key matters */
-	if (c->admitted || !c->has_value)
-	{
-		error = read_own_key(c, store);
-		if (error == STORE_OK && c->admitted && c->step == CONTENDER_READ)
-			c->step = CONTENDER_WON;
-		return error;
-	}
-	error = queue_scan_slice(&c->scan, store, caller, usec);
-	c->departures = queue_must_go(&c->scan, c->permits);
-	if (error != STORE_OK || (!seen->done && c->departures == 0))
+	c->departures = queue_deletions_needed(&c->scan, c->permits);
+	if (error != STORE_OK)
 		return error;
 
-	/* the rest of a long queue cannot make room */
+	/* with room so far, the rest matters; without, it cannot make room */
+	if (!seen->done && c->departures == 0)
+		return STORE_OK;
 	queue_scan_stop(&c->scan);
 	c->revision = seen->revision;
 	if (!seen->done)
@@ -281,14 +328,33 @@ contender_read(Contender *c, Relation store, const StoreCaller *caller,
 
 	c->admitted = c->departures == 0;
 	Assert(!c->admitted || (seen->done && seen->revision >= c->token));
-	if (c->admitted)
-		c->step = c->waited ? CONTENDER_BARRIER : CONTENDER_WON;
-	else
+	if (!c->admitted)
 	{
 		c->waited = true;
 		c->step = CONTENDER_WAIT;
 	}
+	else if (c->waited)
+		c->step = CONTENDER_BARRIER;
+	else
+		c->step = CONTENDER_WON;
 	return STORE_OK;
+}
+
+StoreError
+contender_read(Contender *c, Relation store, const StoreCaller *caller,
+			   int usec)
+{
+	StoreError	error;
+
+	Assert(c->step == CONTENDER_READ && c->token != 0);
+	if (c->has_value && !c->admitted)
+		return read_queue(c, store, caller, usec);
+
+	/* no key can get ahead of an admitted one, so only its own key matters */
+	error = read_own_key(c, store);
+	if (error == STORE_OK && c->admitted && c->step == CONTENDER_READ)
+		c->step = CONTENDER_WON;
+	return error;
 }
 
 void
@@ -299,7 +365,7 @@ contender_resume(Contender *c)
 }
 
 void
-contender_hand_over(Contender *c)
+contender_acknowledge(Contender *c)
 {
 	Assert(c->step == CONTENDER_WON);
 	c->step = CONTENDER_HELD;

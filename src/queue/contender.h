@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * contender.h
- *	  One call that wants a place in a queue, and waits to be admitted.
+ *	  One call that puts a key into a queue, and waits until it is admitted.
  *
  * A contender sends nothing, never waits, and has no clock.  Its driver looks
  * at "step", does what that says, and tells the contender the outcome.
@@ -20,6 +20,7 @@
 #include "queue/key_txn.h"
 #include "queue/scan.h"
 
+/* The order matters: first the steps with a command, last those that end. */
 typedef enum ContenderStep
 {
 	/* Execute contender_command(), then call contender_executed(). */
@@ -41,11 +42,11 @@ typedef enum ContenderStep
 	/* Pass a read barrier, then call contender_resume(). */
 	CONTENDER_BARRIER,
 
-	/* Tell the client, and call contender_hand_over(). */
+	/* Tell the client, and call contender_acknowledge(). */
 	CONTENDER_WON,
 
 	/* The contender has ended: */
-	CONTENDER_HELD,				/* the place is its client's */
+	CONTENDER_HELD,				/* its client holds the lock */
 	CONTENDER_LOST,				/* somebody has deleted its key */
 	CONTENDER_REFUSED,			/* it has not entered */
 	CONTENDER_LEFT				/* it has given up */
@@ -78,7 +79,7 @@ typedef struct Contender
 	bool		shared;			/* other calls can use the same key */
 	bool		only_if_empty;	/* do not enter behind other keys */
 	bool		sets_value;		/* also that of a key that exists */
-	/* create revision of the key; if set at first, that place is taken over */
+	/* create revision of the key; if set at first, that key is taken over */
 	int64		token;
 
 	/* The driver's own: with a ttl, when it has last sent a renewal */
@@ -97,12 +98,15 @@ typedef struct Contender
 } Contender;
 
 /*
+ * Set up a contender for the key of this lease in the queue with this prefix.
  * The prefix and the value must stay valid.  The contender allocates in the
- * memory context that is current in these two functions, and frees nothing at
- * its end.  One that has ended can begin again.
+ * memory context that is current here and in contender_begin(), and frees
+ * nothing at its end.
  */
 extern void contender_init(Contender *c, ProtobufCBinaryData prefix,
 						   int64 lease);
+
+/* Go to the first step.  A contender that has ended can begin again. */
 extern void contender_begin(Contender *c, Relation store);
 
 /*
@@ -121,19 +125,23 @@ extern StoreError contender_executed(Contender *c,
 
 /*
  * Read this member's state, for about usec microseconds.  The step may stay
- * the same.  Errors are as above.
+ * the same.  Returns an error as contender_executed() does.
  */
 extern StoreError contender_read(Contender *c, Relation store,
 								 const StoreCaller *caller, int usec);
+
+/* The wait or the read barrier is over: go on with CONTENDER_READ. */
 extern void contender_resume(Contender *c);
-extern void contender_hand_over(Contender *c);
+
+/* The client was told that it has won, so the key is no longer given up. */
+extern void contender_acknowledge(Contender *c);
 
 /*
  * Stop contending, at any step.  At CONTENDER_ENTER, the outcome of the command
  * counts as unknown.  Returns whether the step is CONTENDER_LEAVE now.  That
  * command must not get into the log before the one that enters.
  *
- * After it, the contender goes on with CONTENDER_READ if its place was spared.
+ * After it, the contender goes on with CONTENDER_READ if its key was spared.
  * A driver that has no client any more need not follow it there.
  */
 extern bool contender_give_up(Contender *c);

@@ -14,6 +14,7 @@
 
 #include "queue/key_txn.h"
 
+/* A transaction with the comparison, and one empty operation on success */
 static void
 init_txn(KeyTxn *t, ProtobufCBinaryData key, int64 token)
 {
@@ -31,7 +32,8 @@ init_txn(KeyTxn *t, ProtobufCBinaryData key, int64 token)
 	t->compares[0] = &t->compare;
 	t->ops[0] = &t->success;
 	t->ops[1] = &t->failure;
-	t->txn.n_compare = t->txn.n_success = 1;
+	t->txn.n_compare = 1;
+	t->txn.n_success = 1;
 	t->txn.compare = t->compares;
 	t->txn.success = &t->ops[0];
 	t->txn.failure = &t->ops[1];
@@ -61,4 +63,18 @@ key_txn_delete(KeyTxn *t, ProtobufCBinaryData key, int64 token)
 	t->success.request_case =
 		ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
 	t->success.request_delete_range = &t->deletion;
+}
+
+void
+key_txn_nest(KeyTxn *t, ProtobufCBinaryData key, int64 token, KeyTxn *first,
+			 KeyTxn *second)
+{
+	init_txn(t, key, token);
+
+	/* both elements of ops serve as operations on success */
+	t->txn.n_success = 2;
+	t->ops[0]->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+	t->ops[0]->request_txn = &first->txn;
+	t->ops[1]->request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+	t->ops[1]->request_txn = &second->txn;
 }

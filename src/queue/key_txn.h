@@ -26,15 +26,28 @@ typedef struct KeyTxn
 	Etcdserverpb__Compare compare;
 	Etcdserverpb__Compare *compares[1];
 	Etcdserverpb__RequestOp success;
-	Etcdserverpb__RequestOp failure;	/* not used until n_failure is set */
-	Etcdserverpb__RequestOp *ops[2];
+
+	/* Not used until txn.n_failure is set, or by key_txn_nest() */
+	Etcdserverpb__RequestOp failure;
+	Etcdserverpb__RequestOp *ops[2];	/* success, failure */
 	Etcdserverpb__PutRequest put;
 	Etcdserverpb__DeleteRangeRequest deletion;
 } KeyTxn;
 
-/* Put or delete the key if it has this create revision; 0: if it is missing */
+/*
+ * Each of these fills *t with a transaction that acts only if the key has the
+ * create revision "token", or with 0 if the key is missing.
+ */
+
+/* Put the key. */
 extern void key_txn_put(KeyTxn *t, ProtobufCBinaryData key, int64 token,
 						ProtobufCBinaryData value, int64 lease);
+
+/* Delete the key. */
 extern void key_txn_delete(KeyTxn *t, ProtobufCBinaryData key, int64 token);
+
+/* Execute two other transactions, which must stay valid. */
+extern void key_txn_nest(KeyTxn *t, ProtobufCBinaryData key, int64 token,
+						 KeyTxn *first, KeyTxn *second);
 
 #endif							/* PGQ_QUEUE_KEY_TXN_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * scan.c
- *	  Reading a queue: what is before a place in it.
+ *	  Reading a queue once, to learn what is ahead of one key.
  *
  * The store has no index by create revision, so a scan visits all keys of the
  * queue.  It keeps only sums and a few keys, however long the queue is.
@@ -16,123 +16,125 @@
 #include "postgres.h"
 
 #include "queue/scan.h"
-
-ProtobufCBinaryData
-queue_end(ProtobufCBinaryData prefix)
-{
-	uint32		len;
-	char	   *end = store_prefix_end((char *) prefix.data, prefix.len, &len);
-
-	return bytes_of(end, len);
-}
-
-ProtobufCBinaryData
-queue_key(ProtobufCBinaryData prefix, int64 lease)
-{
-	char		digits[32];
-	int			n = snprintf(digits, sizeof(digits), "%llx",
-							 (unsigned long long) lease);
-
-	return bytes_concat(prefix, digits, n);
-}
+#include "store/leases/admission.h"
 
 void
 queue_scan_init(QueueScan *scan, ProtobufCBinaryData prefix, int64 token,
 				int64 capacity)
 {
 	Assert(prefix.len > 0 && prefix.data[prefix.len - 1] == '/');
+	Assert(capacity >= 1);
 	memset(scan, 0, sizeof(QueueScan));
 	scan->context = CurrentMemoryContext;
 	etcdserverpb__range_request__init(&scan->request);
 	scan->request.key = prefix;
 	scan->request.range_end = queue_end(prefix);
-	scan->request.keys_only = capacity == 1;
+	scan->request.keys_only = !admission_uses_values(capacity);
 	scan->token = token;
 	scan->capacity = capacity;
 }
 
 static void
-forget_key(ProtobufCBinaryData *key)
+free_bytes(ProtobufCBinaryData *bytes)
 {
-	if (key->data != NULL)
-		pfree(key->data);
-	*key = bytes_of(NULL, 0);
+	if (bytes->data != NULL)
+		pfree(bytes->data);
+	*bytes = bytes_of(NULL, 0);
 }
 
+/* Replace a field of the summary with a copy of these bytes. */
 static void
-keep_key(QueueScan *scan, ProtobufCBinaryData *place, ProtobufCBinaryData key)
+save_bytes(QueueScan *scan, ProtobufCBinaryData *field,
+		   ProtobufCBinaryData bytes)
 {
-	forget_key(place);
-	*place = bytes_copy_in(scan->context, key);
+	free_bytes(field);
+	*field = bytes_copy_in(scan->context, bytes);
 }
 
+/* Append a key to the summary's names, without the queue's prefix. */
 static void
-keep_name(QueueScan *scan, ProtobufCBinaryData key)
+save_name(QueueScan *scan, ProtobufCBinaryData key)
 {
 	MemoryContext old = MemoryContextSwitchTo(scan->context);
-	size_t		len = key.len - scan->request.key.len;
+	size_t		prefix_len = scan->request.key.len;
+	size_t		len = key.len - prefix_len;
+
+	/* one allocation, so that list_free_deep() frees the bytes too */
 	ProtobufCBinaryData *name = palloc(sizeof(*name) + len);
 
-	*name = bytes_of(memcpy(name + 1, key.data + key.len - len, len), len);
+	memcpy(name + 1, key.data + prefix_len, len);
+	*name = bytes_of(name + 1, len);
 	scan->seen.names = lappend(scan->seen.names, name);
 	MemoryContextSwitchTo(old);
 }
 
-/* StoreKvVisit */
-static bool
-see_key(const Mvccpb__KeyValue *kv, void *arg)
+static void
+add_own_key(QueueScan *scan, const Mvccpb__KeyValue *kv)
 {
-	QueueScan  *scan = arg;
-	QueueSight *seen = &scan->seen;
-	int64		permits = scan->capacity == 1 ? 1 :
-		store_queue_permits((char *) kv->value.data, kv->value.len);
+	QueueSummary *seen = &scan->seen;
 
-	if (kv->create_revision == scan->token && !seen->present)
-	{
-		seen->present = true;
-		if (scan->own_wanted)
-		{
-			seen->own.lease = kv->lease;
-			keep_key(scan, &seen->own.key, kv->key);
-			keep_key(scan, &seen->own.value, kv->value);
-		}
-	}
-	if (kv->create_revision >= scan->token)
-		return true;
+	seen->present = true;
+	if (!scan->own_wanted)
+		return;
+	seen->own.lease = kv->lease;
+	save_bytes(scan, &seen->own.key, kv->key);
+	save_bytes(scan, &seen->own.value, kv->value);
+}
+
+static void
+add_older_key(QueueScan *scan, const Mvccpb__KeyValue *kv, int64 permits)
+{
+	QueueSummary *seen = &scan->seen;
+	QueueKeyKind kind = queue_key_kind(kv);
+
 	seen->permits += permits;
 	seen->most_permits = Max(seen->most_permits, permits);
 	if (seen->first_token == 0 || kv->create_revision < seen->first_token)
 	{
 		seen->first_token = kv->create_revision;
-		keep_key(scan, &seen->first, kv->key);
+		save_bytes(scan, &seen->first, kv->key);
 	}
 	if (kv->create_revision > seen->last_token)
 	{
 		seen->last_token = kv->create_revision;
-		keep_key(scan, &seen->last, kv->key);
+		save_bytes(scan, &seen->last, kv->key);
 	}
-	if (kv->lease == 0 && seen->unleased.len == 0)
-		keep_key(scan, &seen->unleased, kv->key);
-	/* like a key of acquire() it has a lease of its own, but another name */
-	if (kv->lease < 0 && seen->marker.len == 0 &&
-		!store_queue_key_is_of(kv->key, kv->lease))
-		keep_key(scan, &seen->marker, kv->key);
+	if (kind == QUEUE_KEY_UNLEASED && seen->foreign.unleased.len == 0)
+		save_bytes(scan, &seen->foreign.unleased, kv->key);
+	if (kind == QUEUE_KEY_MARKER && seen->foreign.marker.len == 0)
+		save_bytes(scan, &seen->foreign.marker, kv->key);
 	if (list_length(seen->names) < scan->names_wanted)
-		keep_name(scan, kv->key);
+		save_name(scan, kv->key);
+}
+
+/* StoreKvVisit: add a key to the summary */
+static bool
+visit_key(const Mvccpb__KeyValue *kv, void *arg)
+{
+	QueueScan  *scan = arg;
+	int64		permits_ahead = admission_permits_ahead(scan->capacity,
+														scan->token,
+														kv->create_revision,
+														kv->value);
+
+	if (permits_ahead > 0)
+		add_older_key(scan, kv, permits_ahead);
+	else if (kv->create_revision == scan->token && !scan->seen.present)
+		add_own_key(scan, kv);
 	return true;
 }
 
 static void
-forget_sight(QueueSight *seen)
+reset_summary(QueueSummary *seen)
 {
-	forget_key(&seen->own.key);
-	forget_key(&seen->own.value);
-	forget_key(&seen->first);
-	forget_key(&seen->last);
-	forget_key(&seen->unleased);
-	forget_key(&seen->marker);
+	free_bytes(&seen->own.key);
+	free_bytes(&seen->own.value);
+	free_bytes(&seen->first);
+	free_bytes(&seen->last);
+	free_bytes(&seen->foreign.unleased);
+	free_bytes(&seen->foreign.marker);
 	list_free_deep(seen->names);
-	memset(seen, 0, sizeof(QueueSight));
+	memset(seen, 0, sizeof(QueueSummary));
 }
 
 StoreError
@@ -146,19 +148,21 @@ queue_scan_slice(QueueScan *scan, Relation store, const StoreCaller *caller,
 	{
 		MemoryContext old = MemoryContextSwitchTo(scan->context);
 
-		forget_sight(&scan->seen);
+		reset_summary(&scan->seen);
 		scan->read = store_range_begin(caller, &scan->request, false, false);
 		MemoryContextSwitchTo(old);
 	}
-	error = store_range_slice(scan->read, store, usec, see_key, scan, &state);
+	error = store_range_slice(scan->read, store, usec, visit_key, scan, &state);
 	scan->seen.revision = store_range_info(scan->read)->revision;
 	scan->seen.done = error == STORE_OK && state == STORE_RANGE_DONE;
 	if (error != STORE_OK || scan->seen.done)
 		queue_scan_stop(scan);
-	if (error != STORE_COMPACTED)
-		return error;
-	forget_sight(&scan->seen);
-	return STORE_OK;
+	if (error == STORE_COMPACTED)
+	{
+		reset_summary(&scan->seen);
+		return STORE_OK;
+	}
+	return error;
 }
 
 void
@@ -173,7 +177,7 @@ StoreError
 queue_scan_first(QueueScan *scan, Relation store, const StoreCaller *caller,
 				 int usec, Mvccpb__KeyValue **first)
 {
-	QueueSight *seen = &scan->seen;
+	QueueSummary *seen = &scan->seen;
 	StoreError	error = queue_scan_slice(scan, store, caller, usec);
 	StoreRangeInfo info;
 
@@ -181,24 +185,28 @@ queue_scan_first(QueueScan *scan, Relation store, const StoreCaller *caller,
 	if (seen->done && seen->first.len > 0)
 		error = store_get(store, caller, (char *) seen->first.data,
 						  seen->first.len, seen->revision, first, &info);
-	if (error != STORE_COMPACTED)
-		return error;
-	seen->done = false;
-	return STORE_OK;
+	if (error == STORE_COMPACTED)
+	{
+		seen->done = false;
+		return STORE_OK;
+	}
+	return error;
 }
 
 uint32
-queue_must_go(const QueueScan *scan, int64 permits)
+queue_deletions_needed(const QueueScan *scan, int64 permits)
 {
-	const QueueSight *seen = &scan->seen;
-	int64		excess = seen->permits + permits - scan->capacity;
+	const QueueSummary *seen = &scan->seen;
+	int64		excess = admission_excess(scan->capacity, seen->permits,
+										  permits);
+	int64		deletions;
 
 	if (excess <= 0)
 		return 0;
 	/* assert_token() can name a capacity below the permits of the key itself */
 	if (seen->permits == 0)
 		return PG_INT32_MAX;
-	/* one key that goes frees at most most_permits */
-	return (uint32) Min((excess + seen->most_permits - 1) / seen->most_permits,
-						PG_INT32_MAX);
+	/* one deletion frees at most most_permits */
+	deletions = (excess + seen->most_permits - 1) / seen->most_permits;
+	return (uint32) Min(deletions, PG_INT32_MAX);
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * scan.h
- *	  Reading a queue: what is before a place in it.
+ *	  Reading a queue once, to learn what is ahead of one key.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -15,53 +15,44 @@
 
 #include "nodes/pg_list.h"
 
+#include "queue/keys.h"
 #include "store/read/range.h"
-#include "util/bytes.h"
-
-/* The token of a place behind all keys */
-#define QUEUE_END				PG_INT64_MAX
 
 /* A slice of so many microseconds reads everything */
 #define QUEUE_WHOLE				PG_INT32_MAX
 
 /* What a scan has found so far.  A key is empty if there is no such key. */
-typedef struct QueueSight
+typedef struct QueueSummary
 {
 	int64		revision;		/* of the store that was read */
 	bool		done;			/* all keys were seen */
-	bool		present;		/* one of them has the token */
-	Mvccpb__KeyValue own;		/* its key, lease and value, if wanted */
+	bool		present;		/* one of them has the scan's token */
+	Mvccpb__KeyValue own;		/* its key, lease and value, if own_wanted */
 
 	/* The rest is about the keys that are older than the token. */
-	int64		permits;
+	int64		permits;		/* their sum */
 	int64		most_permits;	/* of a single key */
-	int64		first_token;
-	int64		last_token;
 	ProtobufCBinaryData first;	/* the oldest key */
-	ProtobufCBinaryData last;	/* the newest one */
-	ProtobufCBinaryData unleased;	/* one without a lease */
-	ProtobufCBinaryData marker; /* one of once() or confirm() */
+	int64		first_token;
+	ProtobufCBinaryData last;	/* the newest key */
+	int64		last_token;
+	QueueForeignKeys foreign;
 	List	   *names;			/* see QueueScan.names_wanted */
-} QueueSight;
+} QueueSummary;
 
 typedef struct QueueScan
 {
-	MemoryContext context;		/* of the read and the keys */
+	MemoryContext context;		/* of the read and the summary's keys */
 	Etcdserverpb__RangeRequest request;
-	int64		token;
-	int64		capacity;		/* 1: each key counts as one permit */
-	/* so many keys are listed, as ProtobufCBinaryData without the prefix */
+	int64		token;			/* create revision of the key, or QUEUE_END */
+	int64		capacity;
+
+	/* List so many older keys, as ProtobufCBinaryData without the prefix */
 	int64		names_wanted;
-	bool		own_wanted;
+	bool		own_wanted;		/* copy the key that has the token */
 	StoreRangeRead *read;		/* NULL: the next slice begins anew */
-	QueueSight	seen;
+	QueueSummary seen;
 } QueueScan;
-
-/* The end of the range with this prefix; palloc'd */
-extern ProtobufCBinaryData queue_end(ProtobufCBinaryData prefix);
-
-/* The key of a lease in the queue with this prefix; palloc'd */
-extern ProtobufCBinaryData queue_key(ProtobufCBinaryData prefix, int64 lease);
 
 /*
  * Prepare to read the queue with this prefix, which must stay valid.  The scan
@@ -71,25 +62,28 @@ extern void queue_scan_init(QueueScan *scan, ProtobufCBinaryData prefix,
 							int64 token, int64 capacity);
 
 /*
- * Read on for about usec microseconds.  A scan that was done or stopped, or
- * that a compaction has overtaken, begins anew at the latest revision.
+ * Read on for about usec microseconds, and add to scan->seen.  A scan that was
+ * done or stopped, or that a compaction has overtaken, begins anew at the
+ * latest revision.  Returns the store's refusal, or STORE_OK.
  */
 extern StoreError queue_scan_slice(QueueScan *scan, Relation store,
 								   const StoreCaller *caller, int usec);
+
+/* End the read that is in progress, if any.  scan->seen stays valid. */
 extern void queue_scan_stop(QueueScan *scan);
 
 /*
- * The same, and if the scan is done, *first is the oldest key with its value,
- * in the current memory context.  It is NULL if the queue is empty.
+ * Like queue_scan_slice().  If the scan is done then, *first is the oldest key
+ * with its value, in the current memory context, or NULL for an empty queue.
  */
 extern StoreError queue_scan_first(QueueScan *scan, Relation store,
 								   const StoreCaller *caller, int usec,
 								   Mvccpb__KeyValue **first);
 
 /*
- * How many of the keys that were seen must at least go before a place that
- * wants so many permits is admitted.  0: there is room for it.
+ * How many of the keys seen so far must at least be deleted before the scan's
+ * key is admitted, if it wants so many permits.  0: they leave room for it.
  */
-extern uint32 queue_must_go(const QueueScan *scan, int64 permits);
+extern uint32 queue_deletions_needed(const QueueScan *scan, int64 permits);
 
 #endif							/* PGQ_QUEUE_SCAN_H */

@@ -233,7 +233,7 @@ contend(const Queue *queue, Contender *c)
 				break;
 			case CONTENDER_WON:
 				check_won(queue, c, known);
-				contender_hand_over(c);
+				contender_acknowledge(c);
 				break;
 			default:
 				goes_on = execute(queue, c);

@@ -88,7 +88,7 @@ read_store(Driver *driver)
 	sql_end_read(store);
 	sql_check(error, &(StoreRangeInfo) {0});
 	if (place->step != CONTENDER_LOST)
-		queue_require_leases(&place->scan.seen, driver->what);
+		queue_require_leases(&place->scan.seen.foreign, driver->what);
 }
 
 /* Milliseconds until the deadline */
@@ -181,7 +181,7 @@ drive(Driver *driver)
 				contender_resume(place);
 				break;
 			case CONTENDER_WON:
-				contender_hand_over(place);
+				contender_acknowledge(place);
 				break;
 			default:
 				return place->step;

@@ -137,7 +137,7 @@ PROXY_FUNCTION(static, check_token)
 	if (capacity != 0)
 		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
 	scan.capacity = Max(capacity, 1);
-	if (queue_must_go(&scan, permits) > 0)
+	if (queue_deletions_needed(&scan, permits) > 0)
 	{
 		if (capacity == 0)
 			report_not_first(token);

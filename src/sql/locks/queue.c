@@ -94,22 +94,22 @@ queue_key_for_message(ProtobufCBinaryData key)
  * for ever.  A key of once() or confirm() is no lock either, and can last days.
  */
 void
-queue_require_leases(const QueueSight *seen, const char *what)
+queue_require_leases(const QueueForeignKeys *foreign, const char *what)
 {
-	if (seen->unleased.len > 0)
+	if (foreign->unleased.len > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("lock_blocked"),
 				 errmsg("%s is blocked by the key \"%s\", which has no lease",
-						what, queue_key_for_message(seen->unleased)),
+						what, queue_key_for_message(foreign->unleased)),
 				 errdetail("Every key below the name has a place in the queue.  A key without a lease keeps it until the key is deleted."),
 				 errhint("Use a name that has no other keys below it.")));
-	if (seen->marker.len > 0)
+	if (foreign->marker.len > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("lock_blocked"),
 				 errmsg("%s is blocked by the key \"%s\", which belongs to once() or confirm()",
-						what, queue_key_for_message(seen->marker)),
+						what, queue_key_for_message(foreign->marker)),
 				 errdetail("Every key below the name has a place in the queue."),
 				 errhint("Use a name that has no other keys below it.")));
 }
@@ -217,7 +217,7 @@ queue_is_first(ProtobufCBinaryData prefix, int64 token)
 
 	queue_scan_init(&scan, prefix, token, 1);
 	read_queue(&scan, true, NULL);
-	return scan.seen.present && queue_must_go(&scan, 1) == 0;
+	return scan.seen.present && queue_deletions_needed(&scan, 1) == 0;
 }
 
 bool
@@ -227,6 +227,6 @@ queue_has_room(ProtobufCBinaryData prefix, int64 capacity)
 
 	queue_scan_init(&scan, prefix, QUEUE_END, capacity);
 	read_queue(&scan, true, NULL);
-	queue_require_leases(&scan.seen, "lock");
-	return queue_must_go(&scan, 1) == 0;
+	queue_require_leases(&scan.seen.foreign, "lock");
+	return queue_deletions_needed(&scan, 1) == 0;
 }

@@ -72,7 +72,8 @@ extern bool queue_has_room(ProtobufCBinaryData prefix, int64 capacity);
  * below, "what" is a name for messages, such as "lock"; wait_lock() is its
  * procedure.
  */
-extern void queue_require_leases(const QueueSight *seen, const char *what);
+extern void queue_require_leases(const QueueForeignKeys *foreign,
+								 const char *what);
 
 /* A key for a message: as text if it is valid text, otherwise as bytea */
 extern char *queue_key_for_message(ProtobufCBinaryData key);

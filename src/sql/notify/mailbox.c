@@ -167,16 +167,16 @@ mailbox_open(const WatchCursor *cursor)
 }
 
 void
-mailbox_subscribe(const void *subscription, Size len, char *annex)
+mailbox_subscribe(const void *subscription, Size len, char *overflow)
 {
 	Mailbox    *box = my_mailbox();
 
-	Assert(annex != NULL || len <= MAILBOX_SUBSCRIPTION_BYTES);
+	Assert(overflow != NULL || len <= MAILBOX_SUBSCRIPTION_BYTES);
 	LWLockAcquire(&box->lock, LW_EXCLUSIVE);
-	box->subscription = annex != NULL ? annex : box->bytes;
+	box->subscription = overflow != NULL ? overflow : box->bytes;
 	box->subscription_len = len;
 	memcpy(box->subscription, subscription, len);
-	open_and_unlock(box, annex != NULL ? 0 : len);
+	open_and_unlock(box, overflow != NULL ? 0 : len);
 }
 
 bool

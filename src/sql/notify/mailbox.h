@@ -41,11 +41,11 @@ extern void mailbox_close(void);
 extern bool mailbox_is_open(void);
 
 /*
- * Opens the mailbox with a subscription, which is copied.  For a long one, annex
- * is shared memory that stays until the mailbox is closed, otherwise NULL.  News
- * set the backend's latch.
+ * Opens the mailbox with a subscription, which is copied.  For a long one,
+ * overflow is shared memory that stays until the mailbox is closed, otherwise
+ * NULL.  News set the backend's latch.
  */
-extern void mailbox_subscribe(const void *subscription, Size len, char *annex);
+extern void mailbox_subscribe(const void *subscription, Size len, char *overflow);
 
 /* A revision up to which all its payloads have been taken, or 0 */
 extern int64 mailbox_taken_until(void);

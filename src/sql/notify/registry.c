@@ -25,7 +25,7 @@
 #include "sql/notify/mailbox.h"
 #include "sql/notify/notify.h"
 #include "sql/notify/registry.h"
-#include "sql/notify/wake/annex.h"
+#include "sql/notify/wake/overflow.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "util/share.h"
@@ -45,7 +45,7 @@ registry_size(void)
 Size
 notify_shmem_size(void)
 {
-	return add_size(add_size(registry_size(), annex_shmem_size()),
+	return add_size(add_size(registry_size(), overflow_shmem_size()),
 					add_size(listeners_shmem_size(), mailbox_shmem_size()));
 }
 
@@ -64,7 +64,7 @@ notify_shmem_init(void)
 
 	listeners_shmem_init();
 	mailbox_shmem_init();
-	annex_shmem_init();
+	overflow_shmem_init();
 	watch_registry = ShmemInitStruct("pg_quorum watches", registry_size(),
 									 &found);
 	if (found)

@@ -3,9 +3,13 @@
  * keyspace.c
  *	  Keeps a client of poll() from servers on which its names mean other keys.
  *
- * The libraries compare the prefix in their statement, which works with each
- * release.  Those of 1.2.0 do not, but they send "cluster" to the members that
- * they have learned.  So for them, that number stands for the prefix too.
+ * A name means other keys in another cluster, and in a session with another
+ * quorum.prefix.  So a response tells the client a number, "cluster", which it
+ * sends with later requests.  A server on which it does not fit refuses them.
+ *
+ * Clients that set "checks_prefix" compare the prefix themselves, and get the
+ * cluster's uid.  The libraries of release 1.2.0 do not, so their number also
+ * has a checksum of the prefix, in its lower half.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -36,16 +40,17 @@ has_replicated_prefix(void)
 		logins_manage(GetAuthenticatedUserId());
 }
 
-/*
- * Members of 1.2.0 know only the uid, so it stays as it is where possible.  A
- * proxy of 1.2.0 drops "checks_prefix"; it is never a learned member.
- */
 uint64
 keyspace_id(const Quorum__PollRequest *request, uint64 cluster_uid)
 {
 	ProtobufCBinaryData prefix;
 	pg_crc32c	crc;
 
+	/*
+	 * Members of release 1.2.0 accept only the plain uid, so that is used
+	 * wherever the prefix cannot differ.  A proxy of that release drops
+	 * "checks_prefix", but its clients never go to the members themselves.
+	 */
 	if (request->checks_prefix || !prefix_is_set() || proxy_is_client() ||
 		has_replicated_prefix())
 		return cluster_uid;
@@ -56,7 +61,10 @@ keyspace_id(const Quorum__PollRequest *request, uint64 cluster_uid)
 	return cluster_uid ^ crc;
 }
 
-/* A copy for tests does not take the place of its original */
+/*
+ * Is this cluster the successor of the one with that uid?  A copy that was made
+ * for tests is not.
+ */
 static bool
 was_recovered_from(uint64 cluster_uid)
 {

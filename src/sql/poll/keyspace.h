@@ -15,7 +15,10 @@
 
 #include "poll.pb-c.h"
 
-/* The field "cluster" of the response, which the client sends to others */
+/*
+ * The field "cluster" of the response to this request.  The client sends it with
+ * its later requests, to any server.
+ */
 extern uint64 keyspace_id(const Quorum__PollRequest *request,
 						  uint64 cluster_uid);
 

@@ -36,9 +36,9 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/locks/leased.h"
+#include "sql/poll/interval.h"
 #include "sql/poll/keyspace.h"
-#include "sql/poll/round.h"
-#include "sql/poll/traffic.h"
+#include "sql/poll/serve.h"
 #include "sql/request_limits.h"
 #include "store/command.h"
 #include "store/read/meta.h"
@@ -53,7 +53,7 @@
 #define CALL_ONCE				QUORUM__POLL_REQUEST__CALL_ONCE
 
 static void
-refuse_large_request(void)
+report_large_request(void)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -71,11 +71,11 @@ parse_request(Datum argument)
 	ProtobufCBinaryData packed;
 
 	if (sql_datum_length(argument) > (Size) MAX_REQUEST_MB * 1024 * 1024)
-		refuse_large_request();
+		report_large_request();
 	json = bytes_of_datum(argument);
 	packed = pbjson_pack_text(type, (char *) json.data, json.len, PBJSON_WIRE);
 	if (pb_count(type, packed, &quorum__poll_item__descriptor) > MAX_ITEMS)
-		refuse_large_request();
+		report_large_request();
 	request = sql_unpack_request(type, packed);
 	if (request->n_items > 0 &&
 		request->call_case != QUORUM__POLL_REQUEST__CALL__NOT_SET)
@@ -104,19 +104,20 @@ may_execute(const char *function)
 	Oid			schema = get_namespace_oid("quorum", false);
 	CatCList   *forms = SearchSysCacheList1(PROCNAMEARGSNSP,
 											CStringGetDatum(function));
-	bool		may = false;
+	bool		permitted = false;
 
-	for (int i = 0; i < forms->n_members && !may; i++)
+	for (int i = 0; i < forms->n_members && !permitted; i++)
 	{
 		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&forms->members[i]->tuple);
 
-		may = form->pronamespace == schema &&
-			pgq_may_execute(form->oid, GetUserId());
+		if (form->pronamespace == schema)
+			permitted = pgq_may_execute(form->oid, GetUserId());
 	}
 	ReleaseSysCacheList(forms);
-	return may;
+	return permitted;
 }
 
+/* ERROR 42501 without EXECUTE; 25006 for a write in a read-only transaction */
 static void
 require_function(const char *function, bool writes)
 {
@@ -131,9 +132,11 @@ require_function(const char *function, bool writes)
 static bool
 is_confirmation(const Quorum__PollItem *item)
 {
+	/* the slash is neither the first byte nor the last */
 	if (item->key.len < 3 ||
-		memchr(item->key.data + 1, '/', item->key.len - 2) == NULL ||
-		item->value.len == 0 || item->value.len >= MAXINT8LEN)
+		memchr(item->key.data + 1, '/', item->key.len - 2) == NULL)
+		return false;
+	if (item->value.len == 0 || item->value.len >= MAXINT8LEN)
 		return false;
 	for (size_t i = 0; i < item->value.len; i++)
 	{
@@ -143,34 +146,39 @@ is_confirmation(const Quorum__PollItem *item)
 	return true;
 }
 
+/* The function whose privilege a key item needs */
 static const char *
 function_of_key(const Quorum__PollItem *item)
 {
 	if (item->leave)
 		return "delete";
-	return is_confirmation(item) && may_execute("confirm") ? "confirm" : "put";
+	if (is_confirmation(item) && may_execute("confirm"))
+		return "confirm";
+	return "put";
 }
 
+/* PollItemStep: require EXECUTE on the function that does the same */
 static void
-permit_item(Poll *poll, PollItem *item)
+check_item_privilege(Poll *poll, PollItem *item)
 {
-	switch (item->asked->kind_case)
+	switch (item->request->kind_case)
 	{
 		case ITEM_LOCK:
-			require_function(item->asked->leave ? "release" : "acquire", true);
+			require_function(item->request->leave ? "release" : "acquire", true);
 			break;
 		case ITEM_KEY:
-			require_function(function_of_key(item->asked), true);
+			require_function(function_of_key(item->request), true);
 			break;
 		case ITEM_WATCH:
-			require_function(item->asked->watch->latest ? "range" : "changes",
+			require_function(item->request->watch->latest ? "range" : "changes",
 							 false);
 			break;
 		case ITEM_LEADER:
 			require_function("leader", false);
 			break;
 		case ITEM_ERROR:
-			item->answer.error = item->asked->error;
+			/* a proxy has put this in place of an item that it refuses */
+			item->answer.error = item->request->error;
 			item->answered = true;
 			break;
 		default:
@@ -180,22 +188,25 @@ permit_item(Poll *poll, PollItem *item)
 	}
 }
 
-/* Is it a txn that writes, or a once? */
+/* Is the request a once, or a txn that writes? */
 static bool
 is_writing_call(const Quorum__PollRequest *request)
 {
-	return request->call_case == CALL_ONCE ||
-		(request->call_case == CALL_TXN &&
-		 !store_txn_is_read_only(request->txn));
+	if (request->call_case == CALL_TXN)
+		return !store_txn_is_read_only(request->txn);
+	return request->call_case == CALL_ONCE;
 }
 
+/* Set up a zeroed Poll.  Items that the role may not use get their error. */
 static void
-begin_poll(Poll *poll, Quorum__PollRequest *request)
+init_poll(Poll *poll, Quorum__PollRequest *request)
 {
 	List	   *items = NIL;
 
-	if (is_writing_call(request))
-		require_function(request->call_case == CALL_TXN ? "txn" : "once", true);
+	if (request->call_case == CALL_ONCE)
+		require_function("once", true);
+	else if (is_writing_call(request))
+		require_function("txn", true);
 	else if (request->call_case == CALL_TXN)
 		require_function("range", false);
 	poll->request = request;
@@ -203,20 +214,21 @@ begin_poll(Poll *poll, Quorum__PollRequest *request)
 	poll->items = palloc0(poll->nitems * sizeof(PollItem));
 	for (int i = 0; i < poll->nitems; i++)
 	{
-		poll->items[i].asked = request->items[i];
+		poll->items[i].request = request->items[i];
 		quorum__poll_answer__init(&poll->items[i].answer);
 		items = lappend(items, &poll->items[i]);
 	}
-	poll_each(poll, items, permit_item);
+	poll_for_each(poll, items, check_item_privilege);
 }
 
 /* ---------- on a proxy ---------- */
 
+/* Have a member serve the poll, without the items that have failed here. */
 static Datum
-pass_on(FunctionCallInfo fcinfo, Poll *poll)
+forward_to_member(FunctionCallInfo fcinfo, Poll *poll)
 {
 	Datum		argument = PG_GETARG_DATUM(0);
-	volatile bool watches = false;
+	volatile bool has_watches = false;
 	volatile Datum result;
 
 	for (int i = 0; i < poll->nitems; i++)
@@ -225,11 +237,14 @@ pass_on(FunctionCallInfo fcinfo, Poll *poll)
 
 		if (item->answered)
 		{
-			item->asked->kind_case = ITEM_ERROR;
-			item->asked->error = item->answer.error;
+			item->request->kind_case = ITEM_ERROR;
+			item->request->error = item->answer.error;
 		}
-		watches |= item->asked->kind_case == ITEM_WATCH;
+		if (item->request->kind_case == ITEM_WATCH)
+			has_watches = true;
 	}
+
+	/* notifications would go to the proxy's connection, not to the client */
 	poll->request->pid = 0;
 	fcinfo->args[0].value = json_datum(&poll->request->base);
 	PG_TRY();
@@ -242,12 +257,40 @@ pass_on(FunctionCallInfo fcinfo, Poll *poll)
 		fcinfo->args[0].value = argument;
 	}
 	PG_END_TRY();
-	if (watches)
+	if (has_watches)
 		local_commit_await();
 	return result;
 }
 
 /* ---------- on a member ---------- */
+
+/* A member's entry in the response; NULL if clients cannot connect to it */
+static Quorum__PollMember *
+describe_member(const Quorum__Member *member, const MemberStatus *status)
+{
+	List	   *addresses = conninfo_split(member->conninfo);
+	Quorum__PollMember *entry;
+	Address		address;
+	const char *host;
+
+	if (member->awaited || addresses == NIL)
+		return NULL;
+	if (!address_read(linitial(addresses), &address))
+		return NULL;
+	host = address.host != NULL ? address.host : address.hostaddr;
+	if (host == NULL)
+		return NULL;
+
+	entry = palloc(sizeof(*entry));
+	quorum__poll_member__init(entry);
+	entry->name = bytes_of_string(member->name);
+	entry->self = member->id == status->member_id;
+	entry->host = bytes_of_string(host);
+	entry->port = DEF_PGPORT;
+	if (address.port != NULL)
+		entry->port = (uint32) strtoul(address.port, NULL, 10);
+	return entry;
+}
 
 static void
 list_members(Quorum__PollResponse *response, const MemberStatus *status)
@@ -260,88 +303,96 @@ list_members(Quorum__PollResponse *response, const MemberStatus *status)
 	response->members = palloc(list_length(members) * sizeof(void *));
 	foreach(lc, members)
 	{
-		const Quorum__Member *member = lfirst(lc);
-		List	   *addresses = conninfo_split(member->conninfo);
-		Quorum__PollMember *told = palloc(sizeof(*told));
-		Address		address;
+		Quorum__PollMember *entry = describe_member(lfirst(lc), status);
 
-		if (member->awaited || addresses == NIL ||
-			!address_read(linitial(addresses), &address) ||
-			(address.host == NULL && address.hostaddr == NULL))
-			continue;
-		quorum__poll_member__init(told);
-		told->name = bytes_of_string(member->name);
-		told->self = member->id == status->member_id;
-		told->host = bytes_of_string(address.host != NULL ? address.host :
-									 address.hostaddr);
-		told->port = address.port != NULL ?
-			(uint32) strtoul(address.port, NULL, 10) : DEF_PGPORT;
-		response->members[response->n_members++] = told;
+		if (entry != NULL)
+			response->members[response->n_members++] = entry;
 	}
 }
 
-/* The last eighth of the connections is for clients that come and go */
+/*
+ * May the client of this session stay connected between its polls?  The last
+ * eighth of the connections is for clients that come and go.  Once it may, it
+ * always may.
+ */
 static bool
-may_stay(void)
+may_stay_connected(void)
 {
-	static bool stays = false;
+	static bool permitted = false;
 
-	stays = stays || reserve_clients() <= reserve_room() * 7 / 8;
-	return stays;
+	if (!permitted)
+		permitted = reserve_clients() <= reserve_room() * 7 / 8;
+	return permitted;
+}
+
+static void
+serve_txn(Etcdserverpb__TxnRequest *txn, Quorum__PollResponse *response)
+{
+	Quorum__Result *result = sql_run_txn(txn);
+
+	response->txn = result->txn;
+	response->revision = result->revision;
+}
+
+static void
+serve_once(const Quorum__PollOnce *once, Quorum__PollResponse *response)
+{
+	int64		ttl = LEASED_ONCE_TTL;
+	const char *holder;
+
+	sql_require_writable("once");
+	holder = poll_parse_name(once->holder, "holder");
+	if (once->optional_ttl_case)
+		ttl = poll_parse_ttl(once->ttl_ms);
+	response->first = leased_once(prefix_add(prefix_current(), once->key), ttl,
+								  holder);
 }
 
 static void
 serve_items(Poll *poll, Quorum__PollResponse *response)
 {
-	response->revision = round_serve(poll);
+	response->revision = poll_serve_items(poll);
 	response->items = palloc(poll->nitems * sizeof(void *));
 	for (int i = 0; i < poll->nitems; i++)
 	{
 		PollItem   *item = &poll->items[i];
 
-		item->answer.id = item->asked->id;
+		item->answer.id = item->request->id;
 		if (item->answered)
 			response->items[response->n_items++] = &item->answer;
 	}
 	if (poll->direct && !response->hang_up && response->revision != 0)
 		response->subscribed = wake_subscribe(&poll->awaited);
-	response->wait_ms = traffic_wait(poll, response);
+	response->wait_ms = poll_interval_ms(poll, response);
 }
 
 static Datum
-serve(Poll *poll)
+serve_on_member(Poll *poll)
 {
 	Quorum__PollResponse response = QUORUM__POLL_RESPONSE__INIT;
 	Quorum__PollRequest *request = poll->request;
 	MemberStatus status;
+	bool		leader_answered;
 
 	sql_require_member();
 	member_get_status(&status);
 	keyspace_require(request, status.cluster_uid);
-	poll->cluster_version = status.cluster_version;
+	poll->polled.cluster_version = status.cluster_version;
 	/* a pooler tells its clients a pid of its own invention */
 	poll->direct = request->pid == MyProcPid;
-	response.hang_up = poll->direct && !may_stay();
-	if (request->call_case == CALL_TXN)
-	{
-		Quorum__Result *result = sql_run_txn(request->txn);
+	response.hang_up = poll->direct && !may_stay_connected();
 
-		response.txn = result->txn;
-		response.revision = result->revision;
-	}
+	if (request->call_case == CALL_TXN)
+		serve_txn(request->txn, &response);
 	else if (request->call_case == CALL_ONCE)
-	{
-		sql_require_writable("once");
-		response.first =
-			leased_once(prefix_add(prefix_current(), request->once->key),
-						request->once->optional_ttl_case ?
-						kept_ttl(request->once->ttl_ms) : LEASED_ONCE_TTL,
-						kept_name(request->once->holder, "holder"));
-	}
+		serve_once(request->once, &response);
 	else
 		serve_items(poll, &response);
-	if (request->members && poll->direct && may_execute("get_members") &&
-		(response.revision != 0 || request->call_case == CALL_ONCE))
+
+	/* without news from the leader, the list of members may be outdated */
+	leader_answered = response.revision != 0 || request->call_case == CALL_ONCE;
+	if (request->members && poll->direct && leader_answered &&
+		may_execute("get_members"))
 		list_members(&response, &status);
 	if (request->checks_prefix || response.members != NULL)
 		response.cluster = keyspace_id(request, status.cluster_uid);
@@ -355,20 +406,25 @@ Datum
 quorum_poll(PG_FUNCTION_ARGS)
 {
 	Poll		poll = {0};
-	int			nest = 0;
+	int			guc_nest_level = 0;
 	Datum		result;
 
 	sql_require_argument(fcinfo, 0, "request");
-	begin_poll(&poll, parse_request(PG_GETARG_DATUM(0)));
+	init_poll(&poll, parse_request(PG_GETARG_DATUM(0)));
+
+	/* a poll's writes never wait for the end of the SQL transaction */
 	if (setting_commit_mode != COMMIT_IMMEDIATE)
 	{
-		nest = NewGUCNestLevel();
+		guc_nest_level = NewGUCNestLevel();
 		(void) set_config_option("pg_quorum.commit_mode", "immediate",
 								 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
 								 true, 0, false);
 	}
-	result = proxy_is_on() ? pass_on(fcinfo, &poll) : serve(&poll);
-	if (nest > 0)
-		AtEOXact_GUC(true, nest);
+	if (proxy_is_on())
+		result = forward_to_member(fcinfo, &poll);
+	else
+		result = serve_on_member(&poll);
+	if (guc_nest_level > 0)
+		AtEOXact_GUC(true, guc_nest_level);
 	return result;
 }

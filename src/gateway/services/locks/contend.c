@@ -275,7 +275,7 @@ drive(Call *call, void *arg)
 			driver->contest->won(call, place,
 								 place->waited && !place->sets_value ?
 								 place->revision : place->entered_at);
-			contender_hand_over(place);
+			contender_acknowledge(place);
 			break;
 		default:
 			call_finish(call, GRPC_UNKNOWN, driver->contest->lost);

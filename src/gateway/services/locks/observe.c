@@ -179,7 +179,7 @@ static void
 look(Call *call, void *arg)
 {
 	Observer   *observer = call->state;
-	const QueueSight *seen = &observer->scan.seen;
+	const QueueSummary *seen = &observer->scan.seen;
 	Mvccpb__KeyValue *kv = NULL;
 	StoreError	error = check_access(observer);
 

@@ -32,6 +32,7 @@
 
 #include "sql/notify/wake/idle.h"
 
+/* The methods that idle_methods have replaced; NULL until they have */
 static const PQcommMethods *socket_methods = NULL;
 static PQcommMethods idle_methods;
 static IdleWork idle_work = NULL;
@@ -59,16 +60,21 @@ static bool
 wait_for_work(void)
 {
 	WaitEvent	events[FeBeWaitSetNEvents];
+	uint32		wanted = WL_SOCKET_READABLE;
 	uint32		occurred = 0;
 	struct pollfd input = {.fd = MyProcPort->sock, .events = POLLIN};
 	int			n;
 
-	/* a latch that is set hides the socket, and endless work must not */
+	/*
+	 * With the latch set, WaitEventSetWait() would not report the socket.  So
+	 * ask the kernel, or steady work could keep the next statement waiting.
+	 */
 	if (MyLatch->is_set)
 		return poll(&input, 1, 0) <= 0;
 
-	ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_READABLE |
-					(pq_is_send_pending() ? WL_SOCKET_WRITEABLE : 0), NULL);
+	if (pq_is_send_pending())
+		wanted |= WL_SOCKET_WRITEABLE;
+	ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, wanted, NULL);
 	n = WaitEventSetWait(FeBeWaitSet, -1, events, lengthof(events),
 						 WAIT_EVENT_CLIENT_READ);
 	for (int i = 0; i < n; i++)
@@ -76,7 +82,10 @@ wait_for_work(void)
 	return (occurred & (WL_SOCKET_READABLE | WL_POSTMASTER_DEATH)) == 0;
 }
 
-/* As with DoingCommandRead, which only postgres.c can set */
+/*
+ * Serve the interrupts that PostgreSQL serves while DoingCommandRead is set.
+ * Only postgres.c can set that variable.
+ */
 static void
 serve_interrupts(void)
 {
@@ -109,7 +118,10 @@ work_once(void)
 	return pq_flush_if_writable() == 0;
 }
 
-/* The client expects no error now, and there is no statement to cancel. */
+/*
+ * Do the idle work until the client sends something.  An ERROR ends the session
+ * meanwhile, since the client expects none, and there is no statement to cancel.
+ */
 static void
 work_until_input(void)
 {
@@ -117,8 +129,12 @@ work_until_input(void)
 
 	ExitOnAnyError = true;
 	HOLD_CANCEL_INTERRUPTS();
-	while (work_once() && (idle_work != NULL || pq_is_send_pending()))
+	for (;;)
 	{
+		if (!work_once())
+			break;
+		if (idle_work == NULL && !pq_is_send_pending())
+			break;
 		if (!wait_for_work())
 			break;
 	}
@@ -130,6 +146,7 @@ work_until_input(void)
 static int
 note_message(char type, const char *body, size_t len)
 {
+	/* ReadyForQuery, with the transaction status "idle" */
 	becomes_idle = type == 'Z' && body[0] == 'I';
 	return socket_methods->putmessage(type, body, len);
 }
@@ -154,7 +171,7 @@ idle_is_possible(void)
 	if (MyBackendType != B_BACKEND || whereToSendOutput != DestRemote)
 		return false;
 #ifdef ENABLE_GSS
-	/* it has a buffer for input into which nobody can look */
+	/* has_buffered_input() cannot look into the buffer of GSSAPI */
 	if (be_gssapi_get_enc(MyProcPort))
 		return false;
 #endif

@@ -22,10 +22,10 @@
  */
 typedef void (*IdleWork) (void);
 
-/* Does the session's connection allow that? */
+/* Does the session's connection allow idle work? */
 extern bool idle_is_possible(void);
 
-/* NULL: no more work */
+/* Set the session's idle work, or remove it with NULL. */
 extern void idle_set_work(IdleWork work);
 
 #endif							/* PGQ_WAKE_IDLE_H */

@@ -3,8 +3,8 @@
  * subscriber.c
  *	  The notifier's side of a subscription.
  *
- * Each interest is a watch of the hub.  Whatever cannot be told in a letter
- * closes the mailbox, and so makes the client poll.
+ * Each item of the subscription is a watch of the hub.  Whatever a WakeMessage
+ * cannot express closes the mailbox, and so makes the client poll.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,18 +17,20 @@
 
 #include "utils/memutils.h"
 
-#include "queue/scan.h"
 #include "sql/notify/news.h"
 #include "sql/notify/session.h"
 #include "sql/notify/wake/subscriber.h"
 #include "transaction/local_commit.h"
 
-typedef struct WakeItem
+/* The state of one SubscriptionItem */
+typedef struct ItemWatch
 {
 	Subscriber *subscriber;
+	int			index;			/* in the subscription */
+	SubscriptionItemKind kind;
+	QueuePosition position;		/* after the events so far */
 	HubWatch   *watch;			/* NULL if it has ended */
-	Interest	interest;
-} WakeItem;
+} ItemWatch;
 
 struct Subscriber
 {
@@ -36,156 +38,140 @@ struct Subscriber
 	MailboxRef	mailbox;
 	Oid			role;
 	int			prefix_len;
-	int			n;
-	WakeItem	items[FLEXIBLE_ARRAY_MEMBER];
+	int			nitems;
+	ItemWatch	items[FLEXIBLE_ARRAY_MEMBER];
 };
 
 static void
-end_item(WakeItem *item)
+end_watch(ItemWatch *item)
 {
 	if (item->watch != NULL)
 		hub_unwatch(item->watch);
 	item->watch = NULL;
 }
 
+/* Stop serving the subscription.  Its client will be asked to poll. */
 static void
-give_up(Subscriber *subscriber)
+close_subscription(Subscriber *subscriber)
 {
 	mailbox_give_up(&subscriber->mailbox);
-	for (int i = 0; i < subscriber->n; i++)
-		end_item(&subscriber->items[i]);
+	for (int i = 0; i < subscriber->nitems; i++)
+		end_watch(&subscriber->items[i]);
 }
 
-static Letter
-letter_for(const WakeItem *item, int64 revision)
-{
-	return (Letter) {
-		.revision = revision,
-		.interest = (int) (item - item->subscriber->items)
-	};
-}
-
-/* Asked once a batch, so that the sessions usually need not ask at all */
+/*
+ * local_commit_in_progress(), asked once for each batch of the hub.  It is
+ * usually false, and then the sessions need not ask at all.
+ */
 static bool
-is_early(uint64 batch)
+commit_is_pending(uint64 batch)
 {
-	static uint64 asked = 0;
-	static bool early = false;
+	static uint64 checked_batch = 0;
+	static bool pending = false;
 
-	if (asked != batch)
-		early = local_commit_in_progress();
-	asked = batch;
-	return early;
+	if (checked_batch != batch)
+	{
+		pending = local_commit_in_progress();
+		checked_batch = batch;
+	}
+	return pending;
 }
 
-/* Returns false unless all events are in the mailbox. */
+/* Put the events of a watch into the mailbox.  Returns false unless all fit. */
 static bool
-mail_events(const WakeItem *item, const HubEvents *events)
+forward_events(const ItemWatch *item, const HubEvents *events)
 {
-	char		mail[MAILBOX_BYTES];
+	char		buffer[MAILBOX_BYTES];
 	Size		len = 0;
 
 	for (int i = 0; i < events->n; i++)
 	{
 		const HubEvent *event = events->items[i];
-		Letter		letter = letter_for(item, event->position.revision);
+		WakeMessage message = {0};
 		StringInfo	json;
 
 		if (news_event(event) == NULL)
 			return false;
 		json = news_json(event, item->subscriber->prefix_len);
-		if (len + sizeof(Letter) + json->len > sizeof(mail))
+		if (len + sizeof(WakeMessage) + json->len > sizeof(buffer))
 			return false;
-		letter.len = json->len;
-		letter.early = is_early(events->batch);
-		memcpy(mail + len, &letter, sizeof(Letter));
-		memcpy(mail + len + sizeof(Letter), json->data, json->len);
-		len += sizeof(Letter) + json->len;
+		message.revision = event->position.revision;
+		message.item = item->index;
+		message.json_len = json->len;
+		message.commit_pending = commit_is_pending(events->batch);
+		memcpy(buffer + len, &message, sizeof(WakeMessage));
+		len += sizeof(WakeMessage);
+		memcpy(buffer + len, json->data, json->len);
+		len += json->len;
 	}
-	return mailbox_append(&item->subscriber->mailbox, mail, len);
-}
-
-/* What a version of a key takes of the room before a waiter; see scan.c */
-static int64
-permits_before(const Interest *waiter, const Mvccpb__KeyValue *kv)
-{
-	if (kv == NULL || kv->create_revision >= waiter->token)
-		return 0;
-	return waiter->capacity == 1 ? 1 :
-		store_queue_permits((char *) kv->value.data, kv->value.len);
+	return mailbox_append(&item->subscriber->mailbox, buffer, len);
 }
 
 /*
- * Counts an event of a queue.  Returns false if it may concern the key with the
- * token, or begins a queue that was empty.
+ * Apply the events of a queue to a waiter or an observer, and put a message
+ * into the mailbox if the waiter is admitted.  Returns false if the client must
+ * poll: the waiter's key or the leader's may have changed.
  */
 static bool
-follow_queue(Interest *interest, const Mvccpb__Event *event)
+follow_queue(ItemWatch *item, const HubEvents *events)
 {
-	const Mvccpb__KeyValue *before;
-	const Mvccpb__KeyValue *after;
-
-	if (event == NULL || interest->token == 0)
-		return false;
-	before = event->prev_kv;
-	after = watch_kind_of(event) == WATCH_PUT ? event->kv : NULL;
-
-	/* unless the key is new, its former version was compacted */
-	if (before == NULL)
-		return after != NULL && after->create_revision > interest->token;
-	interest->excess += permits_before(interest, after) -
-		permits_before(interest, before);
-	return before->create_revision != interest->token;
-}
-
-/* Returns false if the client must look at the queue. */
-static bool
-mail_admission(WakeItem *item, const HubEvents *events)
-{
-	Letter		letter = letter_for(item, events->revision);
+	WakeMessage admission = {.revision = events->revision, .item = item->index};
 
 	for (int i = 0; i < events->n; i++)
 	{
-		if (!follow_queue(&item->interest, news_event(events->items[i])))
+		const Mvccpb__Event *event = news_event(events->items[i]);
+
+		/* an election without a leader gets one by any event */
+		if (event == NULL || item->position.token == 0)
+			return false;
+		if (!queue_position_advance(&item->position, event))
 			return false;
 	}
-	if (item->interest.kind != INTEREST_WAITER || item->interest.excess > 0)
+	if (item->kind == SUBSCRIBED_OBSERVER ||
+		queue_position_excess(&item->position) > 0)
 		return true;
 
-	/* the revisions that are still unread may have deleted its key */
+	/* the revisions that are still unread may have deleted the waiter's key */
 	if (events->revision < item->subscriber->source->revision)
 		return false;
-	end_item(item);
-	return mailbox_append(&item->subscriber->mailbox, &letter, sizeof(letter));
+	end_watch(item);
+	return mailbox_append(&item->subscriber->mailbox, &admission,
+						  sizeof(admission));
 }
 
 /* HubListener.events */
 static void
-tell_events(HubWatch *watch, const HubEvents *events, void *arg)
+on_events(HubWatch *watch, const HubEvents *events, void *arg)
 {
-	WakeItem   *item = arg;
+	ItemWatch  *item = arg;
+	bool		served;
 
-	if (events->open ||
-		!(item->interest.kind == INTEREST_WATCH ? mail_events(item, events) :
-		  mail_admission(item, events)))
-		give_up(item->subscriber);
+	/* a notification cannot end in the middle of a revision */
+	if (events->open)
+		served = false;
+	else if (item->kind == SUBSCRIBED_WATCH)
+		served = forward_events(item, events);
+	else
+		served = follow_queue(item, events);
+	if (!served)
+		close_subscription(item->subscriber);
 }
 
 /* HubListener.ended */
 static void
-tell_end(HubWatch *watch, CursorStatus why, void *arg)
+on_end(HubWatch *watch, CursorStatus why, void *arg)
 {
-	WakeItem   *item = arg;
+	ItemWatch  *item = arg;
 
 	item->watch = NULL;
-	give_up(item->subscriber);
+	close_subscription(item->subscriber);
 }
 
 /* HubListener.permitted */
 static bool
 is_permitted(HubWatch *watch, const WatchRange *range, void *arg)
 {
-	const Subscriber *subscriber = ((WakeItem *) arg)->subscriber;
+	const Subscriber *subscriber = ((ItemWatch *) arg)->subscriber;
 
 	return permit_role(subscriber->source->tree, subscriber->role, range);
 }
@@ -195,32 +181,33 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 				 Subscription *subscription)
 {
 	static const HubListener listener = {
-		.events = tell_events, .ended = tell_end, .permitted = is_permitted
+		.events = on_events, .ended = on_end, .permitted = is_permitted
 	};
-	Subscriber *subscriber = MemoryContextAlloc(TopMemoryContext,
-												offsetof(Subscriber, items) +
-												subscription->n *
-												sizeof(WakeItem));
+	Size		size = offsetof(Subscriber, items) +
+		subscription->nitems * sizeof(ItemWatch);
+	Subscriber *subscriber = MemoryContextAlloc(TopMemoryContext, size);
 
 	subscriber->source = source;
 	subscriber->mailbox = mailbox;
 	subscriber->role = subscription->role;
 	subscriber->prefix_len = subscription->prefix_len;
-	subscriber->n = subscription->n;
-	for (int i = 0; i < subscription->n; i++)
+	subscriber->nitems = subscription->nitems;
+	for (int i = 0; i < subscription->nitems; i++)
 	{
-		const Interest *interest = &subscription->interests[i];
-		WakeItem   *item = &subscriber->items[i];
+		const SubscriptionItem *wanted = &subscription->items[i];
+		ItemWatch  *item = &subscriber->items[i];
 		WatchCursor cursor = {
-			.range = subscription_range(subscription, interest),
-			.kinds = interest->events,
-			.prev_kv = interest->prev_kv,
-			.next = {interest->revision + 1, 0},
+			.range = subscription_range(subscription, wanted),
+			.kinds = wanted->event_kinds,
+			.prev_kv = wanted->prev_kv,
+			.next = {wanted->revision + 1, 0},
 			.history = subscription->history
 		};
 
 		item->subscriber = subscriber;
-		item->interest = *interest;
+		item->index = i;
+		item->kind = (SubscriptionItemKind) wanted->kind;
+		item->position = wanted->position;
 		item->watch = hub_watch(hub, &cursor, &listener, item);
 	}
 	return subscriber;
@@ -229,6 +216,6 @@ subscriber_begin(Hub *hub, const WatchSource *source, MailboxRef mailbox,
 void
 subscriber_end(Subscriber *subscriber)
 {
-	give_up(subscriber);
+	close_subscription(subscriber);
 	pfree(subscriber);
 }

@@ -21,12 +21,15 @@
 typedef struct Subscriber Subscriber;
 
 /*
- * Puts the interests into the hub, whose events must be those of
- * news_encode().  The subscription need not stay.
+ * Add a watch to the hub for each item, which sends its news to the mailbox.
+ * The hub must encode events with news_encode().  The source must stay valid;
+ * the subscription need not.
  */
 extern Subscriber *subscriber_begin(Hub *hub, const WatchSource *source,
 									MailboxRef mailbox,
 									Subscription *subscription);
+
+/* End the watches, close the mailbox, and free the subscriber. */
 extern void subscriber_end(Subscriber *subscriber);
 
 #endif							/* PGQ_WAKE_SUBSCRIBER_H */

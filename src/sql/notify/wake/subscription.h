@@ -3,6 +3,7 @@
  * subscription.h
  *	  What an idle session and the notifier tell each other in its mailbox.
  *
+ * The session writes a Subscription, and the notifier answers with WakeMessages.
  * Private to src/sql/notify/.
  *
  * Copyright (c) 2026, pg_quorum developers
@@ -15,66 +16,76 @@
 #ifndef PGQ_WAKE_SUBSCRIPTION_H
 #define PGQ_WAKE_SUBSCRIPTION_H
 
+#include "queue/position.h"
 #include "watch/cursor.h"
 
-typedef enum InterestKind
+typedef enum SubscriptionItemKind
 {
-	INTEREST_WATCH,
-	INTEREST_WAITER,
-	INTEREST_OBSERVER
-} InterestKind;
+	SUBSCRIBED_WATCH,
+	SUBSCRIBED_WAITER,			/* a key that waits for a lock */
+	SUBSCRIBED_OBSERVER			/* of the leader of an election */
+} SubscriptionItemKind;
 
-typedef struct Interest
+typedef struct SubscriptionItem
 {
-	uint32		id;				/* the client's */
-	uint8		kind;			/* InterestKind */
-	uint8		events;			/* WatchCursor.kinds */
+	uint32		id;				/* of the poll's item */
+	uint8		kind;			/* SubscriptionItemKind */
+	uint8		event_kinds;	/* WatchCursor.kinds */
 	bool		prev_kv;
-	uint32		key_at;			/* in subscription_ranges() */
+
+	/* Its range: the key and then the end, in subscription_ranges() */
+	uint32		key_offset;
 	uint32		key_len;
 	uint32		end_len;
-	int64		token;			/* of the waiter, or of the leader */
-	int64		capacity;
 
-	/* The rest moves with the store. */
+	QueuePosition position;		/* as in WakeQueue; zero for a watch */
 	int64		revision;		/* the client knows everything up to it */
-	int64		excess;			/* permits that must go before a waiter */
-} Interest;
+} SubscriptionItem;
 
-/* The keys and the ends of all ranges follow the array.  Padding is zero. */
+/* One block of memory.  The bytes of all ranges follow the array of items. */
 typedef struct Subscription
 {
-	Size		len;			/* of all that */
+	Size		len;			/* of the whole block */
 	uint64		cluster;
 	WatchHistory history;
-	Oid			role;
-	int			prefix_len;
-	int			n;
-	Interest	interests[FLEXIBLE_ARRAY_MEMBER];
+	Oid			role;			/* whose permissions count */
+	int			prefix_len;		/* bytes that the client's keys lack */
+	int			nitems;
+	SubscriptionItem items[FLEXIBLE_ARRAY_MEMBER];
 } Subscription;
 
-/* An event, whose JSON follows, or the admission of a waiter.  Not aligned. */
-typedef struct Letter
+/*
+ * An event of a watch, whose JSON follows, or the admission of a waiter.  It is
+ * not aligned in the mailbox.
+ */
+typedef struct WakeMessage
 {
 	int64		revision;
-	int			interest;		/* its index */
-	uint32		len;			/* of the JSON */
-	bool		early;			/* see local_commit_await() */
-} Letter;
+	int			item;			/* index in the subscription */
+	uint32		json_len;
 
+	/* Its SQL transaction may not be visible yet; see local_commit_await() */
+	bool		commit_pending;
+} WakeMessage;
+
+/* Where the bytes of all ranges begin */
 static inline char *
 subscription_ranges(Subscription *subscription)
 {
-	return (char *) &subscription->interests[subscription->n];
+	return (char *) &subscription->items[subscription->nitems];
 }
 
+/* The range of an item; it points into the subscription */
 static inline WatchRange
-subscription_range(Subscription *subscription, const Interest *interest)
+subscription_range(Subscription *subscription, const SubscriptionItem *item)
 {
-	const char *key = subscription_ranges(subscription) + interest->key_at;
+	WatchRange	range;
 
-	return (WatchRange) {key, interest->key_len, key + interest->key_len,
-	interest->end_len};
+	range.key = subscription_ranges(subscription) + item->key_offset;
+	range.key_len = item->key_len;
+	range.end = range.key + item->key_len;
+	range.end_len = item->end_len;
+	return range;
 }
 
 #endif							/* PGQ_WAKE_SUBSCRIPTION_H */

@@ -3,6 +3,9 @@
  * wake.c
  *	  A session's subscription, and the notifications that it sends.
  *
+ * A poll puts the subscription into the session's mailbox.  The notifier adds
+ * messages, which the backend sends to its client while the session is idle.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -22,11 +25,11 @@
 #include "utils/timeout.h"
 
 #include "member/member.h"
-#include "queue/scan.h"
+#include "queue/keys.h"
 #include "settings/prefix.h"
 #include "sql/notify/mailbox.h"
-#include "sql/notify/wake/annex.h"
 #include "sql/notify/wake/idle.h"
+#include "sql/notify/wake/overflow.h"
 #include "sql/notify/wake/subscription.h"
 #include "sql/notify/wake/wake.h"
 #include "transaction/local_commit.h"
@@ -36,18 +39,25 @@
 /* No process has it, so NOTIFY cannot imitate these notifications */
 #define SENDER_PID				0
 
+/* The type of the message NotificationResponse in PostgreSQL's protocol */
+#define NOTIFICATION_RESPONSE	'A'
+
 /*
  * After so many bytes the client must poll.  On a slow link, more would delay
  * the answers to its renewals.
  */
 #define WINDOW_BYTES			(64 * 1024)
 
-/* Interest.revision of a waiter that was admitted */
-#define TOLD_ALL				PG_INT64_MAX
+/* SubscriptionItem.revision of a waiter whose admission was sent */
+#define REVISION_ADMITTED		PG_INT64_MAX
 
-/* In TopMemoryContext.  Its revisions are those that the client was told. */
+/*
+ * The session's subscription, or NULL; in TopMemoryContext.  Unlike in the
+ * notifier's copy, the revisions are those that the client was last told.
+ */
 static Subscription *current = NULL;
-static int	sent_since_poll = 0;
+
+static int	bytes_since_poll = 0;
 
 /* ----------------------------------------------------------------
  *	Notifications
@@ -66,24 +76,26 @@ begin_notification(StringInfo buf)
 static void
 end_notification(StringInfo buf)
 {
-	pq_putmessage_noblock('A', buf->data, buf->len + 1);
-	sent_since_poll += buf->len;
+	/* with the zero byte that ends the payload */
+	pq_putmessage_noblock(NOTIFICATION_RESPONSE, buf->data, buf->len + 1);
+	bytes_since_poll += buf->len;
 	pfree(buf->data);
 }
 
 static void
-send_admission(Interest *waiter)
+send_admission(SubscriptionItem *waiter)
 {
 	StringInfoData buf;
 
 	begin_notification(&buf);
 	appendStringInfo(&buf,
 					 "{\"items\":[{\"id\":%u,\"token\":\"%lld\",\"admitted\":true}]}",
-					 waiter->id, (long long) waiter->token);
+					 waiter->id, (long long) waiter->position.token);
 	end_notification(&buf);
-	waiter->revision = TOLD_ALL;
+	waiter->revision = REVISION_ADMITTED;
 }
 
+/* local_commit_await() for a session that is in no transaction */
 static void
 await_local_commits(void)
 {
@@ -97,51 +109,62 @@ await_local_commits(void)
 	SetLatch(MyLatch);			/* that wait may have reset it */
 }
 
-static Letter
-letter_at(const char *at)
+static WakeMessage
+read_message(const char *next)
 {
-	Letter		letter;
+	WakeMessage message;
 
-	memcpy(&letter, at, sizeof(Letter));
-	return letter;
+	memcpy(&message, next, sizeof(WakeMessage));
+	return message;
 }
 
-/* Sends the consecutive events of one watch, and returns where they end. */
+/*
+ * Send the message at "next", and those of the same watch that follow it, as one
+ * notification.  Returns where they end.
+ */
 static const char *
-send_events(const char *at, const char *end)
+send_events(const char *next, const char *end)
 {
-	int			index = letter_at(at).interest;
-	Interest   *watch = &current->interests[index];
+	int			index = read_message(next).item;
+	SubscriptionItem *watch = &current->items[index];
 	unsigned long long cluster = current->cluster;
-	bool		early = false;
+	bool		commit_pending = false;
+	char		separator = '[';
 	StringInfoData buf;
 
+	Assert(watch->kind == SUBSCRIBED_WATCH);
 	begin_notification(&buf);
 	appendStringInfo(&buf,
 					 "{\"items\":[{\"id\":%u,\"from\":\"" WAKE_POSITION "\",\"events\":",
 					 watch->id, cluster, (long long) watch->revision);
-	for (int n = 0; at < end && letter_at(at).interest == index; n++)
+	while (next < end)
 	{
-		Letter		letter = letter_at(at);
+		WakeMessage message = read_message(next);
 
-		appendStringInfoChar(&buf, n == 0 ? '[' : ',');
-		appendBinaryStringInfo(&buf, at + sizeof(Letter), (int) letter.len);
-		at += sizeof(Letter) + letter.len;
-		watch->revision = letter.revision;
-		early |= letter.early;
+		if (message.item != index)
+			break;
+		next += sizeof(WakeMessage);
+		appendStringInfoChar(&buf, separator);
+		appendBinaryStringInfo(&buf, next, (int) message.json_len);
+		next += message.json_len;
+		separator = ',';
+		watch->revision = message.revision;
+		if (message.commit_pending)
+			commit_pending = true;
 	}
 	appendStringInfo(&buf,
 					 "],\"position\":\"" WAKE_POSITION "\",\"revision\":\"%lld\"}]}",
 					 cluster, (long long) watch->revision,
 					 (long long) watch->revision);
-	if (early)
+	if (commit_pending)
 		await_local_commits();
 	end_notification(&buf);
-	return at;
+	return next;
 }
 
+/* Tell the client to poll, and end the subscription. */
 static void
-ask_for_poll(void)
+send_poll_request(void)
 {
 	StringInfoData buf;
 
@@ -151,35 +174,46 @@ ask_for_poll(void)
 	wake_unsubscribe();
 }
 
-/* IdleWork */
+/* IdleWork: empty the mailbox, and send what is news to the client */
 static void
-send_mail(void)
+send_notifications(void)
 {
-	char		mail[MAILBOX_BYTES];
+	char		buffer[MAILBOX_BYTES];
 	Size		len;
-	bool		more = mailbox_take(mail, &len, NULL);
+	bool		is_open = mailbox_take(buffer, &len, NULL);
+	bool		must_poll = !is_open;
+	const char *next = buffer;
+	const char *end = buffer + len;
 
-	for (const char *at = mail; at < mail + len;)
+	while (next < end)
 	{
-		Letter		letter = letter_at(at);
-		Interest   *interest = &current->interests[letter.interest];
+		WakeMessage message = read_message(next);
+		SubscriptionItem *item = &current->items[message.item];
+		bool		is_news = message.revision > item->revision;
 
-		if (interest->kind == INTEREST_WAITER)
+		Assert(message.item < current->nitems);
+		if (item->kind == SUBSCRIBED_WAITER)
 		{
-			/* a later poll has seen it wait: an older key has more permits */
-			if (letter.revision <= interest->revision)
-				more = false;
+			/*
+			 * If a later poll has seen the key wait, an older key has raised
+			 * its permits.  The notifier no longer follows this waiter.
+			 */
+			if (is_news)
+				send_admission(item);
 			else
-				send_admission(interest);
-			at += sizeof(Letter);
+				must_poll = true;
+			next += sizeof(WakeMessage);
 		}
-		else if (letter.revision > interest->revision)
-			at = send_events(at, mail + len);
+		else if (is_news)
+			next = send_events(next, end);
 		else
-			at += sizeof(Letter) + letter.len;	/* a poll has returned it */
+		{
+			/* a poll has returned this event */
+			next += sizeof(WakeMessage) + message.json_len;
+		}
 	}
-	if (!more || sent_since_poll >= WINDOW_BYTES)
-		ask_for_poll();
+	if (must_poll || bytes_since_poll >= WINDOW_BYTES)
+		send_poll_request();
 }
 
 /* ----------------------------------------------------------------
@@ -187,12 +221,13 @@ send_mail(void)
  * ----------------------------------------------------------------
  */
 
+/* Append the bytes of an item's range to those of all ranges. */
 static void
-add_range(Interest *interest, WatchRange range, StringInfo ranges)
+add_range(SubscriptionItem *item, WatchRange range, StringInfo ranges)
 {
-	interest->key_at = ranges->len;
-	interest->key_len = range.key_len;
-	interest->end_len = range.end_len;
+	item->key_offset = ranges->len;
+	item->key_len = range.key_len;
+	item->end_len = range.end_len;
 	if (range.key_len > 0)
 		appendBinaryStringInfo(ranges, range.key, (int) range.key_len);
 	if (range.end_len > 0)
@@ -200,117 +235,147 @@ add_range(Interest *interest, WatchRange range, StringInfo ranges)
 }
 
 static void
-describe_watch(Interest *interest, const WakeWatch *watch, StringInfo ranges)
+fill_watch_item(SubscriptionItem *item, const WakeWatch *watch,
+				StringInfo ranges)
 {
 	Assert(watch->cursor.next.sub == 0);
-	interest->id = watch->id;
-	interest->kind = INTEREST_WATCH;
-	interest->events = watch->cursor.kinds;
-	interest->prev_kv = watch->cursor.prev_kv;
-	interest->revision = watch->cursor.next.revision - 1;
-	add_range(interest, watch->cursor.range, ranges);
+	item->id = watch->id;
+	item->kind = SUBSCRIBED_WATCH;
+	item->event_kinds = watch->cursor.kinds;
+	item->prev_kv = watch->cursor.prev_kv;
+	item->revision = watch->cursor.next.revision - 1;
+	add_range(item, watch->cursor.range, ranges);
 }
 
 static void
-describe_queue(Interest *interest, const WakeQueue *queue, int64 revision,
-			   StringInfo ranges)
+fill_queue_item(SubscriptionItem *item, const WakeQueue *queue, int64 revision,
+				StringInfo ranges)
 {
-	bool		waits = queue->token != 0;
-
-	Assert(!waits || queue->excess > 0);
-	interest->id = queue->id;
-	interest->kind = waits ? INTEREST_WAITER : INTEREST_OBSERVER;
-	interest->events = WATCH_ALL;
-	interest->prev_kv = true;
-	interest->capacity = queue->capacity;
-	interest->token = waits ? queue->token : queue->first_token;
-	interest->revision = revision;
-	interest->excess = queue->excess;
-	add_range(interest, watch_range_of(queue->prefix, queue_end(queue->prefix)),
+	Assert(!queue->is_waiter || queue_position_excess(&queue->position) > 0);
+	item->id = queue->id;
+	item->kind = queue->is_waiter ? SUBSCRIBED_WAITER : SUBSCRIBED_OBSERVER;
+	item->event_kinds = WATCH_ALL;
+	item->prev_kv = true;
+	item->position = queue->position;
+	item->revision = revision;
+	add_range(item, watch_range_of(queue->prefix, queue_end(queue->prefix)),
 			  ranges);
 }
 
+/* Serialize a request, with the current role and prefix; palloc'd */
 static Subscription *
 make_subscription(const WakeRequest *request)
 {
-	int			n = request->nwatches + request->nqueues;
-	Size		head = offsetof(Subscription, interests) + n * sizeof(Interest);
-	Subscription *made = palloc0(head);
-	Interest   *next = made->interests;
+	int			nitems = request->nwatches + request->nqueues;
+	Size		ranges_offset = offsetof(Subscription, items) +
+		nitems * sizeof(SubscriptionItem);
+	Subscription *subscription = palloc0(ranges_offset);
+	SubscriptionItem *watch_items = subscription->items;
+	SubscriptionItem *queue_items = watch_items + request->nwatches;
 	StringInfoData ranges;
 
 	initStringInfo(&ranges);
 	for (int i = 0; i < request->nwatches; i++)
-		describe_watch(next++, &request->watches[i], &ranges);
+		fill_watch_item(&watch_items[i], &request->watches[i], &ranges);
 	for (int i = 0; i < request->nqueues; i++)
-		describe_queue(next++, &request->queues[i], request->revision, &ranges);
-	made->len = head + ranges.len;
-	made->cluster = request->cluster;
-	made->history = request->history;
-	made->role = GetUserId();
-	made->prefix_len = (int) prefix_current().len;
-	made->n = n;
-	made = repalloc(made, made->len);
-	memcpy(subscription_ranges(made), ranges.data, ranges.len);
-	return made;
+		fill_queue_item(&queue_items[i], &request->queues[i], request->revision,
+						&ranges);
+	subscription->len = ranges_offset + ranges.len;
+	subscription->cluster = request->cluster;
+	subscription->history = request->history;
+	subscription->role = GetUserId();
+	subscription->prefix_len = (int) prefix_current().len;
+	subscription->nitems = nitems;
+	subscription = repalloc(subscription, subscription->len);
+	memcpy(subscription_ranges(subscription), ranges.data, ranges.len);
+	return subscription;
 }
 
-/* Is it the current one, at the same or a later revision? */
+static bool
+is_same_range(WatchRange a, WatchRange b)
+{
+	return bytes_equal(a.key, a.key_len, b.key, b.key_len) &&
+		bytes_equal(a.end, a.end_len, b.end, b.end_len);
+}
+
+/* Are two items equal, but for the range and for what moves with the store? */
+static bool
+is_same_item(const SubscriptionItem *a, const SubscriptionItem *b)
+{
+	return a->id == b->id &&
+		a->kind == b->kind &&
+		a->event_kinds == b->event_kinds &&
+		a->prev_kv == b->prev_kv &&
+		a->position.token == b->position.token &&
+		a->position.capacity == b->position.capacity;
+}
+
+/* Is a subscription the current one, at the same or at later revisions? */
 static bool
 continues_current(Subscription *wanted)
 {
-	const char *ranges = subscription_ranges(wanted);
-
-	if (current == NULL || current->n != wanted->n ||
+	if (current == NULL || current->nitems != wanted->nitems ||
 		current->role != wanted->role ||
 		current->prefix_len != wanted->prefix_len ||
 		current->history.id != wanted->history.id ||
 		current->history.epoch != wanted->history.epoch)
 		return false;
-	for (int i = 0; i < wanted->n; i++)
+	for (int i = 0; i < wanted->nitems; i++)
 	{
-		const Interest *old = &current->interests[i];
-		const Interest *interest = &wanted->interests[i];
+		const SubscriptionItem *old_item = &current->items[i];
+		const SubscriptionItem *new_item = &wanted->items[i];
 
-		if (memcmp(old, interest, offsetof(Interest, revision)) != 0 ||
-			interest->revision < old->revision)
+		if (!is_same_item(old_item, new_item) ||
+			new_item->revision < old_item->revision)
+			return false;
+		if (!is_same_range(subscription_range(current, old_item),
+						   subscription_range(wanted, new_item)))
 			return false;
 	}
-	return memcmp(subscription_ranges(current), ranges,
-				  (char *) wanted + wanted->len - ranges) == 0;
+	return true;
 }
 
 static void
-end_at_exit(int code, Datum arg)
+unsubscribe_at_exit(int code, Datum arg)
 {
 	wake_unsubscribe();
 }
 
-/* Returns false if there is no room. */
+/* Hand a subscription to the notifier.  Returns false if there is no room. */
 static bool
 begin_subscription(const Subscription *wanted)
 {
-	static bool registered = false;
-	char	   *annex = NULL;
+	static bool exit_callback_registered = false;
+	char	   *overflow = NULL;
 
-	if (!registered)
-		on_shmem_exit(end_at_exit, (Datum) 0);
-	registered = true;
+	Assert(current == NULL);
+	if (!exit_callback_registered)
+	{
+		on_shmem_exit(unsubscribe_at_exit, (Datum) 0);
+		exit_callback_registered = true;
+	}
 
-	current = memcpy(MemoryContextAlloc(TopMemoryContext, wanted->len), wanted,
-					 wanted->len);
+	current = MemoryContextAlloc(TopMemoryContext, wanted->len);
+	memcpy(current, wanted, wanted->len);
 	if (wanted->len > MAILBOX_SUBSCRIPTION_BYTES)
 	{
-		annex = annex_allocate(wanted->len);
-		if (annex == NULL)
+		overflow = overflow_allocate(wanted->len);
+		if (overflow == NULL)
 		{
 			wake_unsubscribe();
 			return false;
 		}
 	}
-	mailbox_subscribe(wanted, wanted->len, annex);
-	idle_set_work(send_mail);
+	mailbox_subscribe(wanted, wanted->len, overflow);
+	idle_set_work(send_notifications);
 	return true;
+}
+
+static bool
+can_notify(void)
+{
+	return idle_is_possible() && mailbox_is_served() &&
+		!member_is_quarantined() && !damage_ends_watches();
 }
 
 bool
@@ -318,19 +383,18 @@ wake_subscribe(const WakeRequest *request)
 {
 	Subscription *wanted;
 
-	if (request->nwatches + request->nqueues == 0 || !idle_is_possible() ||
-		!mailbox_is_served() || member_is_quarantined() ||
-		damage_ends_watches())
+	if (request->nwatches + request->nqueues == 0 || !can_notify())
 	{
 		wake_unsubscribe();
 		return false;
 	}
 	wanted = make_subscription(request);
-	sent_since_poll = 0;
+	bytes_since_poll = 0;
 
 	/* the usual case, which costs the notifier nothing */
 	if (continues_current(wanted) && mailbox_is_open())
 	{
+		Assert(current->len == wanted->len);
 		memcpy(current, wanted, wanted->len);
 		return true;
 	}
@@ -345,38 +409,33 @@ wake_unsubscribe(void)
 		return;
 	idle_set_work(NULL);
 	mailbox_close();
-	annex_free();
+	overflow_free();
 	pfree(current);
 	current = NULL;
 }
 
-static bool
-is_same_range(WatchRange a, WatchRange b)
-{
-	return bytes_same(bytes_of(a.key, a.key_len), bytes_of(b.key, b.key_len)) &&
-		bytes_same(bytes_of(a.end, a.end_len), bytes_of(b.end, b.end_len));
-}
-
 int64
-wake_quiet_until(uint32 id, WatchRange range, int64 revision)
+wake_skip_unchanged(uint32 id, WatchRange range, int64 after)
 {
-	/* polls tend to name their watches in the same order */
-	static int	at = 0;
+	/* polls tend to name their watches in the same order, so search from here */
+	static int	last_index = 0;
 
-	for (int i = 0; current != NULL && i < current->n; i++)
+	if (current == NULL)
+		return after;
+	for (int tries = 0; tries < current->nitems; tries++)
 	{
-		const Interest *interest;
+		const SubscriptionItem *item;
 
-		at = (at + 1) % current->n;
-		interest = &current->interests[at];
-		if (interest->id == id && interest->kind == INTEREST_WATCH &&
-			interest->revision <= revision &&
-			is_same_range(range, subscription_range(current, interest)))
+		last_index = (last_index + 1) % current->nitems;
+		item = &current->items[last_index];
+		if (item->id == id && item->kind == SUBSCRIBED_WATCH &&
+			item->revision <= after &&
+			is_same_range(range, subscription_range(current, item)))
 		{
-			int64		taken = mailbox_taken_until();
+			int64		taken_until = mailbox_taken_until();
 
-			return Max(revision, taken);
+			return Max(after, taken_until);
 		}
 	}
-	return revision;
+	return after;
 }

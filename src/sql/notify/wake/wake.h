@@ -13,35 +13,32 @@
 #ifndef PGQ_WAKE_WAKE_H
 #define PGQ_WAKE_WAKE_H
 
+#include "queue/position.h"
 #include "watch/cursor.h"
 
 #define WAKE_CHANNEL			"quorum_poll"
 
-/* Of a watch: the cluster, and the last revision that is complete */
+/* Format of a watch's position: the cluster, and the last complete revision */
 #define WAKE_POSITION			"%llx.%lld"
 
 typedef struct WakeWatch
 {
-	uint32		id;
+	uint32		id;				/* of the poll's item */
 	WatchCursor cursor;			/* at the start of a revision */
 } WakeWatch;
 
-/* A waiter, or with token 0 an observer of the leader */
+/* A key that waits in a queue, or an observer of the queue's oldest key */
 typedef struct WakeQueue
 {
-	uint32		id;
+	uint32		id;				/* of the poll's item */
 	ProtobufCBinaryData prefix;
-	int64		token;
-	int64		capacity;
+	bool		is_waiter;
 
-	/* of a waiter, exactly: the permits of all older keys + 1 - capacity */
-	int64		excess;
-
-	/* for an observer: that of the oldest key; 0 if there is none */
-	int64		first_token;
+	/* Of the waiter, or of the oldest key; its token is 0 if there is none */
+	QueuePosition position;
 } WakeQueue;
 
-/* Its keys are those of the store. */
+/* All that a client waits for.  The keys include the session's prefix. */
 typedef struct WakeRequest
 {
 	uint64		cluster;
@@ -54,17 +51,20 @@ typedef struct WakeRequest
 } WakeRequest;
 
 /*
- * Replaces the session's subscription, at once and with the current role and
+ * Replace the session's subscription, at once and with the current role and
  * prefix.  Returns false if it has none now: the request is empty, there is no
  * room or no notifier, or the connection does not allow it.
  */
 extern bool wake_subscribe(const WakeRequest *request);
+
+/* End the session's subscription, if it has one. */
 extern void wake_unsubscribe(void);
 
 /*
- * A watch of the subscription has no events after this revision up to the
- * result, which is not less.  That holds also if those were compacted.
+ * Returns a revision, not less than "after", up to which the subscribed watch
+ * with this id and range has no events after "after".  That holds also for
+ * revisions that were compacted.  Returns "after" if there is no such watch.
  */
-extern int64 wake_quiet_until(uint32 id, WatchRange range, int64 revision);
+extern int64 wake_skip_unchanged(uint32 id, WatchRange range, int64 after);
 
 #endif							/* PGQ_WAKE_WAKE_H */

@@ -1,0 +1,49 @@
+/*-------------------------------------------------------------------------
+ *
+ * keys.h
+ *	  The keys of a queue: their names, and keys that do not belong there.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/queue/keys.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_QUEUE_KEYS_H
+#define PGQ_QUEUE_KEYS_H
+
+#include "store/store.h"
+#include "util/bytes.h"
+
+/* In place of a token: the position behind all keys of a queue */
+#define QUEUE_END				PG_INT64_MAX
+
+/*
+ * Any key below the name of a lock is in its queue.  A foreign key is one that
+ * no lock call has written.  Those behind it could wait for days, or for ever.
+ */
+typedef enum QueueKeyKind
+{
+	QUEUE_KEY_REGULAR,
+	QUEUE_KEY_UNLEASED,			/* foreign: it has no lease */
+	QUEUE_KEY_MARKER			/* foreign: of once() or confirm() */
+} QueueKeyKind;
+
+/* One foreign key of each kind, for an error message; empty if there is none */
+typedef struct QueueForeignKeys
+{
+	ProtobufCBinaryData unleased;
+	ProtobufCBinaryData marker;
+} QueueForeignKeys;
+
+/* The end of the range of keys with this prefix; palloc'd */
+extern ProtobufCBinaryData queue_end(ProtobufCBinaryData prefix);
+
+/* The key of a lease in the queue with this prefix; palloc'd */
+extern ProtobufCBinaryData queue_key(ProtobufCBinaryData prefix, int64 lease);
+
+/* Classify a key that was found in a queue. */
+extern QueueKeyKind queue_key_kind(const Mvccpb__KeyValue *kv);
+
+#endif							/* PGQ_QUEUE_KEYS_H */

@@ -1,0 +1,188 @@
+/*-------------------------------------------------------------------------
+ *
+ * leader_wait.c
+ *	  Limits on the time for which a poll waits for the Raft leader.
+ *
+ * Polls that wait for an election or a stalled disk would fill every pool of
+ * connections.  So of all pooled polls on a member, only one at a time waits for
+ * as long as a poll may: the probe.  Any poll becomes the probe if there is none.
+ * The others wait only while the leader is not late, and else tell their clients
+ * to come again.  The times of the probes define what is late, so a leader that
+ * is always slow still serves all.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/poll/leader_wait.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "storage/shmem.h"
+#include "storage/spin.h"
+
+#include "member/reports/staleness.h"
+#include "settings/settings.h"
+#include "sql/poll/leader_wait.h"
+#include "util/reason.h"
+#include "util/subxact.h"
+
+/* No step waits longer, since clients leave a member after two seconds */
+#define MAX_WAIT_MS				1500
+
+/* The leader is late after twice its usual time, and these few time slices */
+#define SLACK_MS				20
+
+/* A member counts as cut off after so many election timeouts without news */
+#define CUT_OFF_ELECTIONS		3
+
+/* The weight of a new time in the moving average is one in so many */
+#define AVERAGE_OVER			8
+
+/* In shared memory */
+typedef struct ProbeState
+{
+	slock_t		mutex;
+	ClockTime	began;			/* 0, or long ago: there is no probe */
+	int64		usual_us;		/* moving average of the times to an answer */
+} ProbeState;
+
+typedef struct StepCall
+{
+	Poll	   *poll;
+	LeaderStep	step;
+	int			timeout_ms;
+} StepCall;
+
+static ProbeState *probe;
+
+Size
+leader_wait_shmem_size(void)
+{
+	return sizeof(ProbeState);
+}
+
+void
+leader_wait_shmem_init(void)
+{
+	bool		found;
+
+	probe = ShmemInitStruct("pg_quorum poll probe", sizeof(ProbeState), &found);
+	if (found)
+		return;
+	memset(probe, 0, sizeof(ProbeState));
+	SpinLockInit(&probe->mutex);
+}
+
+static bool
+member_is_cut_off(void)
+{
+	int64		silence_ms = member_staleness() / 1000;
+
+	return silence_ms > (int64) CUT_OFF_ELECTIONS * setting_election_timeout;
+}
+
+static bool
+is_timeout(const ErrorData *error)
+{
+	/* errreason() puts the reason into this field */
+	const char *reason = error->constraint_name;
+
+	if (reason == NULL)
+		return false;
+	return strcmp(reason, "no_leader") == 0 ||
+		strcmp(reason, "outcome_unknown") == 0 ||
+		strcmp(reason, "no_quorum") == 0;
+}
+
+static void
+call_step(void *arg)
+{
+	StepCall   *call = arg;
+
+	setting_request_timeout = Min(setting_request_timeout, call->timeout_ms);
+	call->step(call->poll);
+}
+
+/* Run a step with this request timeout.  Returns its error, or NULL. */
+static ErrorData *
+try_step(Poll *poll, LeaderStep step, int timeout_ms)
+{
+	StepCall	call = {.poll = poll, .step = step, .timeout_ms = timeout_ms};
+	int			saved_timeout = setting_request_timeout;
+	ErrorData  *error = subxact_try(call_step, &call, NULL);
+
+	setting_request_timeout = saved_timeout;
+	return error;
+}
+
+/* The same for the probe that began at this time; it ends with the step. */
+static ErrorData *
+try_step_as_probe(Poll *poll, LeaderStep step, ClockTime began)
+{
+	ErrorData  *error = try_step(poll, step, MAX_WAIT_MS);
+	int64		took_us = clock_now() - began;
+
+	SpinLockAcquire(&probe->mutex);
+	/* if it took too long, another poll is the probe by now */
+	if (probe->began == began)
+		probe->began = 0;
+	if (error == NULL)
+		probe->usual_us += (took_us - probe->usual_us) / AVERAGE_OVER;
+	SpinLockRelease(&probe->mutex);
+	return error;
+}
+
+/*
+ * Returns true without an error, and false for a timeout that may pass soon.
+ * Raises any other error again, so that the client tries another member.
+ */
+static bool
+check_outcome(ErrorData *error)
+{
+	if (error == NULL)
+		return true;
+	if (!is_timeout(error) || member_is_cut_off())
+		ReThrowError(error);
+	return false;
+}
+
+bool
+leader_wait_long(Poll *poll, LeaderStep step)
+{
+	return check_outcome(try_step(poll, step, MAX_WAIT_MS));
+}
+
+bool
+leader_wait_short(Poll *poll, LeaderStep step)
+{
+	ClockTime	now = clock_now();
+	int64		probe_age_ms;
+	int			late_ms;
+	bool		is_probe;
+
+	/* a session that is the client's own keeps nobody else waiting */
+	if (poll->direct)
+		return leader_wait_long(poll, step);
+
+	SpinLockAcquire(&probe->mutex);
+	late_ms = (int) Min(2 * probe->usual_us / 1000 + SLACK_MS, MAX_WAIT_MS);
+	probe_age_ms = (now - probe->began) / 1000;
+	is_probe = probe_age_ms > MAX_WAIT_MS;
+	if (is_probe)
+		probe->began = now;
+	SpinLockRelease(&probe->mutex);
+
+	if (is_probe)
+		return check_outcome(try_step_as_probe(poll, step, now));
+	if (probe_age_ms < late_ms)
+		return check_outcome(try_step(poll, step, late_ms));
+	if (member_is_cut_off())
+		ereport(ERROR,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("no_quorum"),
+				 errmsg("no quorum of members answered in time"),
+				 errhint("Check quorum.members for members that cannot be reached.")));
+	return false;
+}
