@@ -31,7 +31,8 @@
 
 static const Workload *const all_workloads[] = {
 	&key_workload, &bulk_workload, &lease_workload, &lock_workload,
-	&watch_workload, &command_workload, &import_workload, &retention_workload
+	&watch_workload, &command_workload, &import_workload, &retention_workload,
+	&poll_workload
 };
 
 static const Workload *workloads[lengthof(all_workloads)];

@@ -47,6 +47,7 @@ extern const Workload key_workload;
 extern const Workload bulk_workload;
 extern const Workload lease_workload;
 extern const Workload lock_workload;
+extern const Workload poll_workload;
 extern const Workload watch_workload;
 extern const Workload command_workload;
 extern const Workload import_workload;
