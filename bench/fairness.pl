@@ -17,6 +17,7 @@ use IO::Socket::INET;
 use JSON::PP;
 use MIME::Base64;
 use POSIX ();
+use Protobuf qw(field varint_field);
 use Time::HiRes qw(time sleep);
 
 my %option = (
@@ -51,17 +52,6 @@ $| = 1;
 
 # ---------- requests ----------
 
-sub varint
-{
-	my ($n) = @_;
-	my $varint = '';
-	for (; $n >= 128; $n >>= 7) { $varint .= chr($n & 127 | 128) }
-	return $varint . chr($n);
-}
-
-sub field { my ($number, $bytes) = @_; return varint($number << 3 | 2) . varint(length $bytes) . $bytes }
-sub number { my ($number, $value) = @_; return varint($number << 3) . varint($value) }
-
 sub b64 { return encode_base64($_[0], '') }
 
 my %json_range = (key => b64(PREFIX), range_end => b64('queue0'));
@@ -78,10 +68,10 @@ sub grpc_range
 	return field(1, PREFIX) . field(2, 'queue0') . $fields;
 }
 
-my $serializable = number(7, 1);
-my $keys_only    = number(8, 1);
-my $count_only   = number(9, 1);
-my $by_value     = number(5, 2) . number(6, 4);
+my $serializable = varint_field(7, 1);
+my $keys_only    = varint_field(8, 1);
+my $count_only   = varint_field(9, 1);
+my $by_value     = varint_field(5, 2) . varint_field(6, 4);
 my $put          = field(2, field(2, field(1, 'two')));
 
 sub grpc_txn
@@ -94,7 +84,7 @@ sub grpc_txn
 sub grpc_compares
 {
 	my ($n) = @_;
-	return join('', map { field(1, number(1, 1) . field(3, PREFIX) . field(64, 'queue0')) } 1 .. $n);
+	return join('', map { field(1, varint_field(1, 1) . field(3, PREFIX) . field(64, 'queue0')) } 1 .. $n);
 }
 
 # A client of one connection that repeats a request.  JSON: path and body, one

@@ -354,7 +354,7 @@ ok( await(
 # Services
 my @lists = map { start($_, 'discover', 'web') } @pooled;
 my @instances = map { start($_, 'register', 'web', $_->{driver}, SHORT) } @direct;
-my $all = join(',', @drivers);
+my $all = join(',', sort @drivers);
 have($all, 'discovers the instances', @lists);
 
 # Leaders, which stay candidates during all faults

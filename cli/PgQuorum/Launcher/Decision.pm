@@ -5,7 +5,7 @@
 # at its argument: Directory.pm gathers the facts, and carries the action out.
 #
 # README.md in this folder explains each fact and each action, and has this decision as a table.
-# t/launcher/start_decision.pl compares the two.
+# t/launcher/directory_decision.pl compares the two.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

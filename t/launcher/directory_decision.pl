@@ -5,7 +5,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/launcher/start_decision.pl
+#   t/launcher/directory_decision.pl
 
 use strict;
 use warnings;
