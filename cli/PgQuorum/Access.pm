@@ -39,7 +39,7 @@ my %ROLE_WARNING = (
 # Returns a hash: "has_authentication" tells whether the store has etcd's authentication enabled,
 # and "is_user" whether it has a user of this name.  The caller has checked that the name needs
 # no quoting.  Ends the command if the query fails.
-sub facts
+sub auth_facts
 {
 	my ($member, $name) = @_;
 	my $json = $member->answer('the users are not known', <<"SQL");
@@ -120,7 +120,7 @@ sub has_problem
 # Wait until all members have applied what the cluster stores for a role, or for all roles if it
 # is undef, and warn about those that have not.  Returns the names of the members that serve
 # etcd's API without authentication.  A member that does not answer is no failure.
-sub confirm_members
+sub verify_members
 {
 	my ($member, $role) = @_;
 	my %answer_of = ask_members($member);
@@ -152,25 +152,25 @@ sub confirm_members
 	return @unprotected;
 }
 
-# confirm_members() after a restore, which may have changed any role.  Does nothing for a member
+# verify_members() after a restore, which may have changed any role.  Does nothing for a member
 # of "pg_quorum etcd", which has no such roles, or if the extension lacks the functions to ask.
-sub confirm_restore
+sub verify_restore
 {
 	my ($member) = @_;
 	return if $member->is_launched;
 	my $can_ask = $member->try_sql(<<'SQL');
 SELECT true WHERE to_regprocedure('quorum.login_problems()') IS NOT NULL AND to_regnamespace('quorum_move') IS NOT NULL
 SQL
-	confirm_members($member) if $can_ask;
+	verify_members($member) if $can_ask;
 	return;
 }
 
-# confirm_members() after a client's role was dropped or its certificates were revoked.  Also
-# warns about the ways in that the client still has.  $facts is what facts() returned before.
-sub confirm_out
+# verify_members() after a client's role was dropped or its certificates were revoked.  Also
+# warns about the ways in that the client still has.  $facts is what auth_facts() returned before.
+sub verify_shut_out
 {
 	my ($member, $name, $facts) = @_;
-	my @unprotected = confirm_members($member, $name);
+	my @unprotected = verify_members($member, $name);
 	if (@unprotected)
 	{
 		my $names = join(', ', @unprotected);

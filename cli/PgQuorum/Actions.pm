@@ -127,7 +127,7 @@ sub start
 	}
 
 	# If the member's systemd unit runs this command, it does not wait for a leader.
-	return if PgQuorum::Unit::is_caller($member);
+	return if PgQuorum::Unit::runs_inside_unit($member);
 	return if finds_leader($member);
 
 	my ($obstacle, $hint) = $member->obstacle;
@@ -164,7 +164,7 @@ sub harm_of
 sub stop
 {
 	my ($member, $option) = @_;
-	my $harm = PgQuorum::Unit::is_caller($member) ? undef : harm_of($member, 'stop');
+	my $harm = PgQuorum::Unit::runs_inside_unit($member) ? undef : harm_of($member, 'stop');
 	if (defined $harm)
 	{
 		if (!$option->{yes} && is_typed())
@@ -191,10 +191,10 @@ sub restart
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
 	if ($status != 0 && PgQuorum::Error::reason($output) ne 'undefined_function')
 	{
-		my $cause = PgQuorum::Peers::cause($output);
+		my $cause = PgQuorum::Peers::error_in_one_line($output);
 		warning("the member may not have all roles of the cluster yet: $cause");
 	}
-	PgQuorum::Peers::serve($member);
+	PgQuorum::Peers::install_extension($member);
 	return;
 }
 

@@ -59,7 +59,7 @@ sub canonical
 }
 
 # Are these two spellings of the same host?  No name is looked up.
-sub same
+sub is_same_host
 {
 	my ($one, $other) = @_;
 	return lc(canonical($one) // $one) eq lc(canonical($other) // $other);
@@ -104,7 +104,7 @@ sub parse_argument
 
 # Returns the host and the port in the column "conninfo" of quorum.members, which is a connection
 # string or a URL.  Returns nothing if it has no valid host.
-sub of_record
+sub of_conninfo
 {
 	my ($conninfo) = @_;
 	my %parameter = $conninfo =~ /(\w+)\s*=\s*'?([^'\s]+)/g;
@@ -146,7 +146,7 @@ sub replace_in_address
 {
 	my ($address, $old_host, $new_host) = @_;
 	my ($host, $port) = parse($address);
-	return $address if !defined $host || !same($host, $old_host);
+	return $address if !defined $host || !is_same_host($host, $old_host);
 	return defined $port ? with_port($new_host, $port) : in_url($new_host);
 }
 
@@ -205,7 +205,7 @@ sub open_socket
 }
 
 # Does this machine have one of the host's IP addresses?  False if the name cannot be looked up.
-sub is_here
+sub is_on_this_machine
 {
 	my ($host) = @_;
 	my ($ips) = look_up($host);

@@ -165,7 +165,8 @@ sub needed_kind
 	{
 		my $notes = $rollover->{own}{notes};
 		my @trusted_earlier = noted('trusts', $notes);
-		my $ends_earlier = PgQuorum::Rollover::stage_of($notes) eq 'revoke' || !@trusted_earlier;
+		my $ends_earlier =
+		  PgQuorum::Rollover::unfinished_change_of($notes) eq 'revoke' || !@trusted_earlier;
 		my @lost_with_key = $rollover->lost;
 		return 'revoke' if @lost_with_key || !$is_new || !$ends_earlier;
 	}
@@ -276,7 +277,7 @@ sub report_change
 {
 	my ($rollover) = @_;
 	my @trusted_earlier = noted('trusts', $rollover->{own}{notes});
-	my @expiry_dates = map { PgQuorum::Certificates::end_of($_) } @trusted_earlier;
+	my @expiry_dates = map { PgQuorum::Certificates::expiry_date($_) } @trusted_earlier;
 	my @absent = $rollover->absent;
 	my $who = @absent ? 'The members that answer' : 'All members';
 	say_line("$who have the new authority. Earlier tokens for \"join\" have ended.");
@@ -316,7 +317,7 @@ sub cause_of_local_change
 	my ($own, $option) = @_;
 	my $obstacle = PgQuorum::Rollover::obstacle($own);
 	return $obstacle if $obstacle;
-	return 'it is ' . ($own->says('role') || 'not ready') if !$own->takes_part;
+	return 'it is ' . ($own->reported('role') || 'not ready') if !$own->takes_part;
 	if (!$own->await_leader(LEADER_WAIT_SECONDS))
 	{
 		my $diagnosis = PgQuorum::Diagnosis::of_server($own->{member});
@@ -339,7 +340,7 @@ sub change_locally
 	my ($own, $option, $cause) = @_;
 	my $member = $own->{member};
 	my @members = $own->members;
-	my $is_alone = @members == 1 || $own->says('role') eq 'removed';
+	my $is_alone = @members == 1 || $own->reported('role') eq 'removed';
 	my $problem = "member \"$member->{name}\" cannot change the authority of the others: $cause";
 	if (!$option->{force})
 	{

@@ -24,7 +24,7 @@ use PgQuorum::Lock;
 
 # Print a closing sentence and the time taken, but only at a terminal: scripts and cron take any
 # output for a problem.
-sub sum_up
+sub summary_at_terminal
 {
 	my ($sentence) = @_;
 	summary($sentence) if isatty(STDERR_FILENO);
@@ -174,7 +174,7 @@ sub backup
 	my $on_signal = sub { fail('the backup was interrupted') };
 	local @SIG{qw(INT TERM HUP)} = ($on_signal) x 3;
 	my $bytes = save($member, $path);
-	sum_up('Saved ' . size_in_words($bytes) . '.');
+	summary_at_terminal('Saved ' . size_in_words($bytes) . '.');
 	return;
 }
 

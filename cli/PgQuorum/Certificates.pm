@@ -114,7 +114,7 @@ sub folder
 }
 
 # Returns the text of a file in that folder, such as "ca.key".
-sub text_of
+sub read_tls_file
 {
 	my ($member, $name) = @_;
 	return read_file($member->file("tls/$name"), $member->{user});
@@ -180,7 +180,7 @@ sub begin_work
 	return;
 }
 
-# Remove the folder "work", with the keys that successor() and reissue() have left in it.
+# Remove the folder "work", with the keys that make_successor() and reissue() have left in it.
 sub end_work
 {
 	my ($member) = @_;
@@ -315,8 +315,8 @@ sub make
 	}
 
 	my ($certificate) = issue_member_certificate($member, "../$ca");
-	my $notes = notes_of(text_of($member, "$ca.key"));
-	my @trusted = certificates_of(text_of($member, "$ca.crt"));
+	my $notes = notes_of(read_tls_file($member, "$ca.key"));
+	my @trusted = certificates_of(read_tls_file($member, "$ca.crt"));
 	write_work_file($member, 'member.crt', chain_text($certificate, $notes, @trusted));
 	my @earlier = noted('trusts', $notes);
 	write_work_file($member, 'ca.crt', as_pem(uniq(@trusted, @earlier))) if @earlier;
@@ -343,7 +343,7 @@ sub begin_work_with_signer
 
 # Returns a new authority, its certificate as signed by the old one, and a certificate of the old
 # one that vouches for clients only.  The caller must call end_work().
-sub successor
+sub make_successor
 {
 	my ($member, $old_authority) = @_;
 	begin_work_with_signer($member, $old_authority);
@@ -371,7 +371,7 @@ sub reissue
 }
 
 # Returns a secret, encrypted for the owner of a certificate, as CMS in DER.
-sub seal
+sub encrypt_for
 {
 	my ($certificate, $secret) = @_;
 
@@ -387,7 +387,7 @@ sub seal
 sub require_finished
 {
 	my ($member) = @_;
-	my $notes = notes_of(text_of($member, 'ca.key'));
+	my $notes = notes_of(read_tls_file($member, 'ca.key'));
 	my @unfinished = noted('unfinished', $notes);
 	if (@unfinished)
 	{
@@ -464,7 +464,7 @@ sub tidy_date
 # Returns the date on which a certificate expires, as openssl prints it.  Returns nothing if it has
 # expired, or is an authority that the servers have extended beyond its end
 # (src/authority/renewal.c): the copies that clients have of that one have expired.
-sub end_of
+sub expiry_date
 {
 	my ($certificate) = @_;
 	my ($status, $output) =
@@ -506,12 +506,12 @@ sub descends_from
 	my ($member, $pem) = @_;
 	my ($authority_certificate) = certificates_of($pem);
 	return 0 if !defined $authority_certificate;
-	my @chain = certificates_of(text_of($member, 'member.crt'));
+	my @chain = certificates_of(read_tls_file($member, 'member.crt'));
 	return any { refers_to(decode_base64($_), $authority_certificate) } @chain;
 }
 
 # Is the member's certificate valid for this host?
-sub names_host
+sub is_valid_for_host
 {
 	my ($member, $host) = @_;
 	my $check = PgQuorum::Address::is_ip($host) ? '-checkip' : '-checkhost';
@@ -522,7 +522,7 @@ sub names_host
 
 # Returns why the other members would refuse this member's certificate at its address, or an empty
 # text if they would not.
-sub flaw
+sub verification_error
 {
 	my ($member) = @_;
 	my $user = $member->{user};

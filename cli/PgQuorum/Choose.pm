@@ -102,7 +102,7 @@ sub locked
 	}
 
 	# If the member's systemd unit runs this command, the one that has asked systemd has the lock.
-	if (!PgQuorum::Unit::is_caller($member))
+	if (!PgQuorum::Unit::runs_inside_unit($member))
 	{
 		lock_name($member->folder, $member->{name}, $member->{user});
 	}
@@ -124,7 +124,7 @@ sub describe_new_member
 	}
 
 	# This is no error behind NAT, or where the machine gets the address or the name later.
-	if (!PgQuorum::Address::is_here($address))
+	if (!PgQuorum::Address::is_on_this_machine($address))
 	{
 		warning("$address is not an address of this machine; the others must reach the member "
 			  . 'there, or "pg_quorum move --address" must correct it');
@@ -163,7 +163,7 @@ sub require_same_options
 	my $name = $member->{name};
 	my $destroy_hint = "To begin anew, run \"pg_quorum destroy --name $name\" first.";
 	if (defined $option->{address}
-		&& !PgQuorum::Address::same($option->{address}, $member->{address}))
+		&& !PgQuorum::Address::is_same_host($option->{address}, $member->{address}))
 	{
 		my $hint = $member->is_made ? 'To move it, run "pg_quorum move --address".' : $destroy_hint;
 		fail("member \"$name\" has the address $member->{address}", $hint);

@@ -148,7 +148,7 @@ sub make_first_member
 	my ($member, $option) = @_;
 
 	# A damaged backup is refused before anything is made.
-	PgQuorum::Restore::checked($option->{restore}) if defined $option->{restore};
+	PgQuorum::Restore::open_and_check($option->{restore}) if defined $option->{restore};
 	reserve_member($member, $option, 'the first of another cluster');
 	PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
 
@@ -180,14 +180,14 @@ sub create
 
 	$member->start;
 	$member->settle;
-	PgQuorum::Restore::fill_new($member, $option);
-	PgQuorum::Peers::serve($member);
+	PgQuorum::Restore::load_into_new_member($member, $option);
+	PgQuorum::Peers::install_extension($member);
 
 	my $address = PgQuorum::Address::with_port($member->{address}, $member->{port});
 	say_line("Member \"$name\" runs at $address.");
 	PgQuorum::Serve::describe($member);
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
-	PgQuorum::History::begin($member);
+	PgQuorum::History::set_default_retention($member);
 	PgQuorum::Repeat::note_success($member, $option);
 	PgQuorum::Actions::invite($member);
 	$member->set_stage('');
@@ -303,7 +303,7 @@ sub fail_not_joined
 {
 	my ($own, $cause, $hint) = @_;
 	my $member = $own->{member};
-	my $cluster_id = $own->says('cluster_id');
+	my $cluster_id = $own->reported('cluster_id');
 	return fail(
 		"member \"$member->{name}\" exists already, in cluster $cluster_id, "
 		  . "and has not joined: $cause",
@@ -319,8 +319,8 @@ sub compare_with_server
 	my $address = PgQuorum::Address::with_port($host, $port);
 	my $other =
 	  PgQuorum::Peers->at($member, { name => $address, conninfo => "host=$host port=$port" });
-	my $other_cluster = $other->ask ? $other->says('cluster_id') : '';
-	my $own_cluster = $own->says('cluster_id');
+	my $other_cluster = $other->ask ? $other->reported('cluster_id') : '';
+	my $own_cluster = $own->reported('cluster_id');
 
 	# A member that does not know its cluster's id has nothing to compare.
 	return if $other_cluster && (!$own_cluster || $own_cluster eq $other_cluster);
@@ -329,7 +329,7 @@ sub compare_with_server
 	my $is_member = any { $other->is_at($_->{conninfo}) } @records;
 	my $was_member = any { $other->is_at($_->{conninfo}) } initial_peers($member);
 	my $has_left = $was_member && !$is_member && @records > 0;
-	if ($has_left && !$other->says('leader'))
+	if ($has_left && !$other->reported('leader'))
 	{
 		warning("the server at $address is not in the cluster of this member any more");
 		return;
@@ -463,7 +463,7 @@ sub join_cluster
 
 	require_named_cluster($member, $option, $host, $port) if $was_made;
 	$member->await_leader(LEADER_WAIT_SECONDS);
-	PgQuorum::Peers::serve($member);
+	PgQuorum::Peers::install_extension($member);
 	my $stays_learner = $was_begun ? check_learner_option($member, $option) : $option->{learner};
 	PgQuorum::Repeat::note_success($member, $option);
 	report_joined($member, $stays_learner);

@@ -263,7 +263,7 @@ sub hosts_of
 	my @hosts;
 	for my $record (@records)
 	{
-		my ($host) = PgQuorum::Address::of_record($record->{address} // '');
+		my ($host) = PgQuorum::Address::of_conninfo($record->{address} // '');
 		push(@hosts, $host) if defined $host;
 	}
 	return @hosts;
@@ -301,9 +301,9 @@ sub check_address
 	my $address = $member->{address};
 	my @records = @{ $diagnosis->{members} };
 	my ($recorded) = hosts_of(grep { $_->{is_self} } @records);
-	if ($recorded && !PgQuorum::Address::same($recorded, $address))
+	if ($recorded && !PgQuorum::Address::is_same_host($recorded, $address))
 	{
-		my $right_one = first { PgQuorum::Address::is_here($_) } $recorded, $address;
+		my $right_one = first { PgQuorum::Address::is_on_this_machine($_) } $recorded, $address;
 		my $text = "The cluster has the address $recorded for this member, "
 		  . "but it was set up for $address. Move it to the right one.";
 		return advise_move($member, $diagnosis, $text, $right_one);
@@ -315,7 +315,7 @@ sub check_address
 		my $text = ucfirst("$problem. It is the address of this member.");
 		return finding('address', 'warning', $text);
 	}
-	return if any { PgQuorum::Address::is_here($_) } @$ips;
+	return if any { PgQuorum::Address::is_on_this_machine($_) } @$ips;
 
 	# If the member works with others, the address leads here all the same, perhaps through NAT.
 	my $reaches_others =
@@ -337,7 +337,7 @@ sub check_client_urls
 	my @findings;
 	for my $host (PgQuorum::Address::hosts_of_urls($urls))
 	{
-		next if PgQuorum::Address::is_here($host);
+		next if PgQuorum::Address::is_on_this_machine($host);
 		my $text =
 		  "\"pg_quorum.listen_client_urls\" names $host, which is not an address of this machine.";
 		push(@findings, finding('client-url', 'warning', $text, $command, $member->{name}));
@@ -350,7 +350,7 @@ sub check_certificate
 {
 	my ($member, $diagnosis) = @_;
 	return if has_finding($diagnosis, qw(authority certificate invalid-certificate));
-	my $flaw = PgQuorum::Certificates::flaw($member);
+	my $flaw = PgQuorum::Certificates::verification_error($member);
 	return if !$flaw;
 	my $text = "The certificate of this member is not valid for $member->{address}: $flaw.";
 	my $command = 'pg_quorum renew';
@@ -368,7 +368,7 @@ sub check_other_authority
 	my ($member, $diagnosis) = @_;
 	my $lineage = $diagnosis->{lineage} // {};
 	return if !defined $lineage->{other_authority};
-	my ($host, $port) = PgQuorum::Address::of_record($lineage->{other_authority});
+	my ($host, $port) = PgQuorum::Address::of_conninfo($lineage->{other_authority});
 	remove_findings($diagnosis, 'other-authority');
 	return if !PgQuorum::Lineage::had_same_authority($member, $host, $port);
 
@@ -389,7 +389,7 @@ sub check_one_machine
 	return if @hosts < 2 || has_finding($diagnosis, 'one-machine');
 	for my $host (@hosts)
 	{
-		return if !PgQuorum::Address::is_ip($host) || !PgQuorum::Address::is_here($host);
+		return if !PgQuorum::Address::is_ip($host) || !PgQuorum::Address::is_on_this_machine($host);
 	}
 	my $text = 'All members run on this machine. If it fails, nothing works.';
 	return finding('one-machine', 'advice', $text);

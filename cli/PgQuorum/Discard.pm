@@ -179,7 +179,7 @@ sub try_to_save_copy
 
 # Keep a copy of the member's store, and say where it is or why there is none.  Returns whether
 # there is one.  All arguments after the member may be missing; see announce() for the last two.
-sub keep
+sub keep_copy
 {
 	my ($member, $store, $spared, $series) = @_;
 	$store //= PgQuorum::Contents->of_member($member);
@@ -221,13 +221,13 @@ sub announce
 	plan(@sentences);
 
 	# If the store cannot be read, the person learns before the question that there is no copy.
-	keep($member, $store) if $has_data && $store->{unknown};
+	keep_copy($member, $store) if $has_data && $store->{unknown};
 	confirm($option, %how);
 	return if !$has_data || $store->{unknown};
 
 	# The copy comes after the question, since clients write while the person thinks.  If it fails,
 	# ask again: the answer may have counted on it.
-	return if keep($member, $store, $how{spared}, $how{series});
+	return if keep_copy($member, $store, $how{spared}, $how{series});
 	confirm($option, optional => 1, if_typed => $how{if_typed}, otherwise => $how{otherwise});
 	return;
 }

@@ -167,7 +167,7 @@ sub change_retention
 
 # For "create": give a new cluster the default retention, unless a restored backup has brought one
 # along, and say what it keeps.  Ends the command if that fails.
-sub begin
+sub set_default_retention
 {
 	my ($member) = @_;
 	my $retention = $member->sql('SELECT quorum.retention()');

@@ -29,8 +29,8 @@ use PgQuorum::Common;
 use PgQuorum::Pem;
 use PgQuorum::Remote;
 
-our @EXPORT_OK = qw(names lineage finding are_together are_related descends lacking_writes
-  former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
+our @EXPORT_OK = qw(names lineage finding are_together are_related descends lost_writes_warning
+  former_members members_of_ancestors has_other_authority move_into_cluster LOST_ACCESS);
 
 # A sentence to follow one about writes that are lost
 use constant LOST_ACCESS =>
@@ -47,7 +47,7 @@ sub names
 sub diagnosis_of
 {
 	my ($peer) = @_;
-	return $peer->says('diagnosis') || {};
+	return $peer->reported('diagnosis') || {};
 }
 
 # Returns the peer's lineage, which is an empty hash if it is not known.
@@ -83,7 +83,7 @@ sub known_uids
 sub are_together
 {
 	my ($one, $other) = @_;
-	return 0 if $one->says('cluster_id') ne $other->says('cluster_id');
+	return 0 if $one->reported('cluster_id') ne $other->reported('cluster_id');
 	my $one_uid = lineage($one)->{uid};
 	my $other_uid = lineage($other)->{uid};
 	return !defined $one_uid || !defined $other_uid || $one_uid eq $other_uid;
@@ -114,12 +114,12 @@ sub descends
 
 # Returns a sentence of warning if a cluster was recovered from the peer's, and the peer has later
 # revisions than it was recovered from.  Otherwise returns nothing.
-sub lacking_writes
+sub lost_writes_warning
 {
 	my ($peer, $cluster) = @_;
 	my $ancestor = as_ancestor($cluster, $peer);
 	return if !$ancestor;
-	my $later_revisions = ($peer->says('revision') || 0) - $ancestor->{revision};
+	my $later_revisions = ($peer->reported('revision') || 0) - $ancestor->{revision};
 	return if $later_revisions <= 0;
 
 	# The number is an upper limit: the founder may have had some of them in its log.
@@ -153,7 +153,7 @@ sub former_members
 }
 
 # Has a server with another certificate authority answered at the peer's address?
-sub is_foreign
+sub has_other_authority
 {
 	my ($peer) = @_;
 	return ($peer->{reason} // '') eq 'other_authority';
@@ -178,7 +178,7 @@ sub had_same_authority
 # Move peers into a cluster.  Those that have a "problem" already are left out, and those with
 # "is_learner" stay learners.  $make_join gets a peer, has it join, and returns undef if that call
 # has failed.  Returns a sentence for each peer that has not joined.
-sub take_along
+sub move_into_cluster
 {
 	my ($cluster, $make_join, @peers) = @_;
 

@@ -36,7 +36,7 @@ sub reachable_members
 		$is_unreachable{ $record->{id} } = defined $record->{reachable} && !$record->{reachable};
 	}
 
-	my $own_id = $own->says('member_id');
+	my $own_id = $own->reported('member_id');
 	my @records;
 	for my $record ($own->members)
 	{
@@ -87,7 +87,7 @@ sub note_lost
 
 # Remove the note of a removed member that has joined again.  It is found by the id that the member
 # had, since the note of a predecessor may have the same name.
-sub note_found
+sub remove_lost_note
 {
 	my ($member, $former_id) = @_;
 	my $remove_note = sub {
@@ -100,7 +100,7 @@ sub note_found
 
 # After the removal of the member with this name, say how to shut its machine out.  That is not
 # needed if the removal is a part of "revoke --member".
-sub advise
+sub advise_revoke
 {
 	my ($member, $option, $name) = @_;
 	return if $member->is_launched || defined $option->{member};

@@ -425,7 +425,7 @@ sub start
 	return if $self->is_running;
 	$self->remove_stale_lock;
 	my $logged = -s $self->log_file || 0;
-	my ($status, $output) = PgQuorum::Unit::is_in_charge($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
+	my ($status, $output) = PgQuorum::Unit::must_use_systemd($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
 	# Debian's unit ignores the exit status of the program that starts the server
 	return if $status == 0 && $self->is_running;
 	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);    # unchecked: it only adds to the error
@@ -437,7 +437,7 @@ sub start
 sub stop
 {
 	my ($self) = @_;
-	PgQuorum::Unit::stop($self) if PgQuorum::Unit::is_in_charge($self);
+	PgQuorum::Unit::stop($self) if PgQuorum::Unit::must_use_systemd($self);
 	run($self->control('stop')) if $self->is_running;
 	return;
 }

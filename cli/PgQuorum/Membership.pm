@@ -102,7 +102,9 @@ sub remove_other_member
 	my $error = try_removal($member, $option, $target);
 	if ($error)
 	{
-		fail("could not remove member \"$target->{name}\": " . PgQuorum::Peers::cause($error),
+		fail(
+			"could not remove member \"$target->{name}\": "
+			  . PgQuorum::Peers::error_in_one_line($error),
 			'See "pg_quorum doctor".');
 	}
 	return;
@@ -137,7 +139,7 @@ sub remove
 		  . 'which "pg_quorum destroy" removes there.';
 	}
 	say_line($report);
-	PgQuorum::Lost::advise($member, $option, $target->{name} || $name);
+	PgQuorum::Lost::advise_revoke($member, $option, $target->{name} || $name);
 	return;
 }
 
@@ -147,7 +149,7 @@ sub answers_this_machine
 	my ($member, $target) = @_;
 	my $peer = PgQuorum::Peers->at($member, $target);
 	return 0 if !$peer->ask;
-	return $peer->says('member_id') eq $target->{id} && $peer->takes_part;
+	return $peer->reported('member_id') eq $target->{id} && $peer->takes_part;
 }
 
 # Returns the assessment of replacing the target.  Without --force, ends the command if the
@@ -228,7 +230,7 @@ sub replace
 
 	say_line("Member \"$name\" is removed. "
 		  . 'If its machine is used again, run "pg_quorum destroy" there first.');
-	PgQuorum::Lost::advise($member, $option, $name);
+	PgQuorum::Lost::advise_revoke($member, $option, $name);
 	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
 	if ($urls ne '')
 	{
@@ -258,7 +260,7 @@ sub remove_local_member
 	my $error = try_removal($member, $option, { id => $id });
 	if ($error && $member->role ne 'removed')
 	{
-		fail($outcome, PgQuorum::Peers::cause($error));
+		fail($outcome, PgQuorum::Peers::error_in_one_line($error));
 	}
 	return;
 }
@@ -304,7 +306,7 @@ sub promote
 	# An earlier attempt, whose answer was lost, may have promoted the target.
 	if ($error && !PgQuorum::Error::has_reason($error, 'not_a_learner'))
 	{
-		fail("could not promote member \"$name\": " . PgQuorum::Peers::cause($error),
+		fail("could not promote member \"$name\": " . PgQuorum::Peers::error_in_one_line($error),
 			'See "pg_quorum status".');
 	}
 	say_line("Member \"$name\" has a vote.");
@@ -372,7 +374,7 @@ sub transfer
 			say_line("Member \"$target->{name}\" leads.");
 			return;
 		}
-		push(@problems, "$target->{name}: " . PgQuorum::Peers::cause($error));
+		push(@problems, "$target->{name}: " . PgQuorum::Peers::error_in_one_line($error));
 	}
 	return fail(join("\n  ", 'the leadership was not transferred', @problems),
 		'See "pg_quorum doctor".');

@@ -96,7 +96,7 @@ sub former_host
 	my $diagnosis = PgQuorum::Diagnosis::ask($member);
 	my $own_entry = first { $_->{is_self} } @{ $diagnosis->{members} };
 	return if !$own_entry || !$own_entry->{former_address};
-	my ($host) = PgQuorum::Address::of_record($own_entry->{former_address});
+	my ($host) = PgQuorum::Address::of_conninfo($own_entry->{former_address});
 	return $host;
 }
 
@@ -106,7 +106,7 @@ sub listen_ips_for
 	my ($address) = @_;
 	return $address if PgQuorum::Address::is_ip($address);
 	my ($ips) = PgQuorum::Address::look_up($address);
-	return grep { PgQuorum::Address::is_here($_) } @$ips;
+	return grep { PgQuorum::Address::is_on_this_machine($_) } @$ips;
 }
 
 sub is_ipv6
@@ -125,13 +125,13 @@ sub listen_ip_change
 	my @new_ips = listen_ips_for($address);
 	my %is_new = map { ($_ => 1) } @new_ips;
 
-	my $old_ip = first { PgQuorum::Address::same($_, $member->{address}) } @listen_ips;
+	my $old_ip = first { PgQuorum::Address::is_same_host($_, $member->{address}) } @listen_ips;
 	my $had_host_name = !PgQuorum::Address::is_ip($member->{address});
 	my $listens_at_new_ip = any { $is_new{$_} } @listen_ips;
 	if (!defined $old_ip && $had_host_name && !$listens_at_new_ip)
 	{
 		# The name may have stood for an IP address that this machine has lost.
-		$old_ip = first { !PgQuorum::Address::is_here($_) } @listen_ips;
+		$old_ip = first { !PgQuorum::Address::is_on_this_machine($_) } @listen_ips;
 	}
 	return if !$old_ip || !@new_ips || $is_new{$old_ip};
 
@@ -179,7 +179,7 @@ sub refuse_address_of_other_member
 	{
 		next if $other->{is_self} || !$other->{host};
 		next if $other->{port} != $member->{port};
-		next if !PgQuorum::Address::same($other->{host}, $address);
+		next if !PgQuorum::Address::is_same_host($other->{host}, $address);
 		fail("$address is the address of member \"$other->{name}\"; this one has not moved",
 			'Give an address of this machine.');
 	}
@@ -217,18 +217,19 @@ sub examine_move
 	my $updates_record = $option->{address} && PgQuorum::Peers::is_active_role($member->role);
 	my $recorded_host = $updates_record ? recorded_host($member) : undef;
 	my $record_differs =
-	  $updates_record && !PgQuorum::Address::same($recorded_host // '', $address);
+	  $updates_record && !PgQuorum::Address::is_same_host($recorded_host // '', $address);
 
 	my $listen_urls = $member->sql('SHOW pg_quorum.listen_client_urls');
 	my @ip_change = $option->{address} ? listen_ip_change($member, $address, $listen_urls) : ();
-	my $settings_differ = @ip_change || !PgQuorum::Address::same($member->{address}, $address);
+	my $settings_differ =
+	  @ip_change || !PgQuorum::Address::is_same_host($member->{address}, $address);
 
 	my $is_needed = $record_differs || $settings_differ;
 	if (!$is_needed && $updates_record)
 	{
 		$is_needed = defined former_host($member);
 	}
-	my $is_here = $is_needed && PgQuorum::Address::is_here($address);
+	my $is_here = $is_needed && PgQuorum::Address::is_on_this_machine($address);
 
 	if ($record_differs && !$is_here)
 	{
@@ -289,11 +290,11 @@ sub warn_of_unserved_urls
 		next if !$port;
 
 		my @possible_hosts = ($host);
-		if ($former_host && PgQuorum::Address::same($host, $member->{address}))
+		if ($former_host && PgQuorum::Address::is_same_host($host, $member->{address}))
 		{
 			push(@possible_hosts, $former_host);
 		}
-		my $local_host = first { PgQuorum::Address::is_here($_) } @possible_hosts;
+		my $local_host = first { PgQuorum::Address::is_on_this_machine($_) } @possible_hosts;
 		next if $local_host && PgQuorum::Serve::await_listener($local_host, $port);
 
 		my $host_and_port = PgQuorum::Address::with_port($host, $port);
@@ -438,8 +439,8 @@ sub confirm_foreign_address
 {
 	my ($member, $option) = @_;
 	my $address = $option->{address};
-	return if !$address || PgQuorum::Address::is_here($address);
-	return if PgQuorum::Address::same($address, $member->{address});
+	return if !$address || PgQuorum::Address::is_on_this_machine($address);
+	return if PgQuorum::Address::is_same_host($address, $member->{address});
 
 	warning("this machine does not have the address $address; "
 		  . 'that is right only behind NAT, or if the address comes later');
@@ -463,7 +464,7 @@ sub renew
 
 	# Members whose certificates do not fit each other meet again only if each restarts without
 	# waiting for the others.
-	my $is_urgent = $option->{authority} || PgQuorum::Certificates::flaw($member);
+	my $is_urgent = $option->{authority} || PgQuorum::Certificates::verification_error($member);
 	my %restart_option =
 	  (force => $option->{force} || $is_urgent, insists => $option->{yes}, if_typed => 1);
 	PgQuorum::Restart::in_turn($member, \%restart_option,

@@ -58,7 +58,7 @@ sub is_active_role
 
 # Returns an error of psql as one line: its message and its details, without the hints, which
 # are meant for users of SQL.
-sub cause
+sub error_in_one_line
 {
 	my ($error) = @_;
 	my @parts = $error =~ /^(?:.*ERROR|DETAIL): +(.*)/mg;
@@ -82,7 +82,7 @@ sub pause_before_retry
 #
 # The schema is dropped whoever has made it, because its owner could replace the functions.
 # A PostgreSQL with the files of an older pg_quorum keeps the functions that it has.
-sub serve
+sub install_extension
 {
 	my ($member) = @_;
 	$member->sql(<<'SQL');
@@ -103,7 +103,7 @@ sub at
 {
 	my ($class, $member, $known) = @_;
 	my $conninfo = $known->{conninfo} // '';
-	my ($host, $port) = PgQuorum::Address::of_record($conninfo);
+	my ($host, $port) = PgQuorum::Address::of_conninfo($conninfo);
 	my %peer = (
 		member => $member,
 		name => $known->{name},
@@ -114,7 +114,7 @@ sub at
 }
 
 # Returns a new peer for the running member of this machine, with its report if it gives one.
-# Calls serve() first, and ends the command if that fails.
+# Calls install_extension() first, and ends the command if that fails.
 sub own
 {
 	my ($class, $member) = @_;
@@ -123,7 +123,7 @@ sub own
 
 	# role() waits until the member's raft worker is ready.
 	$member->role;
-	serve($member);
+	install_extension($member);
 	$self->ask;
 	return $self;
 }
@@ -132,9 +132,9 @@ sub own
 sub is_at
 {
 	my ($self, $conninfo) = @_;
-	my ($host, $port) = PgQuorum::Address::of_record($conninfo // '');
+	my ($host, $port) = PgQuorum::Address::of_conninfo($conninfo // '');
 	return 0 if !$host || !$self->{host};
-	return $port == $self->{port} && PgQuorum::Address::same($host, $self->{host});
+	return $port == $self->{port} && PgQuorum::Address::is_same_host($host, $self->{host});
 }
 
 # Look for a server with the cluster's authority at the peer's address, and set "server" and
@@ -196,7 +196,7 @@ sub query
 	}
 	else
 	{
-		$self->{problem} = cause($output);
+		$self->{problem} = error_in_one_line($output);
 	}
 	return;
 }
@@ -238,7 +238,7 @@ sub await
 sub await_leader
 {
 	my ($self, $seconds) = @_;
-	return $self->await($seconds, sub { $self->says('leader') });
+	return $self->await($seconds, sub { $self->reported('leader') });
 }
 
 # The child process of ask_all(): ask the peer, and print the fields that this sets, as JSON.
@@ -280,7 +280,7 @@ sub ask_all
 sub instance_key
 {
 	my ($self) = @_;
-	return $self->says('name') . '/' . $self->says('member_id');
+	return $self->reported('name') . '/' . $self->reported('member_id');
 }
 
 # A method of the local peer.  Ask at @records, and at all other records that the answers name,
@@ -323,7 +323,7 @@ sub survey
 }
 
 # Returns a field of the peer's last report; '' if it is null, or there is no report.
-sub says
+sub reported
 {
 	my ($self, $field) = @_;
 	return '' if !$self->{report};
@@ -334,7 +334,7 @@ sub says
 sub members
 {
 	my ($self) = @_;
-	my $members = $self->says('members') || [];
+	my $members = $self->reported('members') || [];
 	return @$members;
 }
 
@@ -349,14 +349,14 @@ sub record_of
 sub takes_part
 {
 	my ($self) = @_;
-	return is_active_role($self->says('role'));
+	return is_active_role($self->reported('role'));
 }
 
 # End the command unless the peer's extension can found a new cluster, and join another one.
 sub require_current_extension
 {
 	my ($self) = @_;
-	return if $self->says('is_current');
+	return if $self->reported('is_current');
 	return fail(
 		"member \"$self->{name}\" has an older version of the extension",
 		'Run "pg_quorum stop", "pg_quorum start" and '

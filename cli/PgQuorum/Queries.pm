@@ -198,7 +198,7 @@ sub records
 	my @records = @{ JSON::PP->new->decode($json) };
 	for my $row (@records)
 	{
-		($row->{host}, $row->{port}) = PgQuorum::Address::of_record($row->{conninfo} // '');
+		($row->{host}, $row->{port}) = PgQuorum::Address::of_conninfo($row->{conninfo} // '');
 	}
 	return @records;
 }

@@ -36,7 +36,7 @@ use PgQuorum::Common;
 use PgQuorum::Discard;
 use PgQuorum::Judge;
 use PgQuorum::Lineage
-  qw(names lineage finding are_together descends former_members is_foreign take_along LOST_ACCESS);
+  qw(names lineage finding are_together descends former_members has_other_authority move_into_cluster LOST_ACCESS);
 use PgQuorum::Peers;
 
 # More revisions than the lost writes can have had; the same number as for "restore --bump"
@@ -49,7 +49,7 @@ use constant WAIT_SECONDS => 30;
 sub reported_number
 {
 	my ($peer, $field) = @_;
-	return $peer->says($field) || 0;
+	return $peer->reported($field) || 0;
 }
 
 sub is_damaged
@@ -83,7 +83,7 @@ sub voters_of
 sub count_voters_among
 {
 	my ($newest, @peers) = @_;
-	my %is_present = map { ($_->says('member_id') => 1) } @peers;
+	my %is_present = map { ($_->reported('member_id') => 1) } @peers;
 	return scalar grep { $is_present{ $_->{id} } } voters_of($newest);
 }
 
@@ -115,7 +115,7 @@ sub refuse_unless_forced
 sub is_in_superseded_cluster
 {
 	my ($local, $peer) = @_;
-	return 0 if $peer->says('leader');
+	return 0 if $peer->reported('leader');
 	return 1 if descends($local, $peer);
 
 	# The diagnosis names a related cluster that answers, and says whether that one should stay.
@@ -125,7 +125,7 @@ sub is_in_superseded_cluster
 	# If no ancestry is known, the terms tell, for a peer that waits to be taken in.
 	my $its_record = $local->record_of($peer->{name});
 	my $is_awaited = $its_record && $its_record->{state} eq 'awaited';
-	return 0 if !$is_awaited && $peer->says('role') ne 'quarantined';
+	return 0 if !$is_awaited && $peer->reported('role') ne 'quarantined';
 	return reported_number($peer, 'last_log_term') < reported_number($local, 'last_log_term');
 }
 
@@ -138,7 +138,7 @@ sub refuse_second_cluster
 	  ? "the old cluster still works: member \"$peer->{name}\" is in it"
 	  : "the cluster was recovered already: member \"$peer->{name}\" is in the new one";
 	my $hint =
-	  $peer->says('leader')
+	  $peer->reported('leader')
 	  ? 'Run "pg_quorum rejoin" here.'
 	  : 'That has no leader either. Run "pg_quorum recover" there, and then "pg_quorum rejoin" here.';
 	refuse_unless_forced($option, "$cause, and a second recovery would make two clusters", $hint);
@@ -150,16 +150,16 @@ sub refuse_second_cluster
 sub find_survivors
 {
 	my ($local, $option, @others) = @_;
-	return $local if $local->says('role') eq 'removed';
+	return $local if $local->reported('role') eq 'removed';
 
 	# A member that asks to join any cluster reports no cluster id.  If $local is one of those,
 	# the newest peer that has an id determines the cluster.
 	my @answered = grep { $_->{report} } @others;
-	my $reference = first { $_->says('cluster_id') } $local, newest_first(@answered);
+	my $reference = first { $_->reported('cluster_id') } $local, newest_first(@answered);
 	my @survivors = ($local);
 	for my $peer (@answered)
 	{
-		if (!$peer->says('cluster_id') || are_together($peer, $reference))
+		if (!$peer->reported('cluster_id') || are_together($peer, $reference))
 		{
 			push(@survivors, $peer);
 		}
@@ -176,7 +176,7 @@ sub find_survivors
 sub is_removed
 {
 	my ($peer, @survivors) = @_;
-	return 1 if $peer->says('role') eq 'removed';
+	return 1 if $peer->reported('role') eq 'removed';
 
 	my @with_members = grep { $_->members } @survivors;
 	my ($best_informed) =
@@ -191,7 +191,8 @@ sub is_removed
 	return 1 if !$its_record;
 
 	# Another instance may have got its name.
-	return $its_record->{id} ne $peer->says('member_id') && !$peer->is_at($its_record->{conninfo});
+	return $its_record->{id} ne $peer->reported('member_id')
+	  && !$peer->is_at($its_record->{conninfo});
 }
 
 # The data of a removed member is used only with --force, and only if it is the last copy.
@@ -200,7 +201,7 @@ sub refuse_on_removed_member
 	my ($option, @others) = @_;
 	my $message = 'this member was removed from its cluster';
 	my $hint = 'Run "pg_quorum recover" on one of the members, or "pg_quorum rejoin" here.';
-	my $has_other_copy = any { $_->members && $_->says('role') ne 'removed' } @others;
+	my $has_other_copy = any { $_->members && $_->reported('role') ne 'removed' } @others;
 	fail($message, $hint) if $has_other_copy;
 	refuse_unless_forced($option, $message, $hint);
 	return;
@@ -213,8 +214,8 @@ sub await_loss_of_leader
 	my (@survivors) = @_;
 	for my $peer (@survivors)
 	{
-		next if !$peer->says('leader');
-		my $has_lost_it = $peer->await(WAIT_SECONDS, sub { !$peer->says('leader') });
+		next if !$peer->reported('leader');
+		my $has_lost_it = $peer->await(WAIT_SECONDS, sub { !$peer->reported('leader') });
 		last if !$has_lost_it;
 	}
 	return;
@@ -241,10 +242,10 @@ sub refuse_if_cluster_works
 	my $has_majority = count_voters_among($newest, @running) > $voter_count / 2;
 
 	await_loss_of_leader(@survivors) if !$has_majority;
-	my $with_leader = first { $_->says('leader') } @survivors;
+	my $with_leader = first { $_->reported('leader') } @survivors;
 	if ($with_leader)
 	{
-		my $leader = $with_leader->says('leader');
+		my $leader = $with_leader->reported('leader');
 		my $hint =
 		  $local->takes_part
 		  ? 'See "pg_quorum doctor". For a dead member, run "pg_quorum replace NAME".'
@@ -274,7 +275,7 @@ sub refuse_if_other_authority_answers
 	return if $local->takes_part;
 	for my $peer (@others)
 	{
-		next if !$local->record_of($peer->{name}) || !is_foreign($peer);
+		next if !$local->record_of($peer->{name}) || !has_other_authority($peer);
 		refuse_unless_forced(
 			$option,
 			"a server with another authority answers at the address of member \"$peer->{name}\"",
@@ -289,7 +290,7 @@ sub refuse_if_log_is_unknown
 {
 	my ($option, @others) = @_;
 	my $peer =
-	  first { $_->{server} && !$_->says('role') && ($_->{reason} // '') ne 'store_damaged' }
+	  first { $_->{server} && !$_->reported('role') && ($_->{reason} // '') ne 'store_damaged' }
 	  @others;
 	return if !$peer;
 
@@ -345,7 +346,7 @@ sub classify_members
 	my @followers;
 	for my $peer (@$survivors)
 	{
-		next if $peer == $founder || $is_being_removed{ $peer->says('member_id') };
+		next if $peer == $founder || $is_being_removed{ $peer->reported('member_id') };
 		my $its_record = $founder->record_of($peer->{name});
 		push(@followers, $peer) if $its_record && $peer->is_at($its_record->{conninfo});
 	}
@@ -398,9 +399,9 @@ sub plan_entry
 	return {
 		name => $peer->{name},
 		conninfo => $peer->{conninfo},
-		mark => $peer->says('mark'),
-		cluster_id => $peer->says('cluster_id'),
-		role => $peer->says('role'),
+		mark => $peer->reported('mark'),
+		cluster_id => $peer->reported('cluster_id'),
+		role => $peer->reported('role'),
 	};
 }
 
@@ -422,12 +423,12 @@ sub describe_survivor
 	}
 	elsif (!$peer->takes_part)
 	{
-		$line .= 'it is ' . $peer->says('role') . '; ';
+		$line .= 'it is ' . $peer->reported('role') . '; ';
 	}
 	return $line . 'it has no log' if !reported_number($peer, 'last_log_index');
 
-	my $index = $peer->says('last_log_index');
-	my $term = $peer->says('last_log_term');
+	my $index = $peer->reported('last_log_index');
+	my $term = $peer->reported('last_log_term');
 	return $line . "its log ends at entry $index of term $term";
 }
 
@@ -590,7 +591,7 @@ sub has_founded
 {
 	my ($founder, $plan) = @_;
 	return 0 if !$founder->ask;
-	my $cluster_id = $founder->says('cluster_id');
+	my $cluster_id = $founder->reported('cluster_id');
 	return $cluster_id && $cluster_id ne $plan->{founder}{cluster_id};
 }
 
@@ -636,11 +637,11 @@ sub add_followers
 	{
 		my $peer = peer_of_entry($local, $entry);
 
-		# take_along() passes over a peer with a "problem", so an old one must not remain.
+		# move_into_cluster() passes over a peer with a "problem", so an old one must not remain.
 		delete $peer->{problem};
 		my $report = $peer->ask;
 		next if $report && are_together($peer, $founder);
-		if ($peer->says('cluster_id') && $peer->says('mark') ne $entry->{mark})
+		if ($peer->reported('cluster_id') && $peer->reported('mark') ne $entry->{mark})
 		{
 			$peer->{problem} = 'its log has changed since it was asked';
 		}
@@ -650,9 +651,9 @@ sub add_followers
 
 	my $ask_to_join = sub {
 		my ($peer) = @_;
-		return $peer->call('follow', $peer->says('mark'));
+		return $peer->call('follow', $peer->reported('mark'));
 	};
-	return take_along($founder, $ask_to_join, @peers);
+	return move_into_cluster($founder, $ask_to_join, @peers);
 }
 
 # Wait until the followers that were voters are voters again.  Returns false if they are not

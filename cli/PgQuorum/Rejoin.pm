@@ -29,8 +29,8 @@ use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Discard;
-use PgQuorum::Lineage qw(names lineage finding are_together are_related lacking_writes
-  former_members members_of_ancestors is_foreign take_along LOST_ACCESS);
+use PgQuorum::Lineage qw(names lineage finding are_together are_related lost_writes_warning
+  former_members members_of_ancestors has_other_authority move_into_cluster LOST_ACCESS);
 use PgQuorum::Lost;
 use PgQuorum::Member;
 use PgQuorum::Peers;
@@ -42,7 +42,7 @@ use constant WAIT_SECONDS => 30;
 sub is_in_working_cluster
 {
 	my ($peer) = @_;
-	return $peer->takes_part && $peer->says('leader');
+	return $peer->takes_part && $peer->reported('leader');
 }
 
 # Does the peer report its lineage?  The library of an older release does not.
@@ -88,8 +88,8 @@ sub ask_for_damage
 sub expects_leader
 {
 	my ($peer) = @_;
-	return 0 if !$peer->takes_part || $peer->says('leader');
-	return 1 if !$peer->says('diagnosis');
+	return 0 if !$peer->takes_part || $peer->reported('leader');
+	return 1 if !$peer->reported('diagnosis');
 	return finding($peer, 'starting') || finding($peer, 'election');
 }
 
@@ -108,8 +108,8 @@ sub contacts_among
 {
 	my (@peers) = @_;
 	my @working = grep { is_in_working_cluster($_) } @peers;
-	my @leaders = grep { $_->says('role') eq 'leader' } @working;
-	my @non_leaders = grep { $_->says('role') ne 'leader' } @working;
+	my @leaders = grep { $_->reported('role') eq 'leader' } @working;
+	my @non_leaders = grep { $_->reported('role') ne 'leader' } @working;
 	my @contacts;
 	for my $peer (@leaders, @non_leaders)
 	{
@@ -138,7 +138,7 @@ sub find_named_contact
 	my $peer = PgQuorum::Peers->at($local->{member}, $named);
 	if (!$peer->ask)
 	{
-		if (is_foreign($peer))
+		if (has_other_authority($peer))
 		{
 			fail(
 				"the server at $peer->{name} belongs to another cluster, with another authority",
@@ -158,7 +158,7 @@ sub find_named_contact
 		return;
 	}
 
-	$peer->{name} = $peer->says('name');
+	$peer->{name} = $peer->reported('name');
 	await_election($peer);
 	return $peer if is_in_working_cluster($peer);
 	if (is_in_working_cluster($local) && !are_together($local, $peer))
@@ -199,11 +199,11 @@ sub fail_without_cluster
 
 	my $hint = 'Start the other members. If they have moved, name one: "pg_quorum rejoin ADDRESS". '
 	  . 'If most are lost, run "pg_quorum recover".';
-	if ($local->says('role') eq 'removed')
+	if ($local->reported('role') eq 'removed')
 	{
 		$hint .= ' ' . PgQuorum::Member::AFTER_LEAVE;
 	}
-	elsif (any { is_foreign($_) } @others)
+	elsif (any { has_other_authority($_) } @others)
 	{
 		$hint .=
 		  ' If they work with another authority, run "pg_quorum destroy" and "pg_quorum join".';
@@ -244,7 +244,7 @@ sub is_listed_instance
 {
 	my ($local, $contact, $listed) = @_;
 	return 0 if !$listed;
-	return $listed->{id} eq $local->says('member_id') && are_together($local, $contact);
+	return $listed->{id} eq $local->reported('member_id') && are_together($local, $contact);
 }
 
 # Has another instance got the peer's name?  $row is the row with that name in the list of
@@ -253,7 +253,7 @@ sub is_replaced
 {
 	my ($peer, $row) = @_;
 	return 0 if !$row || $row->{state} eq 'awaited';
-	return 0 if $row->{id} eq $peer->says('member_id');
+	return 0 if $row->{id} eq $peer->reported('member_id');
 
 	# Another id is no proof, because a recovery gives each member a new one.  So compare the
 	# addresses, also those that the peer had before it moved.
@@ -268,13 +268,13 @@ sub check_membership
 	my ($local, $contact, $listed) = @_;
 	if (is_listed_instance($local, $contact, $listed) && $local->takes_part)
 	{
-		my $leader = $contact->says('leader');
+		my $leader = $contact->reported('leader');
 		fail(
 			'this member has its place in the cluster, and needs no new data; '
 			  . "it does not hear the leader, \"$leader\"",
 			'See "pg_quorum doctor".');
 	}
-	if (is_replaced($local, $listed) && $local->says('role') ne 'joining')
+	if (is_replaced($local, $listed) && $local->reported('role') ne 'joining')
 	{
 		fail(
 			"another instance is member \"$listed->{name}\" now, at $listed->{conninfo}",
@@ -345,9 +345,9 @@ sub require_unchanged
 sub describe_rejoin
 {
 	my ($local, $contact) = @_;
-	my $leader = $contact->says('leader');
-	my $new_revision = $contact->says('revision');
-	my $old_revision = $local->says('revision');
+	my $leader = $contact->reported('leader');
+	my $new_revision = $contact->reported('revision');
+	my $old_revision = $local->reported('revision');
 	my $its_data = $old_revision ? "Its data (revision $old_revision)" : 'Its data';
 	my @sentences = (
 		"Member \"$local->{name}\" will join the cluster whose leader is \"$leader\".",
@@ -364,7 +364,7 @@ sub describe_rejoin
 		push(@sentences, 'It may have acknowledged writes that this cluster lacks. ' . LOST_ACCESS);
 	}
 
-	my $lost_revisions = lacking_writes($local, $contact);
+	my $lost_revisions = lost_writes_warning($local, $contact);
 	if ($lost_revisions)
 	{
 		my $join_ours = command_to_join($local);
@@ -381,16 +381,16 @@ sub describe_rejoin
 sub describe_giving_up
 {
 	my ($local, $contact, $running, $silent) = @_;
-	my $old_cluster = $local->says('cluster_id');
-	my $new_cluster = $contact->says('cluster_id');
+	my $old_cluster = $local->reported('cluster_id');
+	my $new_cluster = $contact->reported('cluster_id');
 	my $names = names($local, @$running);
-	my $leader = $contact->says('leader');
-	my $revision = $contact->says('revision');
+	my $leader = $contact->reported('leader');
+	my $revision = $contact->reported('revision');
 	my @sentences =
 	  ("There are two clusters. Cluster $old_cluster will be given up, and its members ($names) "
 		  . "will join cluster $new_cluster, whose leader is \"$leader\" (revision $revision).");
 
-	my $lost_revisions = lacking_writes($local, $contact);
+	my $lost_revisions = lost_writes_warning($local, $contact);
 	push(@sentences, $lost_revisions) if $lost_revisions;
 	push(@sentences,
 			'Their data will be replaced by a copy. '
@@ -464,23 +464,23 @@ sub give_up_own_cluster
 
 	for my $peer (@$running)
 	{
-		$peer->{is_learner} = $peer->says('role') eq 'learner';
+		$peer->{is_learner} = $peer->reported('role') eq 'learner';
 
-		# take_along() passes over a peer with a "problem".
+		# move_into_cluster() passes over a peer with a "problem".
 		my $row = $contact->record_of($peer->{name});
 		$peer->{problem} //= 'another instance has its name there' if is_replaced($peer, $row);
 	}
-	my $revision_before = $local->says('revision');
+	my $revision_before = $local->reported('revision');
 	my $ask_to_join = sub {
 		my ($peer) = @_;
 		return switch_cluster($peer, $contact);
 	};
-	my @problems = take_along($contact, $ask_to_join, @$running);
+	my @problems = move_into_cluster($contact, $ask_to_join, @$running);
 
 	# Clients could write until the majority had gone.  If they have, keep a newer copy.
-	if (@$running && $local->ask && $local->says('revision') ne $revision_before)
+	if (@$running && $local->ask && $local->reported('revision') ne $revision_before)
 	{
-		PgQuorum::Discard::keep($local->{member});
+		PgQuorum::Discard::keep_copy($local->{member});
 	}
 	return @problems;
 }
@@ -550,7 +550,7 @@ sub request_join
 	my $arguments = $any_cluster ? 'any_cluster => true' : '';
 	my ($status, $output) = $local->{member}->execute("SELECT quorum.rejoin($arguments)");
 	return if $status == 0;
-	return PgQuorum::Peers::cause($output);
+	return PgQuorum::Peers::error_in_one_line($output);
 }
 
 # Wait until the member has its new data and takes part, and tell the user.  Ends the command if
@@ -561,7 +561,7 @@ sub await_data
 	progress('receiving the data');
 
 	# There is no deadline for as long as the member has a leader, which sends the data.
-	while ($local->await_leader(WAIT_SECONDS) && $local->says('role') eq 'joining')
+	while ($local->await_leader(WAIT_SECONDS) && $local->reported('role') eq 'joining')
 	{
 		sleep(1);
 	}
@@ -569,7 +569,7 @@ sub await_data
 	{
 		fail(
 			'the member was taken in, but does not take part',
-			$local->says('reason') || 'Repeat this command.');
+			$local->reported('reason') || 'Repeat this command.');
 	}
 	if ($contact && !are_together($local, $contact))
 	{
@@ -597,7 +597,7 @@ sub repair
 {
 	my ($local, $option, $damage) = @_;
 	my $member = $local->{member};
-	my $is_learner = $local->says('role') eq 'learner';
+	my $is_learner = $local->reported('role') eq 'learner';
 	PgQuorum::Discard::announce(
 		$member, $option,
 		plan => [
@@ -617,7 +617,8 @@ sub repair
 		});
 	if (!$has_begun)
 	{
-		fail('the member is still damaged: ' . PgQuorum::Peers::cause($output), $damage->{text});
+		fail('the member is still damaged: ' . PgQuorum::Peers::error_in_one_line($output),
+			$damage->{text});
 	}
 	await_data($local, $is_learner);
 	return;
@@ -627,8 +628,8 @@ sub repair
 sub is_receiving_data
 {
 	my ($local) = @_;
-	return 0 if $local->says('role') ne 'joining';
-	return 0 if !$local->says('cluster_id') || $local->members;
+	return 0 if $local->reported('role') ne 'joining';
+	return 0 if !$local->reported('cluster_id') || $local->members;
 	return $local->await_leader(WAIT_SECONDS);
 }
 
@@ -638,7 +639,7 @@ sub is_in_other_cluster
 {
 	my ($local, $contact, $damage) = @_;
 	return 0 if !$local->{report};
-	return 0 if $damage && !$local->says('cluster_id');
+	return 0 if $damage && !$local->reported('cluster_id');
 	return !are_together($local, $contact);
 }
 
@@ -658,7 +659,7 @@ sub join_cluster
 	my $any_cluster = $case->{is_in_other_cluster} || $local->takes_part;
 
 	# A learner stays one.  But each member is listed as a learner while it joins.
-	my $role = $local->says('role');
+	my $role = $local->reported('role');
 	my $is_listed_as_learner = $case->{is_member} && $listed->{is_learner};
 	my $is_learner = $role eq 'learner' || ($is_listed_as_learner && $role ne 'joining');
 
@@ -680,7 +681,7 @@ sub join_cluster
 	my $has_prefixes = PgQuorum::Prefixes::copy_from($contact);
 	PgQuorum::Prefixes::warn_not_copied($contact) if !$has_prefixes;
 
-	my $former_id = $local->says('member_id');
+	my $former_id = $local->reported('member_id');
 	progress('asking to join');
 	register_with_cluster($local, $contact, $listed, $is_learner);
 
@@ -693,7 +694,7 @@ sub join_cluster
 	{
 		# A request that has failed may still have taken effect.
 		$local->ask;
-		my $is_taken_in = $local->says('leader') && are_together($local, $contact);
+		my $is_taken_in = $local->reported('leader') && are_together($local, $contact);
 		if (!$is_taken_in)
 		{
 			fail("the member has not joined: $problem",
@@ -703,7 +704,7 @@ sub join_cluster
 	await_data($local, $is_learner, $contact);
 
 	# The machine of a removed member was noted as lost.
-	PgQuorum::Lost::note_found($member, $former_id) if !$listed;
+	PgQuorum::Lost::remove_lost_note($member, $former_id) if !$listed;
 	return !@problems;
 }
 
@@ -739,7 +740,7 @@ sub rejoin
 
 	# Get a fresh report.  If the cluster lists the member, give its leader the time to reach it.
 	my $seconds = $is_member ? WAIT_SECONDS : 0;
-	$local->await($seconds, sub { $local->says('leader') || !$local->takes_part });
+	$local->await($seconds, sub { $local->reported('leader') || !$local->takes_part });
 
 	my $damage = $local->{report} ? finding($local, 'damaged') : ask_for_damage($local);
 	my $is_in_other_cluster = is_in_other_cluster($local, $contact, $damage);

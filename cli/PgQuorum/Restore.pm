@@ -4,7 +4,7 @@
 # server (Import.pm).
 #
 #   $option           the hash of the command's options
-#   $file             a backup that is open (Snapshot.pm), with the fields that checked() adds
+#   $file             a backup that is open (Snapshot.pm), with the fields that open_and_check() adds
 #   $backup, $store   summaries of what the backup and the cluster contain (Contents.pm)
 #
 # Access has two parts.  "Users" and "roles of the store" are those of etcd's authentication, and
@@ -41,7 +41,7 @@ my @REPLACED_ACCESS = (
 	{ field => 'roles', label => 'Roles of the store', change => 'other permissions' },
 	{ field => 'mapped', label => 'Mapped roles', change => 'another user' });
 
-# The results of checked(), by the name of the backup.  A pipe can be read only once.
+# The results of open_and_check(), by the name of the backup.  A pipe can be read only once.
 my %checked_files;
 
 # The revision that the store shall have after the restore: "keep", "bump" or a number.  Ends the
@@ -63,7 +63,7 @@ sub wanted_revision
 # Open the backup $name and check it, unless that was done before.  Returns the file of
 # Snapshot.pm, with the words of the check in "verdict" and its summary in "contents".  Ends the
 # command if it cannot be read or is damaged.
-sub checked
+sub open_and_check
 {
 	my ($name) = @_;
 	return $checked_files{$name} if $checked_files{$name};
@@ -86,7 +86,7 @@ sub load
 	my @psql = as_user($member->{user}, $member->psql);
 	PgQuorum::Import::load($file, $revision, $option->{replace}, @psql);
 	my $size = PgQuorum::Backup::size_in_words($file->{size});
-	PgQuorum::Backup::sum_up("Restored $size.");
+	PgQuorum::Backup::summary_at_terminal("Restored $size.");
 	return;
 }
 
@@ -219,7 +219,7 @@ sub restore
 	wanted_revision($option);
 	if ($option->{check})
 	{
-		report_check($option, checked($name));
+		report_check($option, open_and_check($name));
 		return;
 	}
 
@@ -229,7 +229,7 @@ sub restore
 	PgQuorum::Majority::execute($member, $outcome, '')
 	  ;    # unchecked: the import meets any other error
 
-	my $file = checked($name);
+	my $file = open_and_check($name);
 	my $store = summarize_store($member);
 	my $announce = sub {
 		plan(describe_backup($file->{contents}, $store));
@@ -249,7 +249,7 @@ sub restore
 	# The announcement goes to the standard error.
 	keep_stdout_for_data($announce);
 	load($member, $option, $file);
-	PgQuorum::Access::confirm_restore($member);
+	PgQuorum::Access::verify_restore($member);
 	return;
 }
 
@@ -269,7 +269,7 @@ sub check_for_new
 # For "create": load the backup of --restore, if there is one, into the running first member of a
 # cluster, which serves no client until then.  Can be repeated after an interruption, but ends
 # the command if the first one had another backup, or none.
-sub fill_new
+sub load_into_new_member
 {
 	my ($member, $option) = @_;
 	my $hint = "Repeat that command, or run \"pg_quorum destroy --name $member->{name}\" first.";
@@ -284,7 +284,7 @@ sub fill_new
 	return if !$has_backup;
 
 	# The file "restored" tells a repeated command which backup the member has loaded.
-	my $file = checked($option->{restore});
+	my $file = open_and_check($option->{restore});
 	my $description = $file->{contents}->in_words;
 	my $description_file = $member->file('restored');
 

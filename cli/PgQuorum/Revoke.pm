@@ -90,7 +90,7 @@ sub revoke_client
 		'SELECT FROM quorum.login_revocations()');
 	my %logins = PgQuorum::Roles::logins($member);
 	my $login = $logins{$name};
-	my $facts = PgQuorum::Access::facts($member, $name);
+	my $facts = PgQuorum::Access::auth_facts($member, $name);
 	my $is_known_client = $login || $facts->{is_user};
 	if (!$is_known_client && !$option->{force} && any { $_->{name} eq $name } $member->records)
 	{
@@ -114,7 +114,7 @@ sub revoke_client
 		$member,
 		'nothing was revoked',
 		"SELECT quorum.login_revoke('$name')");
-	PgQuorum::Access::confirm_out($member, $name, $facts);
+	PgQuorum::Access::verify_shut_out($member, $name, $facts);
 	PgQuorum::Roles::apply_logins($member, '');
 	say_line(
 		"The certificates for \"$name\" are revoked. \"pg_quorum client-certificate $name\" makes a new one."

@@ -205,7 +205,7 @@ sub drop_role
 	PgQuorum::Majority::change($member, 'nothing was changed', '');
 	my %logins = logins($member);
 	my $has_existed = exists $logins{$name};
-	my $facts = PgQuorum::Access::facts($member, $name);
+	my $facts = PgQuorum::Access::auth_facts($member, $name);
 	if ($has_existed)
 	{
 		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
@@ -217,7 +217,7 @@ sub drop_role
 		$member,
 		'the role was not dropped',
 		"SELECT quorum.login_drop('$name')");
-	PgQuorum::Access::confirm_out($member, $name, $facts);
+	PgQuorum::Access::verify_shut_out($member, $name, $facts);
 	apply_logins($member, $name);
 
 	my $not_revoked =
@@ -300,7 +300,7 @@ sub warn_of_remaining_access
 	  $new->{privileges} eq 'reader' || ($new->{privileges} eq 'writer' && $was_admin);
 	return if !$is_restricted || $new->{method} ne 'certificate';
 
-	my $facts = PgQuorum::Access::facts($member, $name);
+	my $facts = PgQuorum::Access::auth_facts($member, $name);
 	my $allowed =
 	  $facts->{has_authentication}
 	  ? 'what the user of this name may do'
@@ -376,7 +376,7 @@ sub create_or_change_role
 
 	my $has_new_password = defined $password;
 	report_login($member, $name, $new, $has_new_password);
-	PgQuorum::Access::confirm_members($member, $name);
+	PgQuorum::Access::verify_members($member, $name);
 	warn_of_remaining_access($member, $name, $old, $new, $has_new_password);
 	return;
 }

@@ -65,7 +65,7 @@ sub root_of
 
 # Returns the kind of the unfinished change that has made the authority with these notes; '' if
 # that change is finished.
-sub stage_of
+sub unfinished_change_of
 {
 	my ($notes) = @_;
 	my ($kind) = noted('unfinished', $notes);
@@ -75,7 +75,7 @@ sub stage_of
 sub read_local_key
 {
 	my ($member) = @_;
-	return PgQuorum::Certificates::text_of($member, 'ca.key');
+	return PgQuorum::Certificates::read_tls_file($member, 'ca.key');
 }
 
 # Set the peer's "seen" to $text, and the fields for its parts, which empty lines separate.
@@ -161,7 +161,7 @@ sub survey
 		ask_with_old_authority($peer, notes_of($key)) if !$peer->{report};
 
 		# The machine of a removed member can be at the address of its successor.
-		if ($peer->{report} && $peer->says('member_id') ne $peer->{id})
+		if ($peer->{report} && $peer->reported('member_id') ne $peer->{id})
 		{
 			$peer->{report} = undef;
 			$peer->{problem} = 'another instance answers at its address';
@@ -241,7 +241,7 @@ sub is_under_way
 	for my $peer ($self->present)
 	{
 		return 1 if $peer->{was_left_out};
-		return 1 if stage_of($peer->{notes}) && $self->has_own_authority($peer);
+		return 1 if unfinished_change_of($peer->{notes}) && $self->has_own_authority($peer);
 	}
 	return 0;
 }
@@ -261,7 +261,7 @@ sub is_being_revoked
 	for my $peer ($self->present)
 	{
 		next if $peer->{was_left_out} || $self->has_own_authority($peer);
-		return 1 if stage_of($peer->{notes}) eq 'revoke';
+		return 1 if unfinished_change_of($peer->{notes}) eq 'revoke';
 	}
 	return 0;
 }
@@ -282,13 +282,13 @@ sub new_authority
 	my ($self, $kind, @lost_names) = @_;
 	my $old = $self->own_authority;
 	my ($new, $signed_by_old, $old_for_clients) =
-	  PgQuorum::Certificates::successor($self->{member}, $old);
+	  PgQuorum::Certificates::make_successor($self->{member}, $old);
 	my @earlier = noted('trusts', $old->{notes});
 
 	# Of the old authority and those before it, the ones that are still valid for clients
 	my @still_valid;
-	push(@still_valid, $old_for_clients) if PgQuorum::Certificates::end_of($old->{root});
-	push(@still_valid, grep { PgQuorum::Certificates::end_of($_) } @earlier);
+	push(@still_valid, $old_for_clients) if PgQuorum::Certificates::expiry_date($old->{root});
+	push(@still_valid, grep { PgQuorum::Certificates::expiry_date($_) } @earlier);
 
 	my %notes = (
 		unfinished => [$kind],
@@ -317,7 +317,7 @@ sub new_authority
 sub notes_of_steps
 {
 	my ($self, $notes) = @_;
-	my $is_unfinished = stage_of($notes) ne '';
+	my $is_unfinished = unfinished_change_of($notes) ne '';
 
 	# An absent member may have the authorities that are noted for it, and if it misses this
 	# change, any that is trusted now.
@@ -354,7 +354,7 @@ sub send_files
 
 	# Only the owner of the peer's present certificate can decrypt the keys.
 	my $plain = join('', map { "$_\0" } @texts);
-	my $encrypted = PgQuorum::Certificates::seal($peer->{chain}[0], $plain);
+	my $encrypted = PgQuorum::Certificates::encrypt_for($peer->{chain}[0], $plain);
 	my $as_bytea = '\x' . unpack('H*', $encrypted);
 	my $files_now =
 	  $peer->call('take_certificates', $peer->{seen}, $as_bytea, $ends_sessions ? 'true' : 'false');
@@ -382,7 +382,8 @@ sub send_authority
 
 	# TLS checks a certificate only when a connection begins.  So connections must end with the
 	# trust in a revoked authority, which a peer that was left out may have too.
-	my $finishes_revoke = stage_of($peer->{notes}) eq 'revoke' && !stage_of($notes);
+	my $finishes_revoke =
+	  unfinished_change_of($peer->{notes}) eq 'revoke' && !unfinished_change_of($notes);
 	my $ends_sessions = $finishes_revoke || $peer->{was_left_out};
 	return send_files($peer, $ends_sessions, $ca_key, $ca_crt, $member_key, $member_crt);
 }

@@ -201,7 +201,7 @@ sub needs_new_certificate
 	my ($member, $urls) = @_;
 	return 0 if !uses_tls($urls);
 	my @hosts = PgQuorum::Address::hosts_of_urls($urls);
-	return any { !PgQuorum::Certificates::names_host($member, $_) } @hosts;
+	return any { !PgQuorum::Certificates::is_valid_for_host($member, $_) } @hosts;
 }
 
 # Sentences about the clients that the settings %wanted would shut out, or let in

@@ -34,7 +34,7 @@ sub clamped_size
 # Returns the paths of those files with @names that this process's control group and the groups
 # above it have; for each name, its own group comes first.  A name is "FILE" for version 2 of
 # cgroups, and "CONTROLLER/FILE" for version 1.
-sub group_files
+sub cgroup_files
 {
 	my (@names) = @_;
 
@@ -61,12 +61,12 @@ sub group_files
 	return grep { -r } @paths;
 }
 
-# The numbers in the group_files() with @names.  A file that says "max" sets no limit.
+# The numbers in the cgroup_files() with @names.  A file that says "max" sets no limit.
 sub group_limits
 {
 	my (@names) = @_;
 	my @limits;
-	for my $path (group_files(@names))
+	for my $path (cgroup_files(@names))
 	{
 		my ($limit) = read_file($path) =~ /^(\d+)$/;
 		push(@limits, $limit) if defined $limit;

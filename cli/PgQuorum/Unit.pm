@@ -172,7 +172,7 @@ sub remove
 }
 
 # Does this process run inside the member's unit, as its ExecStart or ExecStop does?
-sub is_caller
+sub runs_inside_unit
 {
 	my ($member) = @_;
 	return 0 if !can_use_systemd();
@@ -181,12 +181,12 @@ sub is_caller
 }
 
 # Must this process start and stop the member's server through systemd, by start() and stop()?
-sub is_in_charge
+sub must_use_systemd
 {
 	my ($member) = @_;
 	return 0 if !can_use_systemd();
 	my $has_unit = has_debian_unit($member) || -f unit_file($member);
-	return $has_unit && !is_caller($member);
+	return $has_unit && !runs_inside_unit($member);
 }
 
 # Has an earlier release made the member?  That wrote no drop-in file, or a unit of another type.

@@ -398,7 +398,7 @@ sub notice_missing_member
 }
 
 # After take(): would etcd join as a new member here?  Then the server asks the cluster whether it
-# awaits one in the place of this instance (src/member/membership/vacancy.c).
+# awaits one in the place of this instance (src/member/start/vacancy.c).
 sub may_be_replaced { my ($self) = @_; return $self->{may_be_replaced} }
 
 # Take a snapshot out of member/snap/db, where it would become out of date.  It is deleted only if

@@ -151,7 +151,7 @@ sub memory_lack
 # unknown
 sub memory_kills
 {
-	my ($file) = PgQuorum::Sizes::group_files(qw(memory.events memory/memory.oom_control));
+	my ($file) = PgQuorum::Sizes::cgroup_files(qw(memory.events memory/memory.oom_control));
 	return 0 if !defined $file;
 	return sum0(read_file($file) =~ /^oom_kill (\d+)/m);
 }
