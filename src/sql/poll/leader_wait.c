@@ -68,7 +68,8 @@ leader_wait_shmem_init(void)
 {
 	bool		found;
 
-	probe = ShmemInitStruct("pg_quorum poll probe", sizeof(ProbeState), &found);
+	/* pg_shmem_allocations shows this name, so it stays as released */
+	probe = ShmemInitStruct("pg_quorum scout", sizeof(ProbeState), &found);
 	if (found)
 		return;
 	memset(probe, 0, sizeof(ProbeState));

@@ -50,7 +50,9 @@ overflow_shmem_init(void)
 								  &found);
 	if (found)
 		return;
-	tranche = pgq_new_lock_tranche("pg_quorum subscriptions");
+
+	/* pg_stat_activity shows this name, so it stays as released */
+	tranche = pgq_new_lock_tranche("pg_quorum annex");
 	created = dsa_create_in_place(area_memory, OVERFLOW_BYTES, tranche, NULL);
 	dsa_pin(created);
 	dsa_set_size_limit(created, OVERFLOW_BYTES);
