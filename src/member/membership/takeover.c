@@ -25,6 +25,7 @@
 #include "member/links/peers.h"
 #include "member/membership/identity.h"
 #include "member/membership/takeover.h"
+#include "member/reports/reach.h"
 #include "member/requests/requests.h"
 #include "member/state/initial.h"
 #include "member/state/timeouts.h"
@@ -399,8 +400,11 @@ compare_directories(void)
 		Peer	   *peer = &worker->peers[i];
 		int			order;
 
-		if (peer->is_learner || peer->etcd_position.index == 0 ||
-			!peers_connected(peer))
+		if (peer->is_learner || peer->etcd_position.index == 0)
+			continue;
+
+		/* an idle link stays open to a member that has given its directory up */
+		if (!reach_is_reached(peer))
 			continue;
 		if (was_etcd_voter(peer->id))
 			result.voters++;
@@ -582,7 +586,12 @@ takeover_applied(const Quorum__Command *command, StoreError error)
 {
 	Takeover   *takeover = worker->takeover;
 
-	if (likely(takeover == NULL) || takeover->error != STORE_OK)
+	if (likely(takeover == NULL))
+		return;
+
+	/* takeover_run() may be waiting for this entry */
+	worker_again();
+	if (takeover->error != STORE_OK)
 		return;
 	if (command != NULL && command->op_case == QUORUM__COMMAND__OP_IMPORT &&
 		command->import->copy == takeover->import_id)
