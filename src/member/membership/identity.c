@@ -555,10 +555,10 @@ identity_discard_store(void)
 	empty.compact_done_revision = -1;
 
 	publish_store_left(meta->diverged);
+	/* first, or readers would take the empty store for the truth */
+	publish_revision(0, ALL_KEY_GROUPS);
 	if (damage_is_noted())
 	{
-		/* first, or readers would take the empty store for the truth */
-		publish_revision(0, ALL_KEY_GROUPS);
 		store_wipe(worker->tree_rel, &empty);
 		logring_wipe(worker->log_rel, meta, sizeof(MemberMeta));
 	}
