@@ -123,11 +123,36 @@ is_deletion(const Mvccpb__Event *event)
 	return event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
 }
 
+bool
+history_is_event(const Mvccpb__Event *event, const Change *change)
+{
+	return is_change(event->kv, change) && is_deletion(event) == change->deleted;
+}
+
+bool
+history_may_be_compacted(const Change *change)
+{
+	int64		revision;
+	int64		compacted;
+
+	if (change == NULL)
+		return false;
+	for (const Change *later = change->next;
+		 later != NULL && later->revision == change->revision;
+		 later = later->next)
+	{
+		if (later->before != change)
+			continue;
+		store_read_revisions(SIM_TREE, &revision, &compacted);
+		return change->revision <= compacted;
+	}
+	return false;
+}
+
 void
 history_check_event(const Mvccpb__Event *event, const Change *change)
 {
-	sim_check(is_change(event->kv, change) &&
-			  is_deletion(event) == change->deleted,
+	sim_check(history_is_event(event, change),
 			  "the change of \"%.*s\" in revision " INT64_FORMAT
 			  " differs from the history's, of \"%s\" in " INT64_FORMAT,
 			  (int) event->kv->key.len, event->kv->key.data,
@@ -270,6 +295,9 @@ look_at_event(const Mvccpb__Event *event, int64 sub, void *arg)
 		add_change(event, sub);
 	else
 	{
+		while (history_may_be_compacted(look->expected) &&
+			   !history_is_event(event, look->expected))
+			look->expected = look->expected->next;
 		history_check_event(event, look->expected);
 		look->expected = look->expected->next;
 	}

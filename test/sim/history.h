@@ -59,4 +59,13 @@ extern void history_check_event(const Mvccpb__Event *event,
  */
 extern int64 history_check_read(char letter, int64 revision);
 
+/* Does this event tell of this change, which may be NULL? */
+extern bool history_is_event(const Mvccpb__Event *event, const Change *change);
+
+/*
+ * May the present server have dropped this change?  Of the compacted revision, a
+ * store keeps only the last change of each key.  False for NULL.
+ */
+extern bool history_may_be_compacted(const Change *change);
+
 #endif							/* PGQ_SIM_HISTORY_H */

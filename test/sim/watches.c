@@ -87,6 +87,25 @@ next_change(const Watch *watch)
 	return change;
 }
 
+/*
+ * The same, but go past the changes that a compaction may have dropped.  Stops at
+ * the one of this event, which may be NULL.
+ */
+static const Change *
+next_kept_change(const Watch *watch, const Mvccpb__Event *event)
+{
+	Watch		ahead = *watch;
+	const Change *change = next_change(&ahead);
+
+	while (history_may_be_compacted(change) &&
+		   (event == NULL || !history_is_event(event, change)))
+	{
+		ahead.next = (StorePosition) {change->revision, change->sub + 1};
+		change = next_change(&ahead);
+	}
+	return change;
+}
+
 static void
 check_event(Watch *watch, const Mvccpb__Event *event, int64 sub)
 {
@@ -94,7 +113,7 @@ check_event(Watch *watch, const Mvccpb__Event *event, int64 sub)
 
 	if (event->kv->mod_revision > history_revision())
 		history_look();
-	change = next_change(watch);
+	change = next_kept_change(watch, event);
 	history_check_event(event, change);
 	sim_check(event->prev_kv == NULL ||
 			  (change->before != NULL &&
@@ -113,7 +132,7 @@ check_progress(Watch *watch, StorePosition position)
 
 	if (position.revision - 1 > history_revision())
 		history_look();
-	change = next_change(watch);
+	change = next_kept_change(watch, NULL);
 	sim_check(change == NULL ||
 			  position_compare(&(StorePosition) {change->revision, change->sub},
 							   &position) >= 0,
