@@ -7,6 +7,8 @@
  * What is wrong with it is returned in whole sentences, which also say what to
  * do.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

@@ -124,3 +124,15 @@ extend_relation(Relation rel, BlockNumber need)
 	add_blocks(rel, nblocks, target);
 	return target;
 }
+
+/*
+ * Create the file of a relation if it is lost, as the replay of a record would.
+ * Returns its length.
+ */
+BlockNumber
+extend_ensure_file(Relation rel)
+{
+	if (!smgrexists(RelationGetSmgr(rel), MAIN_FORKNUM))
+		smgrcreate(RelationGetSmgr(rel), MAIN_FORKNUM, false);
+	return RelationGetNumberOfBlocks(rel);
+}

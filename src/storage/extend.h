@@ -19,5 +19,6 @@
 #include "utils/relcache.h"
 
 extern BlockNumber extend_relation(Relation rel, BlockNumber need);
+extern BlockNumber extend_ensure_file(Relation rel);
 
 #endif							/* PGQ_EXTEND_H */

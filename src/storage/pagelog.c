@@ -47,7 +47,6 @@
 #include "access/xloginsert.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
-#include "storage/smgr.h"
 #include "utils/rel.h"
 
 #include "pagelog.h"
@@ -459,18 +458,6 @@ void
 pagelog_abort(PageLog *log)
 {
 	release(log);
-}
-
-/*
- * Create the file of a relation if it is lost, as the replay of a record would.
- * Returns its length.
- */
-BlockNumber
-pagelog_ensure_file(Relation rel)
-{
-	if (!smgrexists(RelationGetSmgr(rel), MAIN_FORKNUM))
-		smgrcreate(RelationGetSmgr(rel), MAIN_FORKNUM, false);
-	return RelationGetNumberOfBlocks(rel);
 }
 
 /*

@@ -53,7 +53,6 @@ extern Page pagelog_ring_page(PageLog *log, Relation rel, BlockNumber block,
 							  Size special_size, BufferAccessStrategy ring);
 extern XLogRecPtr pagelog_finish(PageLog *log);
 extern void pagelog_abort(PageLog *log);
-extern BlockNumber pagelog_ensure_file(Relation rel);
 
 extern void pagelog_corrupted(Relation rel, BlockNumber block, const char *what)
 #if defined(__GNUC__)

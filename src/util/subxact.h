@@ -3,6 +3,8 @@
  * subxact.h
  *	  Calling a function whose error must not end the transaction.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

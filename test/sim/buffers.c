@@ -23,6 +23,7 @@
 #include "utils/builtins.h"
 
 #include "util/compat.h"
+#include "bad_pages.h"
 #include "disk.h"
 #include "storage/extend.h"
 #include "storage/open.h"
@@ -130,6 +131,12 @@ buffer_file(Buffer buffer)
 	return tags[-buffer - 1].file;
 }
 
+void
+buffers_unlock_all(void)
+{
+	locks_held = 0;
+}
+
 /* ---------- time ---------- */
 
 static void
@@ -179,16 +186,33 @@ extend_relation(Relation relation, BlockNumber need)
 	return ((SimFile *) relation)->nblocks;
 }
 
+BlockNumber
+extend_ensure_file(Relation relation)
+{
+	return ((SimFile *) relation)->nblocks;
+}
+
 /*
  * The meta page takes no time: read_head() keeps what it finds there in static
  * variables, which all simulated processes share.
  */
 Buffer
-ReadBuffer(Relation relation, BlockNumber block)
+ReadBufferExtended(Relation relation, ForkNumber fork, BlockNumber block,
+				   ReadBufferMode mode, BufferAccessStrategy strategy)
 {
 	if (block != 0)
 		take_time();
+	if (mode == RBM_ZERO_AND_LOCK)
+		locks_held++;
+	else
+		bad_pages_read((SimFile *) relation, block);
 	return buffer_of((SimFile *) relation, block);
+}
+
+Buffer
+ReadBuffer(Relation relation, BlockNumber block)
+{
+	return ReadBufferExtended(relation, MAIN_FORKNUM, block, RBM_NORMAL, NULL);
 }
 
 Buffer
@@ -205,7 +229,10 @@ storage_read_used(Relation relation, BlockNumber block, StorageEnd end,
 
 	take_time();
 	if (block < end(file_page(file, 0)))
+	{
+		bad_pages_read(file, block);
 		return buffer_of(file, block);
+	}
 	sim_count("links beyond the end");
 	return InvalidBuffer;
 }
@@ -228,17 +255,6 @@ Buffer
 recent_read_used(Relation relation, BlockNumber block, StorageEnd end)
 {
 	return storage_read_used(relation, block, end, NULL);
-}
-
-Buffer
-ReadBufferExtended(Relation relation, ForkNumber fork, BlockNumber block,
-				   ReadBufferMode mode, BufferAccessStrategy strategy)
-{
-	Buffer		buffer = ReadBuffer(relation, block);
-
-	if (mode == RBM_ZERO_AND_LOCK)
-		locks_held++;
-	return buffer;
 }
 
 BufferAccessStrategy
@@ -287,6 +303,7 @@ ReleaseBuffer(Buffer buffer)
 void
 MarkBufferDirty(Buffer buffer)
 {
+	bad_pages_written(buffer_file(buffer), BufferGetBlockNumber(buffer));
 }
 
 BlockNumber

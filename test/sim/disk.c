@@ -175,6 +175,18 @@ disk_truncate(SimFile *file, BlockNumber nblocks)
 /* ---------- crash and recovery ---------- */
 
 void
+disk_zero_page(SimDisk *disk, StorageKind kind, BlockNumber block)
+{
+	static const char zeroes[BLCKSZ];
+	PageChange	change = {.block = block, .size = BLCKSZ, .kind = kind,
+	.image = true, .last = true};
+
+	appendBinaryStringInfoNT(&disk->wal, (char *) &change, sizeof(change));
+	appendBinaryStringInfoNT(&disk->wal, zeroes, BLCKSZ);
+	disk->flushed = disk_wal_end(disk);
+}
+
+void
 disk_crash(SimServer *server)
 {
 	SimDisk    *disk = server->disk;

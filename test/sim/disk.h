@@ -62,6 +62,9 @@ extern void disk_flush(XLogRecPtr lsn);
 /* Log that a file gets shorter, flush, and cut it */
 extern void disk_truncate(SimFile *file, BlockNumber nblocks);
 
+/* While its server is down: fill a page with zeroes */
+extern void disk_zero_page(SimDisk *disk, StorageKind kind, BlockNumber block);
+
 /* Lose some or all of the WAL that was not flushed, and all pages */
 extern void disk_crash(SimServer *server);
 
@@ -76,6 +79,9 @@ extern void file_truncate(SimFile *file, BlockNumber nblocks);
 /* The page of a block; the file is extended to it */
 extern char *file_page(SimFile *file, BlockNumber block);
 extern SimFile *buffer_file(Buffer buffer);
+
+/* After an ERROR: release the content locks of the present process */
+extern void buffers_unlock_all(void);
 
 /* The relations of the present server */
 #define SIM_TREE	(&sim.server->disk->files[STORAGE_TREE]->relation)

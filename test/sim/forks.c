@@ -55,9 +55,6 @@
 #define MAX_HISTORIES		4
 #define MAX_WRITES			1000
 
-/* A set of servers, with a bit for the number of each */
-typedef uint32 ServerSet;
-
 /* A set of disks, and what the cluster has done on them */
 typedef struct History
 {
@@ -96,12 +93,6 @@ typedef struct Write
 	bool		acknowledged;
 } Write;
 
-/* NOLINTBEGIN(bugprone-macro-parentheses): it declares the variable */
-#define foreach_server(s, set) \
-	for (SimServer *s = sim.servers; s < sim.servers + sim.nservers; s++) \
-		if (((set) & set_of(s)) != 0)
-/* NOLINTEND(bugprone-macro-parentheses) */
-
 static History histories[MAX_HISTORIES];
 static int	nhistories = 1;
 static History *current = &histories[0];	/* the majority's */
@@ -110,7 +101,6 @@ static List *starts;
 static Write writes[MAX_WRITES];	/* the key of a put is its place here */
 static int	nwrites;
 
-static const char *awaited = "";
 static ClockTime faults_until = LONGEST_FAULTS;
 
 /* The lower half of each founder's incarnation at the fork; 0 until then */
@@ -119,18 +109,6 @@ static uint32 forked_at[SIM_MAX_SERVERS];
 /* The most starts that any founder has had since, in any history */
 static uint32 most_starts;
 static bool has_snapshots;
-
-static ServerSet
-set_of(const SimServer *server)
-{
-	return 1U << server->number;
-}
-
-static ServerSet
-founders(void)
-{
-	return (1U << sim.nfounders) - 1;
-}
 
 /* The server for a member that one history adds */
 static SimServer *
@@ -299,34 +277,11 @@ check_writes(SimServer *server, const History *history)
 
 /* ---------- waiting ---------- */
 
-const char *
-forks_awaited(void)
-{
-	return awaited;
-}
-
 void
 forks_await_end_of_faults(void)
 {
 	while (sim.now < faults_until)
 		sim_sleep(50 * MS);
-}
-
-/* The run fails with this complaint if the condition never holds for all */
-static void
-await_all(ServerSet set, bool (*condition) (SimServer *server),
-		  const char *complaint)
-{
-	bool		holds = false;
-
-	awaited = complaint;
-	while (!holds)
-	{
-		sim_sleep(sim_between(20 * MS, 200 * MS));
-		holds = true;
-		foreach_server(server, set)
-			holds = holds && condition(server);
-	}
 }
 
 static bool
@@ -335,25 +290,13 @@ is_down(SimServer *server)
 	return !server->up;
 }
 
-static bool
-is_voter_with_leader(SimServer *server)
-{
-	const MemberStatus *status;
-
-	if (server->worker == NULL || server->worker->phase != PHASE_RUNNING)
-		return false;
-	status = &server->shared->status;
-	return status->leader_id != 0 &&
-		(status->role == MEMBER_FOLLOWER || status->role == MEMBER_LEADER);
-}
-
-/* Has it also accepted the present start of each other server in service? */
+/* Is it a voter that has accepted the present start of each other server in service? */
 static bool
 has_met_all(SimServer *server)
 {
 	bool		met = true;
 
-	if (!is_voter_with_leader(server) || server->worker->store == NULL ||
+	if (!operator_sees_voter(server) || server->worker->store == NULL ||
 		store_meta(server->worker->store)->format != CLUSTER_VERSION_NEWEST)
 		return false;
 	sim_enter(server);
@@ -403,7 +346,7 @@ write_some(void)
 {
 	int			wanted = (int) sim_between(1, 5);
 
-	awaited = "the majority takes no write";
+	operator_expect("the majority takes no write");
 	while (wanted > 0)
 	{
 		SimServer  *server = sim_any_server();
@@ -433,7 +376,7 @@ stop(ServerSet set)
 		if (server->up)
 			faults_shut_down(server);
 	}
-	await_all(set, is_down, "a server does not stop");
+	operator_await(set, is_down, "a server does not stop");
 }
 
 /* The same, but a server that crashes on the way is started and stopped again */
@@ -508,7 +451,7 @@ work(History *history, ServerSet set)
 {
 	current = history;
 	start(set, history, EXPECT_MEMBER);
-	await_all(set, has_met_all, "a history does not come to work");
+	operator_await(set, has_met_all, "a history does not come to work");
 	history->has_run |= set;
 	write_some();
 }
@@ -523,7 +466,7 @@ add_member(void)
 
 	/* also while the outsiders are down, so that it never meets them */
 	setting_strict_reconfig_check = false;
-	awaited = "no member can be added";
+	operator_expect("no member can be added");
 	do
 	{
 		sim_sleep(200 * MS);
@@ -538,7 +481,7 @@ add_member(void)
 	current->disks[spare->number] = spare->disk;
 	start(set_of(spare), current, EXPECT_MEMBER);
 	current->has_run |= set_of(spare);
-	await_all(current->has_run, has_met_all, "a new member does not join");
+	operator_await(current->has_run, has_met_all, "a new member does not join");
 	sim_count("members added to one history");
 	write_some();
 }
@@ -571,7 +514,7 @@ mend_outsider(SimServer *server)
 		return;
 	}
 	mount->must_keep_data = false;
-	awaited = "an outsider cannot rejoin";
+	operator_expect("an outsider cannot rejoin");
 	while (mount->expectation != EXPECT_MEMBER)
 	{
 		(void) client_visit(server, call_rejoin, NULL);
@@ -592,7 +535,7 @@ is_current(SimServer *server)
 
 	if (!server->in_service)
 		return true;
-	if (!sim.healed || !is_voter_with_leader(server))
+	if (!sim.healed || !operator_sees_voter(server))
 		return false;
 	return client_visit(server, read_barrier, &succeeded) && succeeded;
 }
@@ -607,8 +550,8 @@ static void
 check_whole_cluster(void)
 {
 	write_some();
-	await_all(~0U, is_current, "the cluster does not become whole");
-	foreach_server(server, ~0U)
+	operator_await(ALL_SERVERS, is_current, "the cluster does not become whole");
+	foreach_server(server, ALL_SERVERS)
 	{
 		if (server->in_service)
 			check_writes(server, current);
@@ -626,7 +569,7 @@ meet(History *other, ServerSet outsiders, bool majority_restarts)
 {
 	ServerSet	majority = current->has_run & ~outsiders;
 
-	stop(majority_restarts ? ~0U : outsiders);
+	stop(majority_restarts ? ALL_SERVERS : outsiders);
 	foreach_server(server, outsiders)
 	{
 		mounts[server->number].must_keep_data = other->has_run != 0;
@@ -640,7 +583,7 @@ meet(History *other, ServerSet outsiders, bool majority_restarts)
 		start(majority, current, EXPECT_MEMBER);
 	end_faults_soon();
 	write_some();
-	await_all(outsiders, has_stopped_or_rejoined, "an outsider does not stop");
+	operator_await(outsiders, has_stopped_or_rejoined, "an outsider does not stop");
 	foreach_server(server, outsiders)
 		mend_outsider(server);
 }
@@ -665,7 +608,7 @@ play_fork(Duplication of_first, Duplication of_second)
 			outsiders |= set_of(spare_server());
 			grows = false;
 		}
-		stop(~0U);
+		stop(ALL_SERVERS);
 	}
 
 	/* copies need each other; originals can work without the outsiders */
@@ -695,7 +638,7 @@ play_rollback(void)
 	History    *second = fork_history(SNAPSHOTS);
 
 	work(first, founders());
-	stop(~0U);
+	stop(ALL_SERVERS);
 	work(second, founders() & ~outsiders);
 	faults_until = 0;
 	sim_sleep(20 * SECOND);
@@ -719,7 +662,7 @@ play_some_copies(void)
 		work(originals, founders() & ~copied);
 	start(copied, copies, EXPECT_BARRED);
 	end_faults_soon();
-	await_all(copied, is_voter_with_leader, "a copy does not rejoin");
+	operator_await(copied, operator_sees_voter, "a copy does not rejoin");
 }
 
 /* All members are copied, but one earlier than the others.  None may serve. */
@@ -780,7 +723,7 @@ forks_main(void *done)
 	sim_trace("%s", story_names[story]);
 	sim_count(story_names[story]);
 	write_some();
-	await_all(founders(), has_met_all, "the cluster is not founded");
+	operator_await(founders(), has_met_all, "the cluster is not founded");
 	note_fork_incarnations();
 	has_snapshots = story == STORY_SNAPSHOTS || story == STORY_ROLLBACK;
 	stop_cleanly(founders());

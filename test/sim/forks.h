@@ -19,9 +19,6 @@ extern void forks_main(void *done);
 /* In a process: sleep for as long as the faults of this run should last */
 extern void forks_await_end_of_faults(void);
 
-/* What the operator is waiting for, as the message of a failure */
-extern const char *forks_awaited(void);
-
 /* In a raft worker, after each turn: has it done what its disk permits? */
 extern void forks_check_member(void);
 

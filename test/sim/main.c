@@ -157,6 +157,10 @@ simulate(PG_FUNCTION_ARGS)
 			continue;
 		if (strstr(options, "--forks") != NULL && !HAS_FORKS(seed))
 			continue;
+		if (strstr(options, "--takeovers") != NULL && !HAS_TAKEOVER(seed))
+			continue;
+		if (strstr(options, "--damage") != NULL && !HAS_DAMAGE(seed))
+			continue;
 		ok = run_in_child(seed, tracing);
 		runs++;
 		simulated += report->duration;

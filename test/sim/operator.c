@@ -26,9 +26,11 @@
 #include "member/membership/change.h"
 #include "operator.h"
 #include "recovery.h"
+#include "repairs.h"
 #include "server.h"
 #include "settings/settings.h"
 #include "store/read/meta.h"
+#include "takeovers.h"
 
 #define CANDIDATES		(SIM_MAX_SERVERS - 1)
 #define CLONE			(&sim.servers[CANDIDATES])
@@ -64,6 +66,7 @@ static Ids	lost;				/* members whose data is gone */
 static Ids	absent;				/* the leader has removed them, or refused to
 								 * add them */
 static uint64 added;			/* by the leader, since the last listing */
+static const char *awaited = "the operator cannot complete the cluster";
 
 static void
 ids_add(Ids *ids, uint64 id)
@@ -175,6 +178,51 @@ operator_allows_loss(SimServer *server)
 		count_wanted(sim.nfounders) < 2 || sim_one_in(3))
 		configure(server, CLUSTER_EXISTING);
 	return true;
+}
+
+/* ---------- waiting ---------- */
+
+bool
+operator_sees_voter(SimServer *server)
+{
+	const MemberStatus *status;
+
+	if (server->worker == NULL || server->worker->phase != PHASE_RUNNING)
+		return false;
+	status = &server->shared->status;
+	return status->leader_id != 0 &&
+		(status->role == MEMBER_FOLLOWER || status->role == MEMBER_LEADER);
+}
+
+void
+operator_expect(const char *complaint)
+{
+	awaited = complaint;
+}
+
+void
+operator_await(ServerSet set, bool (*condition) (SimServer *server),
+			   const char *complaint)
+{
+	bool		holds = false;
+
+	operator_expect(complaint);
+	while (!holds)
+	{
+		sim_sleep(sim_between(20 * MS, 200 * MS));
+		holds = true;
+		foreach_server(server, set)
+		{
+			if (!condition(server))
+				holds = false;
+		}
+	}
+}
+
+const char *
+operator_awaited(void)
+{
+	return awaited;
 }
 
 /* ---------- requests ---------- */
@@ -420,6 +468,11 @@ operator_begin(void)
 	idle_time = sim.calm || sim_one_in(3) ? 0 : sim_spread(100 * MS, 8 * SECOND);
 	for (int i = 0; i < sim.nfounders; i++)
 		wanted[i] = true;
+	if (sim.takeover)
+	{
+		(void) sim_spawn(NULL, "operator", takeovers_main, &settled);
+		return;
+	}
 	for (int i = 0; i < sim.nfounders; i++)
 	{
 		configure(&sim.servers[i], CLUSTER_NEW);
@@ -427,6 +480,8 @@ operator_begin(void)
 	}
 	if (sim.forks)
 		(void) sim_spawn(NULL, "operator", forks_main, &settled);
+	else if (sim.damage)
+		(void) sim_spawn(NULL, "operator", repairs_main, &settled);
 	else if (sim.recovers)
 		(void) sim_spawn(NULL, "operator", recovery_main, &settled);
 	else

@@ -30,6 +30,22 @@ extern bool operator_add(SimServer *via, SimServer *server);
 /* In a raft worker: no copy and no member with lost data takes part */
 extern void operator_check_member(void);
 
+/* Does this server run as a voter, and know its leader? */
+extern bool operator_sees_voter(SimServer *server);
+
+/* If the operator's next step never ends, the run fails with this complaint */
+extern void operator_expect(const char *complaint);
+
+/*
+ * In the operator's process: sleep until the condition holds for all servers of
+ * the set at once.  If it never does, the run fails with the complaint.
+ */
+extern void operator_await(ServerSet set, bool (*condition) (SimServer *server),
+						   const char *complaint);
+
+/* What the operator is waiting for, as the message of a failure */
+extern const char *operator_awaited(void);
+
 /* After the faults: is each server in service a member, and no other? */
 extern bool operator_is_done(void);
 

@@ -20,13 +20,17 @@
 #include "disk.h"
 #include "forks.h"
 #include "ledger.h"
+#include "member/membership/takeover.h"
 #include "member/worker/leave.h"
 #include "member/worker/machine.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/shrink.h"
 #include "network.h"
+#include "repairs.h"
 #include "server.h"
+#include "takeovers.h"
+#include "util/subxact.h"
 #include "workload.h"
 
 /* A worker that has run so many turns without sleeping will never sleep */
@@ -167,14 +171,56 @@ wants_turn(void)
 }
 
 static void
+end_worker(void *arg)
+{
+	SimServer  *server = arg;
+
+	if (server->terminated)
+		raft_worker_fail(server);
+}
+
+static void
+call_machine_turn(void *arg)
+{
+	machine_turn(SIM_LOG, SIM_TREE);
+}
+
+/* Only a run with bad pages may have errors, and only those about them */
+static bool
+is_expected(const ErrorData *error)
+{
+	return sim.damage && storage_error_is_damage(error->sqlerrcode);
+}
+
+/* As src/member/process/failure.c.  The process ends here. */
+static void
+fail_of_damage(const ErrorData *error)
+{
+	sim_trace("ERROR: %s", error->message);
+	sim_count("damage: workers that fail");
+	if (!sim.server->terminated)
+		damage_note_failure(true);
+	sim.server->terminated = true;
+	sim_after(0, end_worker, sim.server);
+	for (;;)
+		sim_sleep(SECOND);
+}
+
+static void
 run_turn(void)
 {
 	uint64		steps = sim.steps;
+	const ErrorData *error;
 
 	if (sim.server->reload && !worker->applying)
 	{
 		sim.server->reload = false;
 		machine_reload();
+	}
+	if (worker->phase <= PHASE_IDLE && takeover_refusal()[0] != '\0')
+	{
+		machine_idle(takeover_refusal());
+		return;
 	}
 	if (sim.now < sim.server->locked_until && !worker->applying)
 	{
@@ -183,9 +229,15 @@ run_turn(void)
 	}
 	if (sim.seed % 3 == 0 && !sim.healed && sim_one_in(200))
 		(void) shrink_request();
-	machine_turn(SIM_LOG, SIM_TREE);
+	error = subxact_try(call_machine_turn, NULL, is_expected);
+	if (error != NULL)
+		fail_of_damage(error);
 	if (sim.forks)
 		forks_check_member();
+	if (sim.takeover)
+		takeovers_check_member();
+	if (sim.damage)
+		repairs_check_member();
 	if (worker->raft == NULL)
 		return;
 	sim.checking = true;
@@ -214,15 +266,6 @@ check_planned_end(const Leave *leave)
 			  "the worker has taken an election timeout to end");
 	sim_check(member_shared->caller_procno < 0,
 			  "the worker ends before the gateway");
-}
-
-static void
-end_worker(void *arg)
-{
-	SimServer  *server = arg;
-
-	if (server->terminated)
-		raft_worker_fail(server);
 }
 
 static void

@@ -33,11 +33,6 @@
 
 #define SKIP_REVISIONS		INT64CONST(1000000000)
 
-/* NOLINTBEGIN(bugprone-macro-parentheses): it declares the variable */
-#define foreach_founder(s) \
-	for (SimServer *s = sim.servers; s < sim.servers + sim.nfounders; s++)
-/* NOLINTEND(bugprone-macro-parentheses) */
-
 static const MemberStatus *
 status_of(const SimServer *server)
 {
@@ -116,7 +111,7 @@ leave_alone(SimServer *survivor)
 		network_deafen(survivor, duration);
 	else if (cut)
 		network_isolate(survivor, duration);
-	foreach_founder(s)
+	foreach_server(s, founders())
 	{
 		if (cut || s == survivor || !s->up)
 			continue;
@@ -148,7 +143,7 @@ act(void)
 static bool
 reports_second_cluster(const SimServer *server)
 {
-	foreach_founder(s)
+	foreach_server(s, founders())
 		if (s->worker != NULL && are_together(s, server) &&
 			s->shared->report.relative.works)
 			return true;
@@ -175,7 +170,7 @@ must_stop_for(const SimServer *server, const SimServer *other)
 static const char *
 unnoticed(void)
 {
-	foreach_founder(s)
+	foreach_server(s, founders())
 	{
 		const MemberStatus *status = status_of(s);
 
@@ -184,7 +179,7 @@ unnoticed(void)
 		sim_check(status->cause != CAUSE_SUPERSEDED ||
 				  ledger_descends(0, status->cluster_id),
 				  "%s has stopped, but its cluster has no successor", s->name);
-		foreach_founder(other)
+		foreach_server(other, founders())
 		{
 			if (status_of(other)->leader_id == 0 || are_together(s, other) ||
 				status_of(other)->role == MEMBER_JOINING)
@@ -212,7 +207,7 @@ await_notice(void)
 		sim_check(sim.now < deadline, "%s", problem);
 		sim_sleep(SECOND);
 	}
-	foreach_founder(s)
+	foreach_server(s, founders())
 	{
 		if (status_of(s)->cause == CAUSE_SUPERSEDED)
 			sim_count("members that stop for a successor");
@@ -230,7 +225,7 @@ gather_at(SimServer *kept)
 {
 	bool		whole = true;
 
-	foreach_founder(s)
+	foreach_server(s, founders())
 	{
 		const MemberStatus *status = status_of(s);
 

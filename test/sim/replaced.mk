@@ -9,7 +9,9 @@
 # far as the member uses them.
 SIM_REPLACED_FILES = \
 	src/main.c \
+	src/backup/etcd_dir.c \
 	src/lockfree/parking.c \
+	src/member/damage/damage_file.c \
 	src/member/membership/fence.c \
 	src/member/membership/powerloss.c \
 	src/member/network/outgoing.c \
@@ -25,7 +27,8 @@ SIM_REPLACED_FILES = \
 	src/storage/recent.c \
 	src/storage/truncate.c \
 	src/store/copy/export_lock.c \
-	src/util/fault.c
+	src/util/fault.c \
+	src/util/subxact.c
 
 # Of PostgreSQL and libc, for our code only: relations and pages (buffers.c)
 SIM_REPLACED_SYMBOLS = BufferGetBlockNumber GetAccessStrategy LocalBufferBlockPointers \

@@ -36,6 +36,8 @@ extern Report *report;
 
 #define IS_ADMINISTERED(seed)	((seed) % 4 == 3)
 #define HAS_FORKS(seed)			((seed) % 8 == 1)
+#define HAS_TAKEOVER(seed)		((seed) % 16 == 2)
+#define HAS_DAMAGE(seed)		((seed) % 16 == 10)
 
 /* One run, in a process of its own (run.c) */
 extern void sim_run(uint64 seed, bool tracing);

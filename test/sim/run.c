@@ -93,7 +93,7 @@ missing_progress(void)
 	const char *missing = NULL;
 
 	if (!operator_is_done())
-		return sim.forks ? forks_awaited() : "the operator cannot complete the cluster";
+		return operator_awaited();
 	if (sim.forks)
 		return NULL;
 	for (int i = 0; i < nworkloads && missing == NULL; i++)
@@ -189,6 +189,8 @@ sim_run(uint64 seed, bool tracing)
 		sim.administered = IS_ADMINISTERED(seed);
 		sim.recovers = sim.administered && seed % 8 == 7;
 		sim.forks = HAS_FORKS(seed);
+		sim.takeover = HAS_TAKEOVER(seed);
+		sim.damage = HAS_DAMAGE(seed);
 		sim.launcher = sim.forks;
 		choose_settings();
 		sim_scheduler_begin();

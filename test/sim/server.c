@@ -17,6 +17,7 @@
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
+#include "bad_pages.h"
 #include "client.h"
 #include "disk.h"
 #include "member/shmem/wakeup.h"
@@ -24,6 +25,7 @@
 #include "network.h"
 #include "server.h"
 #include "settings/settings.h"
+#include "takeovers.h"
 #include "workload.h"
 
 /* An area of shared memory */
@@ -142,10 +144,15 @@ sim_server_start(SimServer *server)
 	member_shmem_init();
 	server->shared = member_shared;
 
+	if (sim.damage)
+		bad_pages_start_server(server);
 	flusher_start(server);
 	raft_worker_start(server);
 	client_start_gateway(server);
-	workloads_start(server);
+	if (sim.takeover)
+		takeovers_start_server(server);
+	else
+		workloads_start(server);
 	sim_enter(old);
 }
 

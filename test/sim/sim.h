@@ -70,6 +70,8 @@ typedef struct Sim
 	bool		administered;	/* a run with users, imports and all the rest */
 	bool		recovers;		/* such a run that has several clusters */
 	bool		forks;			/* a run on copies of the disks (forks.c) */
+	bool		takeover;		/* a run that takes etcd over (takeovers.c) */
+	bool		damage;			/* a run with bad pages (repairs.c) */
 	bool		launcher;		/* the members run as under "pg_quorum etcd" */
 	bool		healed;			/* the faults have ended */
 	bool		tracing;
@@ -84,6 +86,29 @@ typedef struct Sim
 } Sim;
 
 extern Sim	sim;
+
+/* A set of servers, with a bit for the number of each */
+typedef uint32 ServerSet;
+
+#define ALL_SERVERS			(~(ServerSet) 0)
+
+static inline ServerSet
+set_of(const SimServer *server)
+{
+	return 1U << server->number;
+}
+
+static inline ServerSet
+founders(void)
+{
+	return (1U << sim.nfounders) - 1;
+}
+
+/* NOLINTBEGIN(bugprone-macro-parentheses): it declares the variable */
+#define foreach_server(s, set) \
+	for (SimServer *s = sim.servers; s < sim.servers + sim.nservers; s++) \
+		if (((set) & set_of(s)) != 0)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* ---------- random.c ---------- */
 

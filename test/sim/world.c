@@ -18,6 +18,7 @@
 #include "utils/timestamp.h"
 
 #include "disk.h"
+#include "member/damage/damage_file.h"
 #include "member/membership/fence.h"
 #include "member/membership/powerloss.h"
 #include "member/process/launcher.h"
@@ -25,6 +26,7 @@
 #include "member/world/world.h"
 #include "server.h"
 #include "settings/settings.h"
+#include "util/subxact.h"
 
 /* ---------- time and chance ---------- */
 
@@ -105,6 +107,33 @@ dsa_free(dsa_area *area, dsa_pointer pointer)
 	pfree((void *) pointer);
 }
 
+/* ---------- errors ---------- */
+
+/* There are no transactions, so an error leaves only content locks behind */
+ErrorData *
+subxact_try(void (*function) (void *), void *arg,
+			bool (*expected) (const ErrorData *))
+{
+	MemoryContext context = CurrentMemoryContext;
+	ErrorData  *volatile error = NULL;
+
+	PG_TRY();
+	{
+		function(arg);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(context);
+		error = CopyErrorData();
+		FlushErrorState();
+		buffers_unlock_all();
+	}
+	PG_END_TRY();
+	if (error != NULL && expected != NULL && !expected(error))
+		ReThrowError(error);
+	return error;
+}
+
 /* ---------- the WAL ---------- */
 
 void
@@ -153,6 +182,7 @@ flusher_main(void *arg)
 				  (uint64) setting_disk_reserve << 20);
 		gauge_set(&member_shared->wal_limit,
 				  sim.server->disk->wal_is_full ? 0 : PG_UINT64_MAX);
+		damage_file_update();
 		if (wanted <= member_shared->flush_done)
 		{
 			(void) sim_wait(SECOND);

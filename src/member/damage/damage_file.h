@@ -5,6 +5,8 @@
  *
  * The simulator replaces this interface (test/sim/replaced.mk).
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION

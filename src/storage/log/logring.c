@@ -172,7 +172,7 @@ logring_format(Relation rel, uint64 base_index, uint64 base_term,
 void
 logring_wipe(Relation rel, const void *host, uint32 host_len)
 {
-	BlockNumber end = pagelog_ensure_file(rel);
+	BlockNumber end = extend_ensure_file(rel);
 
 	format(rel, 0, 0, host, host_len, (uint64) GetCurrentTimestamp());
 	for (BlockNumber block = LOG_TABLE_BLOCK + 1; block < end; block++)

@@ -18,6 +18,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
+#include "storage/extend.h"
 #include "storage/metapage.h"
 #include "tree_int.h"
 #include "util/compat.h"
@@ -243,7 +244,7 @@ tree_format(Relation rel, const void *host, uint32 host_len)
 void
 tree_wipe(Relation rel, const void *host, uint32 host_len)
 {
-	BlockNumber end = pagelog_ensure_file(rel);
+	BlockNumber end = extend_ensure_file(rel);
 
 	format(rel, host, host_len, (uint64) GetCurrentTimestamp());
 	for (BlockNumber block = TREE_FIRST_BLOCK + 1; block < end; block++)
