@@ -357,8 +357,8 @@ our @COMMANDS = (
 		  . 'have gone. Of two clusters, all members of this one join that at ADDRESS.',
 		arguments => ['[ADDRESS]'],
 		options => [qw(yes force)],
-		not_etcd =>
-		  'Remove it, empty its data directory, and add it again with "etcdctl member add".',
+		not_etcd => 'If it is quarantined, run the command that "pg_quorum doctor" names. '
+		  . 'Otherwise remove it, empty its data directory, and add it again with "etcdctl member add".',
 		run => 'Rejoin::rejoin',
 	},
 	{

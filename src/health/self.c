@@ -30,6 +30,15 @@ name_last_resort(const Diagnosis *d, Finding *finding)
 								 "Only if no member can take part again, run \"pg_quorum recover\".");
 }
 
+/* The beginning of a sentence that sends a quarantined member to rejoin */
+static const char *
+advise_rejoin(const Diagnosis *d)
+{
+	if (d->status.cause != CAUSE_DIVERGED)
+		return "Let it join again";
+	return "It may have the only copy of these writes: save its data with \"pg_quorum backup\" or quorum.export() before it joins again";
+}
+
 static void
 examine_quarantine(Diagnosis *d)
 {
@@ -67,10 +76,7 @@ examine_quarantine(Diagnosis *d)
 	{
 		finding = finding_add(d, "quarantined", SEVERITY_CRITICAL,
 							  "This member is quarantined.  %s  %s, which replaces its data.",
-							  status->reason,
-							  status->cause == CAUSE_DIVERGED ?
-							  "It may have the only copy of these writes: save its data before it joins again" :
-							  "Let it join again");
+							  status->reason, advise_rejoin(d));
 		finding_mend_here(d, finding, REJOIN_SQL, "pg_quorum rejoin",
 						  REJOIN_ETCD);
 		name_last_resort(d, finding);

@@ -81,13 +81,19 @@ start_from('old', $one);
 await_log($_, qr/message from another history of the cluster/) for $one, $three;
 ok(!has_logged($_, qr/quarantined/), "without a majority, $_->{name} keeps its place")
   for $one, $three;
+for my $member ($one, $three)
+{
+	my @doctor = ($cluster->{command}[0], 'doctor', '--data', $member->{dir});
+	my $advice = qr/from\s+the\s+disks\s+whose\s+writes\s+you\s+want\s+to\s+keep/;
+	$cluster->await('the diagnosis', sub { (run_command(\@doctor))[0] =~ $advice });
+}
 
 start_from('old', $two);
 is(get(), 'of the originals', 'two originals serve their own history beside a copy');
 await_log($three, qr/is quarantined/);
 like(
 	sql_at($three, 'SELECT quarantined FROM quorum.status'),
-	qr/a majority work with other copies/,
+	qr/the majority have not worked with/,
 	'the copy stops, and says why');
 put('beside the copy');
 is( sql_at($three, "SELECT quorum.get('lock', serializable => true)"),

@@ -168,6 +168,8 @@ link_failed(Link *link)
 	{
 		link->peer->failure = reach_classify(error);
 		link->peer->failed_attempt = link->dialed_at;
+		link->peer->other_history = is(error, PEER_WRONG) &&
+			strcmp(error->message, WRONG_HISTORY) == 0;
 	}
 	link->too_old = is(error, PEER_TOO_OLD);
 	if (is(error, PEER_STRANGER))
@@ -250,6 +252,7 @@ link_poll(Link *link)
 		if (link->kind == LINK_EXPRESS)
 		{
 			link->peer->refuses = false;
+			link->peer->other_history = false;
 			link->peer->failure = CONTACT_UNKNOWN;
 		}
 		ereport(LOG,

@@ -46,6 +46,8 @@ typedef struct Peer
 	bool		asks;			/* it does not know this instance yet */
 	bool		refuses;		/* it says, perhaps without a proof, that this
 								 * instance is not the member */
+	bool		other_history;	/* it refuses this instance for that, without
+								 * dismissing it (trust/dismissal.c) */
 	uint32		version;		/* the newest cluster version that both know;
 								 * 0: not heard yet */
 

@@ -135,6 +135,19 @@ identity_write_meta(void)
 	world_flush(lsn);
 }
 
+/* For ereport(): how the quarantine can end */
+static int
+hint_way_out(void)
+{
+	if (worker->stopped_copy != NULL)
+		return errhint("Start the copies of all other members.  Among originals, it joins again as a fresh member.");
+	if (worker->cause == CAUSE_DIVERGED)
+		return errhint("Save its data, if you need its writes.  Then call quorum.rejoin() to join again as a fresh member.");
+	if (setting_auto_rejoin && worker->cause == CAUSE_LOST_STATE)
+		return errhint("It joins again as a fresh member by itself, when its cluster contacts it.  If the cluster is lost, call quorum.new_cluster() to found a new one from this data.");
+	return errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.");
+}
+
 /*
  * identity_quarantine() -- the member has stopped taking part: log why, and
  * store it in the log's meta page, so that it holds after a restart.
@@ -172,9 +185,7 @@ identity_quarantine(void)
 		ereport(LOG,
 				(errmsg("member is quarantined: it neither votes nor appends"),
 				 errdetail("%s", worker->reason),
-				 setting_auto_rejoin && worker->cause == CAUSE_LOST_STATE ?
-				 errhint("It joins again as a fresh member by itself, when its cluster contacts it.  If the cluster is lost, call quorum.new_cluster() to found a new one from this data.") :
-				 errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.")));
+				 hint_way_out()));
 }
 
 /*

@@ -93,7 +93,7 @@ refuse_other_history(void)
 	error->sqlstate = PEER_WRONG;
 	error->message = WRONG_HISTORY;
 	error->detail = "One of the two members runs on a copy or a snapshot of its data that the other has not worked with.";
-	error->hint = "The member that is outside of the majority stops as soon as that has a leader.";
+	error->hint = "The side that gets a majority goes on, and the other side is quarantined.";
 	error->proof = "";
 	return error;
 }
@@ -212,7 +212,7 @@ dismissal_receive(Peer *peer, const PeerError *error)
 						 "Another instance bears this member's identity: this one is a copy, or was restored from one.");
 	else
 		phase_quarantine(CAUSE_DIVERGED,
-						 psprintf("Member \"%s\" and a majority work with other copies of the members' data, which may lack writes that were committed here.",
+						 psprintf("It runs on a copy or snapshot of its data that member \"%s\" and the majority have not worked with.  If the disk that they know still exists, start it from that.  Writes that were committed here may be missing there.",
 								  peer->name));
 	return true;
 }

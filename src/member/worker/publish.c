@@ -174,6 +174,22 @@ name_refusing(char *reason, size_t size)
 }
 
 /*
+ * Without a leader, name a peer that has another history.  The operator's next
+ * step decides whose writes survive.
+ */
+static void
+name_other_history(char *reason, size_t size)
+{
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		if (worker->peers[i].other_history)
+			snprintf(reason, size,
+					 "This member and member \"%s\" have run from different copies or snapshots of the cluster's data.  The side that gets a majority goes on, so start the other members from the disks whose writes you want to keep.",
+					 worker->peers[i].name);
+	}
+}
+
+/*
  * Say that there is no leader, or that it cannot be reached.  This does not
  * impair the member: requests wait for a leader.
  */
@@ -266,6 +282,8 @@ add_notice(MemberStatus *status)
 	name_trouble(status, TROUBLE_OLDER_MEMBERS);
 	if (status->reason[0] == '\0')
 		name_refusing(status->reason, sizeof(status->reason));
+	if (status->reason[0] == '\0' && status->leader_id == 0)
+		name_other_history(status->reason, sizeof(status->reason));
 	name_trouble(status, TROUBLE_REFUSED);
 	if (status->reason[0] != '\0' && settings_problem()[0] != '\0')
 		strlcat(status->reason, "  ", sizeof(status->reason));
