@@ -3,6 +3,19 @@
  * reads.c
  *	  The reads on which the writes of a SQL transaction depend.
  *
+ * No lock protects a read against all writers.  So a transaction notes in
+ * read_set which spans of keys it has read at which revision, and its writes
+ * fail with 40001 if somebody else has changed one since.  This file keeps the
+ * set; sql/guarded.c checks it.  reads.h describes the functions.
+ *
+ * A "statement" is here only a running change of the table quorum.keys.  Such
+ * statements can nest.  Writes are "pending" if they wait for the commit, and
+ * "immediate" if they take effect at once.
+ *
+ * A proxy is an instance or database that passes its calls to a member.  If
+ * read_set.of_proxy, this session serves such a call: the set is a copy of the
+ * proxy's, and reads_report() sends events back to it.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -19,7 +32,11 @@
 #include "store/mvcc/encoding.h"
 #include "util/reason.h"
 
-/* Reads that are kept apart; fewer once each of many writes must check them */
+/*
+ * Beyond so many reads, neighbors are merged into wider spans.  The lower
+ * limit applies from the second immediate write on, since each checks all
+ * reads.
+ */
 #define MAX_READS			100000
 #define MAX_REPEATED_READS	1000
 
@@ -32,6 +49,7 @@
 ReadSet		read_set;
 void		(*reads_observer) (Quorum__Span span) = NULL;
 
+/* The set's memory context.  Creating it marks the set as in use. */
 MemoryContext
 reads_context(void)
 {
@@ -42,6 +60,7 @@ reads_context(void)
 	return read_set.context;
 }
 
+/* Forget the set.  Its memory goes with the transaction. */
 void
 reads_reset(void)
 {
@@ -53,6 +72,7 @@ reads_reset(void)
  * ----------------------------------------------------------------
  */
 
+/* Add a copy of the read to the set, and return that copy */
 Read *
 reads_append(const Read *read)
 {
@@ -71,6 +91,7 @@ reads_append(const Read *read)
 	return copy;
 }
 
+/* Remove the reads that pass the test.  An open one is left to its scan. */
 static void
 drop_reads(bool (*test) (const Read *read, const void *arg), const void *arg)
 {
@@ -88,6 +109,7 @@ drop_reads(bool (*test) (const Read *read, const void *arg), const void *arg)
 	read_set.reads = list_truncate(read_set.reads, kept);
 }
 
+/* "Count" is the verb: would a read now be a condition of later writes? */
 bool
 reads_count(void)
 {
@@ -95,7 +117,10 @@ reads_count(void)
 		IsolationUsesXactSnapshot() || read_set.statements != NIL;
 }
 
-/* As with a table, no savepoint takes back what an isolation level has seen */
+/*
+ * A read without FOR UPDATE.  Above READ COMMITTED it has no owner, so that it
+ * outlasts the rollback to a savepoint, as the read of a table does.
+ */
 static Read
 plain_read(Quorum__Span span, int64 revision)
 {
@@ -114,6 +139,7 @@ reads_note_span(Quorum__Span span, int64 revision)
 {
 	Read		read = plain_read(span, revision);
 
+	/* an empty span cannot conflict */
 	if (!span_contains(&span, span.start))
 		return;
 	if (reads_observer != NULL)
@@ -135,8 +161,13 @@ reads_note(ProtobufCBinaryData key, ProtobufCBinaryData range_end,
 void
 reads_note_locked(ProtobufCBinaryData key, int64 revision)
 {
-	Read		read = {span_of_range(key, bytes_of("", 0)), revision,
-	GetUserId(), READ_FOR_ROWS, GetCurrentSubTransactionId(), false, 0};
+	Read		read = {
+		.span = span_of_range(key, bytes_of("", 0)),
+		.revision = revision,
+		.role = GetUserId(),
+		.scope = READ_FOR_ROWS,
+		.owner = GetCurrentSubTransactionId()
+	};
 
 	reads_leave_proxy();
 	(void) reads_append(&read);
@@ -164,7 +195,8 @@ reads_close(Read *read, ProtobufCBinaryData last, bool descending)
 		return;
 	*bound = bytes_copy_in(read_set.context, last);
 	if (!descending)
-		bound->len++;			/* a zero byte follows the copy */
+		bound->len++;			/* the end is exclusive: take in the zero byte
+								 * that follows the copy */
 	pfree(before);
 }
 
@@ -271,6 +303,7 @@ reads_note_success(void)
 	read_set.conflicts = 0;
 }
 
+/* Leave the innermost statement.  Its reads pass to the one around it. */
 static void
 pop_statement(void)
 {
@@ -286,6 +319,7 @@ pop_statement(void)
 void
 reads_end_statement(bool pending)
 {
+	/* pending writes depend on the reads until the commit */
 	for (int i = 0; pending && i < list_length(read_set.reads); i++)
 	{
 		Read	   *read = list_nth(read_set.reads, i);
@@ -297,6 +331,7 @@ reads_end_statement(bool pending)
 		drop_reads(is_for_statement, NULL);
 }
 
+/* Append a revision that this transaction has made; they must ascend */
 void
 reads_add_own(int64 revision)
 {
@@ -349,6 +384,7 @@ reads_is_own(int64 revision)
 				compare_revisions) != NULL;
 }
 
+/* Note an immediate write that depended on reads; warn at the second one */
 static void
 note_immediate_write(void)
 {
@@ -366,6 +402,7 @@ note_immediate_write(void)
 	read_set.warned = true;
 }
 
+/* A write has found no conflict up to this revision: move the reads there */
 void
 reads_held_until(int64 revision)
 {
@@ -386,6 +423,7 @@ reads_held_until(int64 revision)
 	}
 }
 
+/* "Release" is a version of pg_quorum: a member has one that is too old */
 void
 reads_warn_of_release(void)
 {
@@ -402,6 +440,7 @@ reads_warn_of_release(void)
  * ----------------------------------------------------------------
  */
 
+/* Has the transaction changed tables, and do such changes depend on reads? */
 static bool
 rows_depend_on_reads(void)
 {
@@ -425,7 +464,7 @@ reads_check_at_commit(void)
 	read_set.check = true;
 }
 
-/* A program that repeats the transaction would write twice */
+/* Immediate writes stay: to repeat the transaction would be to write twice */
 static void
 warn_of_rollback(void)
 {

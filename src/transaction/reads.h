@@ -3,6 +3,8 @@
  * reads.h
  *	  The reads on which the writes of a SQL transaction depend.
  *
+ * The top of reads.c explains the words "statement", "pending" and "proxy".
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -23,7 +25,7 @@ typedef struct ReadSet
 {
 	MemoryContext context;		/* NULL: the transaction has nothing of this */
 	List	   *reads;
-	int			shorten_at;		/* length of that list */
+	int			shorten_at;		/* shorten that list beyond this length */
 	int64	   *own;			/* revisions that it has made, ascending */
 	int			nown;
 	int			max_own;
@@ -49,18 +51,20 @@ typedef struct ReadSet
 
 extern ReadSet read_set;
 
-/* Has this transaction anything to do with all that follows? */
+/* Has this transaction a read set, or may a proxy have sent one? */
 static inline bool
 reads_in_use(void)
 {
 	return unlikely(read_set.context != NULL || setting_read_set_is_new);
 }
 
-/* For PostgreSQL's callbacks, if it has */
+/* For the transaction callback, if reads_in_use() */
 extern void reads_end_transaction(XactEvent event, bool pending);
 
 /* In _PG_init(): have SERIALIZABLE transactions note that they use tables */
 extern void serializable_install_hook(void);
+
+/* Forget the statements and the reads that an aborted subtransaction owns */
 extern void reads_abort_subtransaction(SubTransactionId id);
 
 /* The set of this transaction, or the one that a proxy has sent */
@@ -90,11 +94,11 @@ extern void reads_close(Read *read, ProtobufCBinaryData last, bool descending);
 extern void reads_begin_statement(void);
 extern void reads_end_statement(bool pending);
 
-/* Its outcome.  After 40001, nothing has come of the reads at its depth. */
+/* A statement's outcome.  A conflict drops the reads at its depth or deeper. */
 extern void reads_note_conflict(int depth);
 extern void reads_note_success(void);
 
-/* Is one running, here or on the proxy? */
+/* Is a change of quorum.keys running, here or on the proxy? */
 static inline bool
 reads_in_statement(void)
 {
@@ -104,7 +108,7 @@ reads_in_statement(void)
 /* Does nothing but that statement depend on the reads so far? */
 extern bool reads_only_of_statement(void);
 
-/* It is about to write keys, whether or not it has read any */
+/* The transaction is about to write keys, whether or not it has read any */
 extern void reads_note_write(void);
 
 /* This transaction has made a revision, with which no read conflicts */
@@ -148,7 +152,7 @@ extern void reads_take_report(const char *text);
 /* An older member has served a read function, and has not reported it */
 extern void reads_note_unreported(void);
 
-/* This transaction does what that of a proxy never does */
+/* Drop a set that a proxy has sent, and begin one of this transaction's own */
 extern void reads_leave_proxy(void);
 
 #endif							/* PGQ_READS_READS_H */
