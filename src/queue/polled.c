@@ -3,6 +3,10 @@
  * polled.c
  *	  The phases in which one poll serves a client's keys, and its answers.
  *
+ * A poll is one call of quorum.poll(), by which a client keeps its places in
+ * the queues of locks, and its plain keys, which are in no queue.  A key's token
+ * is its create revision.  polled.h has the fields and the calling sequence.
+ *
  * A poll first deletes, then renews, then puts, and at last reads all answers at
  * one revision.  That revision must be newer than the renewals.  A renewal names
  * only a lease, and the holder's next key would have the same one.  So it counts
@@ -61,6 +65,7 @@ void
 polled_add(PolledSet *set, PolledKey *key)
 {
 	Assert(set->phase == POLLED_PREPARE && key->answer == POLLED_NO_ANSWER);
+	/* a lease that belongs to one key has a negative id */
 	Assert(key->lease < 0 && key->ttl > 0);
 	Assert(polled_is_queued(key) ? key->capacity >= 1 : key->known_token == 0);
 	set->keys = lappend(set->keys, key);
@@ -68,6 +73,7 @@ polled_add(PolledSet *set, PolledKey *key)
 
 /* ---------- phases ---------- */
 
+/* A peek spares the renewal only if the client knows its token already */
 static bool
 wants_renewal(const PolledKey *key)
 {
@@ -85,6 +91,8 @@ wants_put(const PolledKey *key)
 	/* a put must never give a lost key of a queue a new position */
 	if (polled_is_queued(key))
 		return key->token == 0;
+
+	/* a plain key is put unless a renewal has given it the requested TTL */
 	return key->granted_ttl != key->ttl;
 }
 
@@ -186,6 +194,11 @@ polled_renewed(PolledSet *set, const List *keys, const int64 *ttls)
 
 /* ---------- answers ---------- */
 
+/*
+ * Where these functions set no answer, the client sends the key again with its
+ * next poll.  A plain key is alive if this poll has given it its full TTL, and
+ * it has the requested lease and value.
+ */
 static StoreError
 answer_plain_key(PolledKey *key, Relation store)
 {
@@ -221,6 +234,7 @@ answer_from_queue(PolledSet *set, PolledKey *key, Relation store,
 	return STORE_OK;
 }
 
+/* Check that the key still has its token and its lease, then find its place */
 static StoreError
 answer_queued_key(PolledSet *set, PolledKey *key, Relation store,
 				  int64 revision)

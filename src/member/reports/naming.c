@@ -3,9 +3,14 @@
  * naming.c
  *	  Finds where the members give one name different meanings.
  *
- * Which key a name stands for depends on rules of the instance: its prefixes
- * and its encoding.  The raft worker reads them once a second, they travel with
- * the reports, and each member compares all of them for its diagnosis.
+ * A name is a key as an SQL session writes it.  Which key of the store it stands
+ * for depends on rules of the instance: its values of quorum.prefix, of which
+ * only those of logins are replicated, and its encoding.  The raft worker reads
+ * the rules once a second, they travel with the reports (reports.c), and each
+ * member compares all of them for quorum.diagnose().  That is a survey.
+ *
+ * The subject of a rule is its kind, role and database.  Of the rules for one
+ * subject, the model is one with the most common value.
  *
  * A role or database that a member lacks is no difference, since nobody can use
  * it there.  So a member says "not set" only of those that it has, and only
@@ -47,7 +52,7 @@
 #include "util/pbmem.h"
 #include "util/compat.h"
 
-/* Of a member's prefixes, which share the links with heartbeats */
+/* Limit for the prefixes that a member sends, since heartbeats share the link */
 #define MAX_BYTES		((size_t) 32 * 1024)
 
 typedef struct NamingShared
@@ -58,12 +63,14 @@ typedef struct NamingShared
 	NamingDifferences differences;
 } NamingShared;
 
+/* The latest rules of a member, this one included, as a packed Naming */
 typedef struct Heard
 {
 	uint64		member;
 	ProtobufCBinaryData naming;
 } Heard;
 
+/* A rule, and the member that has it */
 typedef struct Rule
 {
 	Quorum__NamingRule is;
@@ -71,8 +78,10 @@ typedef struct Rule
 } Rule;
 
 static NamingShared *shared;
-static List *heard = NIL;
-static ClockTime changed_at = 0;
+
+/* Only in the raft worker */
+static List *heard = NIL;		/* of Heard */
+static ClockTime changed_at = 0;	/* of "heard" */
 static ClockTime surveyed_at = 0;
 
 Size
@@ -141,6 +150,8 @@ naming_set(uint64 member, ProtobufCBinaryData naming)
 
 	if (naming.len == 0 || bytes_same(naming, naming_get(member)))
 		return;
+
+	/* drop its old entry, and those of members that have left */
 	foreach(cell, heard)
 	{
 		entry = lfirst(cell);
@@ -161,6 +172,7 @@ naming_set(uint64 member, ProtobufCBinaryData naming)
 	changed_at = clock_now();
 }
 
+/* Have any rules changed since then, or has RECHECK_MS passed? */
 static bool
 is_outdated(ClockTime done_at)
 {
@@ -177,6 +189,7 @@ naming_must_send(ClockTime *sent_at)
 	return true;
 }
 
+/* Append the rules that a member has sent, except those with overlong names */
 static List *
 add_rules_of(List *rules, uint64 member)
 {
@@ -221,6 +234,7 @@ compare_rules(const ListCell *first, const ListCell *second)
 		(a->member > b->member) - (a->member < b->member);
 }
 
+/* A rule of this member for all roles and databases; value NULL: not set */
 static Rule *
 own_rule(Quorum__NamingRule__Kind kind, const char *value)
 {
@@ -235,6 +249,7 @@ own_rule(Quorum__NamingRule__Kind kind, const char *value)
 	return rule;
 }
 
+/* The server's prefix and those of ALTER ROLE and ALTER DATABASE, sorted */
 static List *
 read_prefixes(void)
 {
@@ -266,13 +281,17 @@ read_prefixes(void)
 	return rules;
 }
 
+/*
+ * All rules of this member.  Prefixes beyond MAX_BYTES are only represented by
+ * the sum of their hashes, in the rule of kind MORE.
+ */
 static List *
 read_rules(void)
 {
 	List	   *rules = NIL;
 	bool		names_database = false;
 	size_t		bytes = 0;
-	uint32		rest = 0;
+	uint32		hash_of_rest = 0;
 	ListCell   *cell;
 
 	foreach(cell, read_prefixes())
@@ -286,17 +305,21 @@ read_rules(void)
 		if (bytes <= MAX_BYTES)
 			rules = lappend(rules, rule);
 		else
-			rest += hash_bytes((unsigned char *) packed, (int) len);
+			hash_of_rest += hash_bytes((unsigned char *) packed, (int) len);
 	}
 	if (names_database)
 		rules = lappend(rules,
 						own_rule(NAMING_KIND(DATABASE), setting_database));
-	rules = lappend(rules, own_rule(NAMING_KIND(MORE), psprintf("%x", rest)));
+	rules = lappend(rules,
+					own_rule(NAMING_KIND(MORE), psprintf("%x", hash_of_rest)));
 	return lappend(rules,
 				   own_rule(NAMING_KIND(ENCODING), GetDatabaseEncodingName()));
 }
 
-/* Our answer to a prefix that we have not mentioned; NULL if it cannot apply */
+/*
+ * Our rule "not set" for a prefix of another member that read_rules() has not
+ * listed.  NULL if we lack its role or database, or do have a prefix.
+ */
 static Rule *
 answer_to(const Rule *theirs)
 {
@@ -308,13 +331,14 @@ answer_to(const Rule *theirs)
 		(theirs->is.database[0] != '\0' && !OidIsValid(database)))
 		return NULL;
 	if (prefix_catalog_get(role, database) != NULL)
-		return NULL;			/* it is in the hash */
+		return NULL;			/* the rule of kind MORE covers it */
 	ours = own_rule(NAMING_KIND(PREFIX), NULL);
 	ours->is.role = theirs->is.role;
 	ours->is.database = theirs->is.database;
 	return ours;
 }
 
+/* Store our rules in "heard", from where the reports take them */
 static void
 tell_rules(List *rules)
 {
@@ -339,7 +363,7 @@ agree(const Rule *a, const Rule *b)
 		strcmp(a->is.value, b->is.value) == 0;
 }
 
-/* Among the rules for one subject; NULL if none is set */
+/* The model among the rules for one subject; NULL if none is set */
 static const Rule *
 most_common(List *rules)
 {
@@ -402,6 +426,7 @@ compare_members(List *rules, NamingDifferences *found)
 	return answer;
 }
 
+/* Compare all members' rules, and publish our own and the differences */
 static void
 survey(void)
 {
@@ -419,6 +444,7 @@ survey(void)
 		ListCell   *next = lnext(all, cell);
 		Rule	   *answer;
 
+		/* take no more rules for a subject than there are members */
 		if (list_length(same_subject) <= worker->npeers)
 			same_subject = lappend(same_subject, lfirst(cell));
 		if (next != NULL && compare_subjects(lfirst(cell), lfirst(next)) == 0)

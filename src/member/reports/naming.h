@@ -3,6 +3,9 @@
  * naming.h
  *	  Finds where the members give one name different meanings.
  *
+ * A name is a key as an SQL session writes it, and the rules are the prefixes
+ * and the encoding that turn it into a key of the store.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -53,7 +56,7 @@ extern void naming_survey(void);
 extern ProtobufCBinaryData naming_get(uint64 member);
 extern void naming_set(uint64 member, ProtobufCBinaryData naming);
 
-/* Is it time to send them again?  If so, this sets *sent_at. */
+/* Is it time to send the rules to a peer again?  If so, this sets *sent_at. */
 extern bool naming_must_send(ClockTime *sent_at);
 
 /* What the last survey has found.  For any process. */
