@@ -3,6 +3,11 @@
  * change_login.c
  *	  Changes a login without undoing what another session does at that time.
  *
+ * A login is a role that the cluster replicates.  The caller reads the store's
+ * meta, then the logins, and derives the new one.  The state machine refuses
+ * it if logins have changed after that meta; the result is then false, and the
+ * caller may begin again.  Other refusals raise an ERROR.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -20,6 +25,7 @@ sql_change_login(Quorum__Login *login, const Quorum__StoreMeta *meta)
 {
 	Quorum__Result *result;
 
+	/* "format" is the cluster version; a lower one cannot check this */
 	if (meta->format >= CLUSTER_VERSION_REVOCATIONS)
 		login->unchanged_since = meta->applied_index;
 	result = sql_try_execute(sql_command(&login->base));

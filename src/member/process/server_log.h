@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * server_log.h
- *	  A bound for the log of a server that the command has started.
+ *	  Limits the size of server.log on an instance that the program
+ *	  pg_quorum has made.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -13,7 +14,11 @@
 #ifndef PGQ_MEMBER_SERVER_LOG_H
 #define PGQ_MEMBER_SERVER_LOG_H
 
-/* Rotate the log if it is full.  Raises no error, and takes no lock. */
+/*
+ * If server.log is full, copy it to server.log.old and empty it.  Does nothing
+ * unless tool_owns_instance() and stderr goes to that file.  The watchdog
+ * calls it in its loop.  Raises no error, and takes no lock.
+ */
 extern void server_log_rotate(void);
 
 #endif							/* PGQ_MEMBER_SERVER_LOG_H */

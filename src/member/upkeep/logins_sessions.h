@@ -3,6 +3,13 @@
  * logins_sessions.h
  *	  Refuses and ends the SQL sessions whose access was withdrawn.
  *
+ * A login is a role that the cluster replicates.  A session must end if its
+ * client certificate is revoked, or if its login is revoked or has lower
+ * privileges than when the session began.
+ *
+ * The lists are of Quorum__Login * and Quorum__Revocation *, as store/policy.h
+ * reads them.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -21,16 +28,19 @@ extern Size logins_sessions_shmem_size(void);
 extern void logins_sessions_shmem_init(void);
 
 /*
- * Note with what this session has been authenticated.  FATAL if its certificate
- * is revoked.  privileges are those that its role has from a login, or 0.
+ * In the authentication hook: note the role and the certificate of this session.
+ * FATAL if the certificate is revoked, or if that cannot be told.  "privileges"
+ * is the Login.Privileges of its role, a rank, or 0 if the role has no login.
  */
 extern void logins_sessions_enter(const struct Port *port, int privileges);
 
-/* FATAL if these logins and revocations end this session */
+/* FATAL if this session must end */
 extern void logins_sessions_check_own(List *logins, List *revocations);
 
-/* Terminate all such sessions.  Is there still one? */
+/* Send SIGTERM to all sessions that must end.  Does not wait for them. */
 extern void logins_sessions_end(List *logins, List *revocations);
+
+/* Is there still a session that must end? */
 extern bool logins_sessions_remain(List *logins, List *revocations);
 
 #endif							/* PGQ_MEMBER_LOGINS_SESSIONS_H */
