@@ -1,5 +1,8 @@
 # What operators rely on beside the API, on the newest etcd and on "pg_quorum etcd" with the same flags.
 #
+# The first part makes the same checks of listeners, certificates, the quota and metrics on both
+# sides, "etcd" and "ours".  The second checks the console and the health probes of a cluster of ours.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -23,6 +26,7 @@ my $program = etcd_tool('etcd')
   or plan(skip_all => 'no newer etcd: scripts/etcd-tools builds it where there is Go');
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
 my $etcd = Etcd->new(program => $program);
+# no members yet: this one is only named here, and is started below with pg_quorum
 my $ours = EtcdMembers->new($program, 0);
 my $member = $ours->enrol(state => 'new');
 my %plain = (etcd => $etcd->endpoint(1), ours => $member->{client} =~ s{.*/}{}r);
@@ -33,6 +37,8 @@ sub curl
 	my (@args) = @_;
 	return (run_command([ qw(curl -s --max-time 120 --noproxy *), @args ]))[0];
 }
+
+# The HTTP status; 000 if there is no response, as after a failed handshake
 sub status { my (@args) = @_; return curl(qw(-o /dev/null -w %{http_code}), @args) }
 
 sub certificate
@@ -45,10 +51,13 @@ sub certificate
 		extensions => [$extension]);
 }
 
+# The servers trust only "pinned", a client's certificate.  "sibling" has the same issuer, and
+# "child" is issued by "pinned".
 certificate('root', 'basicConstraints=CA:TRUE');
 certificate($_, 'subjectAltName=IP:127.0.0.1', 'root') for qw(server pinned sibling);
 certificate('child', 'subjectAltName=IP:127.0.0.1', 'pinned');
 
+# The flags of a side.  This also puts a file, a folder and a dangling link where its sockets go.
 sub flags
 {
 	my ($side) = @_;
@@ -76,7 +85,7 @@ $ours->await_ready($member);
 my @host = (-H => 'Host: localhost');
 my @upgrade = map { (-H => $_) } 'Connection: Upgrade', 'Upgrade: websocket',
   'Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==';
-my %bounds;
+my %bounds;    # side => histogram => upper bound of a bucket => 1
 for my $side (qw(etcd ours))
 {
 	my $url = "http://$plain{$side}";

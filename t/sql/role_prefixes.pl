@@ -33,12 +33,14 @@ my @roles = ('app', 'app two');
 my %model;    # role => scope => prefix
 my $writes = 0;
 
+# The prefix that the model gives a new session of the role.  That of the database comes first.
 sub expected
 {
 	my ($role) = @_;
 	return $model{$role}{'IN DATABASE postgres'} // $model{$role}{''} // '';
 }
 
+# Write a new key as the role on member $i of cluster $on, and check its prefix in the store.
 # Returns whether the member has taken the write.
 sub writes
 {
@@ -55,6 +57,7 @@ sub writes
 	return 1;
 }
 
+# Each role must come to write on each running member.
 sub all_write
 {
 	my ($on) = @_;
@@ -68,12 +71,14 @@ sub all_write
 	return;
 }
 
+# Make a login, which is a role that the cluster replicates.
 sub make_role
 {
 	my ($i, $role) = @_;
 	return $cluster->sql($i, "SELECT quorum.login_set('$role', certificate => true)");
 }
 
+# Put the old backup in place of a stopped member's data.  The member is quarantined for that.
 sub go_back
 {
 	my ($node) = @_;
@@ -82,6 +87,8 @@ sub go_back
 	return;
 }
 
+# Do something random to the role on a random member, and update the model.
+# The first two steps set a prefix.
 sub change
 {
 	my ($role, $step) = @_;
@@ -195,10 +202,12 @@ my (undef, undef, $conflict) = $cluster->node(1)->psql(
 	ALTER ROLE app SET quorum.prefix = 'refused/';
 	\\! psql -X "$other" -c "SELECT quorum.put('read', 'changed')"
 	COMMIT});
+# line 7 of the script is the COMMIT
 like($conflict, qr/:7: ERROR:  could not serialize/, 'a commit with a prefix fails for its keys');
 all_write($cluster);
 is($cluster->differences, '', 'all members are equal');
 
+# An export carries the prefixes, also for a database that the new cluster does not have yet.
 $cluster->sql(1,
 	"CREATE DATABASE later; ALTER ROLE app IN DATABASE later SET quorum.prefix = 'later/'");
 my $backup = $cluster->node(1)->basedir . '/snapshot';
