@@ -41,7 +41,7 @@ function align(a, b) {
   return lines.concat(tagged('del', a.slice(i)), tagged('ins', b.slice(j)));
 }
 
-/** @param {string[]} a @param {string[]} b */
+/** Aligns only what lies between the common beginning and the common end. @param {string[]} a @param {string[]} b */
 function compare(a, b) {
   const shorter = Math.min(a.length, b.length);
   let [head, tail] = [0, 0];
@@ -53,7 +53,7 @@ function compare(a, b) {
   );
 }
 
-/** @param {import('./bytes.js').Bytes} before @param {import('./bytes.js').Bytes} after */
+/** An element that shows the changed lines, with a few around them. @param {import('./bytes.js').Bytes} before @param {import('./bytes.js').Bytes} after */
 export function differences(before, after) {
   if (before === after) return note('The value is the same as before.');
   const [was, is] = [formsOf(before)[0], formsOf(after)[0]];

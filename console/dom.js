@@ -15,7 +15,7 @@ export function fill(element, ...children) {
   element.replaceChildren(...present(children));
 }
 
-/** @template {Element} E @param {E} element @param {Attributes} attributes @param {Child[]} children */
+/** A function among the attributes becomes a listener, and false leaves one out. @template {Element} E @param {E} element @param {Attributes} attributes @param {Child[]} children */
 function build(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === 'function') element.addEventListener(name.slice('on'.length), value);
@@ -25,7 +25,7 @@ function build(element, attributes, children) {
   return element;
 }
 
-/** @template {keyof HTMLElementTagNameMap} T @param {T} tag @param {Attributes} attributes @param {Child[]} children */
+/** Makes an HTML element.  Children that are null or false are left out. @template {keyof HTMLElementTagNameMap} T @param {T} tag @param {Attributes} attributes @param {Child[]} children */
 export const h = (tag, attributes = {}, ...children) =>
   build(document.createElement(tag), attributes, children);
 
@@ -145,6 +145,6 @@ export const tableOf = (headings, body) =>
 export const table = (headings, rows) =>
   tableOf(headings, h('tbody', {}, ...rows.map(cells => row(headings, cells))));
 
-/** @param {[string, Child][]} pairs */
+/** A list of names and values. @param {[string, Child][]} pairs */
 export const facts = pairs =>
   h('dl', {}, ...pairs.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));

@@ -33,7 +33,7 @@ let shown = new AbortController();
 /** @type {Awaited<ReturnType<typeof api.clientUrls>>} */
 let consoles = [];
 
-/** @param {string} title */
+/** Stops the view that is shown, and returns an empty root for the next. @param {string} title */
 function clear(title) {
   shown.abort();
   shown = new AbortController();
@@ -68,6 +68,7 @@ function showLogin() {
   loginView(clear('Log in'), expired, () => location.reload());
 }
 
+/** Warns if the member does not answer, or has no leader. */
 function showBanner() {
   const { diagnosis, trouble } = state;
   const member = diagnosis?.member ?? 'this member';
@@ -99,6 +100,7 @@ function showBanner() {
   );
 }
 
+/** Fills the header: cluster, member, mode and user. */
 function showWho() {
   const user = api.userName();
   const cluster = state.diagnosis?.cluster ?? null;
@@ -119,6 +121,7 @@ function showWho() {
   );
 }
 
+/** Fetches the diagnosis and tells the views.  The first success shows a view. */
 async function poll() {
   if (phase === 'login') return;
   try {

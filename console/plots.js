@@ -30,6 +30,7 @@ const PLOTS = [
 /** @type {Sample[]} */
 let samples = [];
 
+/** Reads the counters of the plots from /metrics, and drops samples that are too old. */
 export async function takeSample() {
   /** @type {Sample['counters']} */
   const counters = new Map();

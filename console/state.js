@@ -28,6 +28,7 @@ export const hasQuorum = () => state.trouble === null && state.diagnosis?.leader
 /** @param {api.Bytes} key */
 export const mayEdit = key => state.edit && intersect(state.writable, keyRange(key)).length > 0;
 
+/** Sets state.readable and state.writable from the roles of the user. */
 export async function readRights() {
   const user = api.userName();
   const roles = user === null ? ['root'] : await api.rolesOf(user);

@@ -28,7 +28,7 @@ const roleOf = member =>
 const toneOf = member =>
   member.reachable === false ? 'critical' : member.role === 'leader' ? 'accent' : '';
 
-/** @param {Diagnosis} diagnosis */
+/** The card that says whether the cluster works, with the findings of the diagnosis. @param {Diagnosis} diagnosis */
 function verdict({ sentence, works, findings, leader, revision, alarms }) {
   const tone =
     works === false

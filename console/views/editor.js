@@ -7,7 +7,7 @@ import { button, failure, field, fill, form, h, input, keyName, load } from '../
 import { hasQuorum } from '../state.js';
 import { formsOf, jsonProblem, looksLikeJson } from '../value.js';
 
-/** @param {() => Promise<boolean>} change */
+/** Makes a change, and says so if its outcome is unknown. @param {() => Promise<boolean>} change */
 async function write(change) {
   if (!hasQuorum()) throw new Error('Nothing can be changed without a quorum.');
   return change().catch(error => {

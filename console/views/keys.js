@@ -1,4 +1,6 @@
 // The view "Keys": the tree, beside the key that is chosen.
+//
+// The store has no folders: the tree divides the keys at their slashes.  Revision 0n stands for the latest.
 
 import { parseKey, prefixRange, showKey } from '../bytes.js';
 import { address, button, failure, field, fill, form, h, input, keyName, note } from '../dom.js';
@@ -25,7 +27,10 @@ function folder(tree, path, cut) {
   return details;
 }
 
-/** @param {Tree} tree @param {Bytes} prefix @param {number} cut how many bytes of each name the folders above show */
+/**
+ * A list of the keys and folders below a prefix, which fills itself a page at a time.
+ * @param {Tree} tree @param {Bytes} prefix @param {number} cut how many bytes of each name the folders above show
+ */
 function listing(tree, prefix, cut) {
   const list = h('ul');
   const source = entries(prefix, tree.revision);
@@ -43,9 +48,11 @@ function listing(tree, prefix, cut) {
       ) {
         const { path, isFolder } = next.value;
         const entry = isFolder ? folder(tree, path, cut) : tree.link(path);
+        // A key that ends with a slash is within the folder of that name, and has no name left to show.
         if (!isFolder)
           entry.append(path.length > cut ? keyName(path.slice(cut)) : h('em', {}, 'this key'));
         list.append(h('li', {}, entry));
+        // "Show more" is gone, so the first new entry takes its focus.
         if (n === 0 && ahead) (entry.querySelector('summary') ?? entry).focus();
       }
       ahead = next;
@@ -72,7 +79,10 @@ function listing(tree, prefix, cut) {
   return list;
 }
 
-/** Up and down go through the visible entries, left and right close and open folders. @param {KeyboardEvent} event */
+/**
+ * Up and down go through the visible entries, left and right close and open folders.
+ * @param {KeyboardEvent} event @returns whether it has handled the event
+ */
 function moveInTree({ key, target, currentTarget }) {
   if (!(target instanceof HTMLElement && currentTarget instanceof HTMLElement)) return false;
   const details = target.closest('details');
@@ -124,6 +134,7 @@ export function keysView(root, parameters, signal) {
             return;
           event.preventDefault();
           choose(key);
+          // On a narrow screen the details are below the tree.
           if (right.offsetTop > left.offsetTop) right.focus();
         },
       }),
@@ -131,10 +142,10 @@ export function keysView(root, parameters, signal) {
 
   function showTree() {
     const [first] = state.readable;
-    const all = first?.start === '' && first.end === prefixRange('').end;
+    const mayReadAll = first?.start === '' && first.end === prefixRange('').end;
     fill(
       left,
-      !all && note('Only the keys that your user may read.'),
+      !mayReadAll && note('Only the keys that your user may read.'),
       listing(tree, parseKey(asked.prefix), 0),
       asked.prefix !== '' && matches(tree, parseKey(asked.prefix)),
     );
@@ -159,13 +170,14 @@ export function keysView(root, parameters, signal) {
     );
   }
 
-  /** @param {Bytes} key @param {boolean} treeChanged */
+  /** Called after the user has changed a key. @param {Bytes} key @param {boolean} treeChanged */
   function written(key, treeChanged) {
     choose(key);
     if (treeChanged) showTree();
     right.focus();
   }
 
+  /** Submits the toolbar.  A new address makes main.js build the view again. */
   function apply() {
     const wanted = address('keys', {
       prefix: prefix.value,

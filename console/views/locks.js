@@ -124,7 +124,7 @@ function timeLeft(time) {
   );
 }
 
-/** @param {Node[]} first @param {number} all */
+/** A list of the first items, which says how many of all are left out. @param {Node[]} first @param {number} all */
 const some = (first, all) =>
   all === 0
     ? 'none'
@@ -140,7 +140,7 @@ const releaseButton = ({ key, created }) =>
   mayEdit(key) &&
   h('button', { type: 'button', 'data-key': btoa(key), 'data-token': String(created) }, 'Release');
 
-/** @param {api.Bytes} prefix */
+/** Reads the locks and leases below a prefix, and returns the cards that show them. @param {api.Bytes} prefix */
 async function read(prefix) {
   const asked = prefix === '' && hasQuorum() ? await askLeader().catch(nullIfDenied) : null;
   const { keys, times, remark } = asked ?? (await searchKeys(prefix));
