@@ -41,6 +41,7 @@ extern char *conninfo_value(const PQconninfoOption *options,
 /* libpq marks passwords so, for connection dialogs */
 #define conninfo_is_secret(option)	((option)->dispchar[0] == '*')
 
+/* Append keyword=value to a conninfo, with quotes and escapes as needed */
 extern void conninfo_append(StringInfo buf, const char *keyword,
 							const char *value, bool always_quote);
 

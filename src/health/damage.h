@@ -15,6 +15,7 @@
 
 #include "health/diagnosis.h"
 
+/* Add findings for damaged and repaired data, of this member and the others */
 extern void examine_damage(Diagnosis *d);
 
 #endif							/* PGQ_HEALTH_DAMAGE_H */

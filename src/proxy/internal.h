@@ -39,6 +39,10 @@ typedef struct ProxyRequest
 	bool		of_relay;		/* it serves sessions with any prefix */
 } ProxyRequest;
 
+/*
+ * Execute a request on a member, and try others if that fails.  ERROR if none
+ * can, or if the outcome is unknown and the request must not be repeated.
+ */
 extern void proxy_run(const ProxyRequest *request);
 
 /*

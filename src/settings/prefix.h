@@ -27,7 +27,10 @@ extern char *setting_prefix;
 /* What ALTER ROLE gave this session when it began; NULL if nothing */
 extern char *prefix_of_role;
 
+/* Register the setting with PostgreSQL */
 extern void prefix_define(void);
+
+/* May the setting have this value? */
 extern bool prefix_is_valid(const char *prefix);
 
 static inline bool
@@ -36,6 +39,10 @@ prefix_is_set(void)
 	return unlikely(setting_prefix[0] != '\0');
 }
 
+/*
+ * A palloc'd copy of the setting, with the database's name for each
+ * placeholder
+ */
 extern ProtobufCBinaryData prefix_expand(void);
 
 /*

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * tool.h
- *	  With what this instance is operated.
+ *	  Is this instance operated by SQL, by the program pg_quorum, or as etcd?
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -21,6 +21,10 @@ typedef enum Tool
 	TOOL_ETCD					/* "pg_quorum etcd" runs it */
 } Tool;
 
+/*
+ * Infers it from the paths of the configuration file and the server's
+ * certificate
+ */
 extern Tool tool_find(void);
 
 /* Was the instance made to be a member, and nothing else? */

@@ -15,6 +15,7 @@
 
 #include "nodes/parsenodes.h"
 
+/* Register the callback for subtransactions */
 extern void role_prefix_init(void);
 
 /*

@@ -68,6 +68,7 @@ extern bool network_is_stalled(Outgoing *out);
 /* It has failed: why?  Valid until it is closed. */
 extern const PeerError *network_error(const Outgoing *out);
 
+/* Close the connection in any state, and free it */
 extern void network_close(Outgoing *out);
 
 /* ---------- from the other members ---------- */

@@ -61,6 +61,8 @@ extern Wire *wire_for_receiver(pgsocket fd, const WireKey *key);
 extern void wire_free(Wire *wire);
 
 extern WireState wire_state(const Wire *wire);
+
+/* Why a connection has ended, in words */
 extern const char *wire_problem(const Wire *wire);
 
 /*

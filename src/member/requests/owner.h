@@ -23,6 +23,9 @@ typedef struct SlotRequest
 	Size		len;
 } SlotRequest;
 
+/*
+ * A request that points to the command.  Clears its origin and request number.
+ */
 extern SlotRequest owner_command(Quorum__Command *command);
 
 /*

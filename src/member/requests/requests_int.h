@@ -3,6 +3,10 @@
  * requests_int.h
  *	  What the files of the raft worker's side share.
  *
+ * A request is in a slot of shared memory, whose owner is a backend or the
+ * gateway.  Its "number" names both the slot and the request, so that a late
+ * answer does not reach the next request in that slot.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -57,25 +61,44 @@ typedef struct Requests
 	foreach_slot(slot) \
 		if (slot_take_pending(slot, condition))
 
-/* These end the state SLOT_TAKING; the last two also end SLOT_FILLING */
+/*
+ * These end the state SLOT_TAKING: the request is on its way, is queued again,
+ * or is answered.  The last two also end SLOT_FILLING.
+ */
 extern void slot_sent(RequestSlot *slot, uint64 term);
 extern void slot_put_back(RequestSlot *slot);
 extern void slot_answer(RequestSlot *slot, MemberCallOutcome outcome);
 
+/*
+ * answers.c: move the slot to SLOT_FILLING; NULL if its owner no longer waits
+ */
 extern RequestSlot *slot_begin_filling(uint64 number);
+
+/* answers.c: answer with a copy of the result, if the owner still waits */
 extern void requests_complete(uint64 number, MemberCallOutcome outcome,
 							  const char *result, uint32 len);
 
+/*
+ * propose.c: add a command to the leader's batch, or forward it to the leader
+ */
 extern void propose_slot(RequestSlot *slot, const struct raft_status *status);
+
+/* propose.c: give that batch to the consensus core */
 extern void propose_batch(uint64 term);
 
+/* reads.c: linearizable reads.  One that is added waits for the next round. */
 extern void reads_create(void);
 extern void reads_add(uint64 number);
 
+/*
+ * pending.c: the first sets a timer, after which the second queues lost
+ * requests again.  The third has it repeat a question that got no answer.
+ */
 extern void pending_retry_later(void);
 extern void pending_retry(void);
 extern void pending_ask_again(uint64 number);
 
+/* way_out.c: take a call of rejoin() or new_cluster(); returns what to do */
 extern WayOut way_out_take(RequestSlot *slot, const struct raft_status *status);
 
 #endif							/* PGQ_MEMBER_REQUESTS_INT_H */

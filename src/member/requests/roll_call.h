@@ -33,6 +33,7 @@ extern QuestionVerdict roll_call_answer(Question *question, char **answer,
  */
 extern bool roll_call_ask(RollCall *call, int timeout_ms);
 
+/* Is the member among the absent? */
 extern bool roll_call_misses(const RollCall *call, uint64 member);
 
 #endif							/* PGQ_MEMBER_ROLL_CALL_H */

@@ -43,6 +43,7 @@ extern bool rounds_passed(ReadTicket *ticket);
 /* Start a round that is asked for, if possible.  Returns whether one runs. */
 extern bool rounds_run(void);
 
+/* Note the core's answer to the running round: a read index, or a failure */
 extern void rounds_take_answer(const struct raft_read *read);
 
 #endif							/* PGQ_MEMBER_ROUNDS_H */

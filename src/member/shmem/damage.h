@@ -44,6 +44,7 @@ typedef struct DamageNote
 extern bool damage_is_noted(void);
 extern bool damage_ends_watches(void);
 
+/* A copy of this member's note of damage, taken under its lock */
 extern DamageNote damage_get(void);
 
 /* A sentence about the damage.  It has no keys or values. */

@@ -35,6 +35,7 @@ typedef enum Phase
 	PHASE_STORE_GONE			/* the same, but the store is another one */
 } Phase;
 
+/* Change the phase, and ask for another turn.  ERROR if it may not follow. */
 extern void phase_enter(Phase phase);
 
 /* Enter one of the last three when the turn is over */

@@ -3,6 +3,9 @@
  * apply.h
  *	  Applying committed entries to the store.
  *
+ * A long batch of entries is applied in steps, one in each turn of the raft
+ * worker.  worker->applying is set until its last step.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -14,7 +17,11 @@
 #define PGQ_MEMBER_APPLY_H
 
 extern struct Apply *apply_create(void);
+
+/* In a turn: begin or continue a batch, for a limited time */
 extern void apply_run(void);
+
+/* Complete a half applied batch, if there is one, without a pause */
 extern void apply_finish(void);
 
 #endif							/* PGQ_MEMBER_APPLY_H */

@@ -33,6 +33,7 @@ extern void machine_turn(Relation log, Relation tree);
 extern void machine_locked_out(void);
 extern void machine_idle(const char *reason);
 
+/* When the next timer is due: a turn must run then, even without input */
 extern ClockTime machine_next_turn(void);
 
 /* Between turns: the settings have been read again */

@@ -18,6 +18,7 @@
 #include "access/xlogdefs.h"
 #include "utils/dsa.h"
 
+/* Fill with strong random bytes, or ERROR */
 extern void world_random(void *bytes, size_t len);
 
 /* Never 0 */

@@ -3,6 +3,10 @@
  * keys_modify.h
  *	  INSERT, UPDATE, DELETE and COPY on quorum.keys.
  *
+ * A statement collects one change for each key, and sends them all as one
+ * transaction of etcd.  That is an attempt; after a conflict, keys_repeat.c
+ * may run the plan again for another.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -89,33 +93,57 @@ extern void keys_warn_of_unwritten(const KeysScan *scan);
 
 /*
  * keys_changes.c.  Rows point into the current memory context.
- *
- * keys_take_row() returns the row as it will be, or NULL if it is skipped.
- * keys_send_changes() returns false after a conflict.
  */
+
+/* Why keys_send_changes() has failed */
 typedef struct KeysConflict
 {
 	bool		with_reads;		/* and not with the changed keys */
 	const KeysChange *duplicate;	/* a new key that exists, if any */
 } KeysConflict;
 
+/* Forget the changes of an earlier attempt, and free their memory */
 extern void keys_begin_attempt(KeysModify *modify);
+
+/* What this attempt does to a key; NULL if nothing so far */
 extern KeysChange *keys_find_change(KeysModify *modify,
 									ProtobufCBinaryData key);
+
+/* The key, value and lease that a row assigns; "old" is NULL for INSERT */
 extern Mvccpb__KeyValue keys_kv_of_row(const KeysModify *modify,
 									   TupleTableSlot *slot,
 									   const KeysRow *old);
+
+/* Set tableoid, and ctid if the statement uses it */
 extern void keys_set_system_columns(const KeysModify *modify,
 									TupleTableSlot *slot);
+
+/* ERROR if a new row violates the table's constraints or partition bounds */
 extern void keys_check_constraints(KeysModify *modify, TupleTableSlot *row);
+
+/* The row that a key has after a change, in modify->new_slot */
 extern TupleTableSlot *keys_new_row(KeysModify *modify,
 									const KeysChange *change);
+
+/* The row that is updated or deleted; for "origin" see KeysModify.origins */
 extern TupleTableSlot *keys_old_row(KeysModify *modify, TupleTableSlot *origin);
+
+/*
+ * Add the change of one row to the attempt.  Returns the row as it will be, or
+ * NULL if it is skipped.
+ */
 extern TupleTableSlot *keys_take_row(KeysModify *modify, CmdType command,
 									 TupleTableSlot *slot,
 									 TupleTableSlot *origin);
+
+/*
+ * Write the changes of the attempt, and set modify->revision.  After a
+ * conflict, fills *conflict and returns false.
+ */
 extern bool keys_send_changes(KeysModify *modify, bool may_be_blind,
 							  KeysConflict *conflict);
+
+/* ERROR 23505 for a new key that exists */
 extern void keys_raise_duplicate(const KeysModify *modify,
 								 const KeysChange *change);
 
@@ -166,6 +194,8 @@ extern void keys_from_columns(const KeysAssignment *assignment,
  * not succeed, the count of each new key.  It is NULL if a read does not hold.
  * After a conflict, the rows stay locked until the next call, whose request may
  * be empty.
+ *
+ * keys_check_count() raises an ERROR if one statement may not change so many.
  */
 extern void keys_check_count(size_t nkeys);
 extern Quorum__Result *keys_write(Relation table,

@@ -15,7 +15,12 @@
 
 #include "store/store_int.h"
 
+/* Within a batch: an empty set for an import.  Empties one if there is none. */
 extern KeySet key_set_find_empty(Store *store);
+
+/*
+ * Outside a batch: remove items of unused sets.  True while there may be more.
+ */
 extern bool key_sets_collect_garbage(Store *store, Relation tree,
 									 int max_items);
 

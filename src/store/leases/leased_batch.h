@@ -31,6 +31,10 @@ struct StoreView;
 extern int	leased_batch_size(const Quorum__LeasedBatch *batch);
 extern LeasedKey leased_batch_key(const Quorum__LeasedBatch *batch, int i);
 
+/*
+ * STORE_INVALID_REQUEST if the batch is too large, mixes puts and deletions,
+ * or has an invalid item
+ */
 extern StoreError leased_batch_validate(const Quorum__LeasedBatch *batch);
 
 /* Does the condition of each request hold, and has each key its own lease? */

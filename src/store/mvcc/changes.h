@@ -3,6 +3,10 @@
  * changes.h
  *	  Scans of the revision index.
  *
+ * The revision index lists all puts and deletions in the order in which they
+ * were made.  A position in it is a revision and "sub", the number of a change
+ * within that revision.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -36,6 +40,7 @@ position_max(StorePosition a, StorePosition b)
 	return position_precedes(a, b) ? b : a;
 }
 
+/* The first position of the next revision */
 static inline StorePosition
 position_after(int64 revision)
 {
@@ -58,10 +63,17 @@ change_effect(const KeyVersion *change)
 	return change->tombstone ? -1 : change->version == 1;
 }
 
+/*
+ * Scan the changes from "from" to before "end".  changes_next() returns false
+ * after the last.  It gives no values, and a change is valid until the next
+ * call.
+ */
 extern void changes_begin(ChangeScan *changes, Relation tree, KeySet set,
 						  StorePosition from, StorePosition end);
 extern bool changes_next(ChangeScan *changes, KeyVersion *change);
 extern void changes_end(ChangeScan *changes);
+
+/* Sort by key, and the newest first */
 extern void changes_sort(KeyVersion *changes, int n);
 
 #endif							/* PGQ_STORE_CHANGES_H */

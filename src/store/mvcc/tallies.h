@@ -76,6 +76,7 @@ extern void tallies_skip(TallyScan *tallies, Bound to);
 extern bool tallies_next(TallyScan *tallies, Tally *tally);
 extern void tallies_end(TallyScan *tallies);
 
+/* The change of the tree that writes a tally at the scan's level; palloc'd */
 extern TreeChange tally_change(const TallyScan *tallies, const Tally *tally);
 
 #endif							/* PGQ_STORE_TALLIES_H */

@@ -26,6 +26,7 @@ extern int64 watch_hub_look(void);
 extern HubWatch *watch_hub_add(WatchCursor *cursor, int64 revision,
 							   const HubListener *listener, void *arg);
 
+/* The number of all watches, and of those that catch up or wait for a client */
 extern int	watch_hub_count(void);
 extern int	watch_hub_slow_count(void);
 
