@@ -242,6 +242,7 @@ list_segments(const char *folder, uint64 index, List **names)
 	return NULL;
 }
 
+/* Read a whole file into palloc'd memory.  Returns NULL, or what is wrong. */
 static const char *
 read_file(const char *path, ProtobufCBinaryData *bytes)
 {
@@ -327,6 +328,10 @@ describe_v2_keys(const char *example)
 					"  Move these clients to the v3 API (Patroni: \"etcd3\" in place of \"etcd\"), then turn pg_quorum.etcd_enable_v2 off.");
 }
 
+/*
+ * Read the database, the snapshot and the WAL.  Returns NULL, or what is
+ * wrong.
+ */
 static const char *
 read_directory(OpenDir *self, const char *path)
 {

@@ -157,6 +157,7 @@ copy_options(Dial *dial, const char *const *keywords, const char *const *values)
 	dial->noptions = n;
 }
 
+/* Fill dial->servers from libpq's lists of hosts, addresses and ports */
 static void
 list_servers(Dial *dial, const PQconninfoOption *options)
 {

@@ -56,6 +56,9 @@ revoked_init(void)
 	load(NULL);
 }
 
+/*
+ * If revocations may have changed, load them and close the revoked connections
+ */
 static void
 follow(Relation store)
 {

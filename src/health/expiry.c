@@ -43,6 +43,9 @@ static Certificates server;
 static Certificates authorities;
 static Certificates gateway;
 
+/*
+ * Read the certificates of a PEM file, unless it is unchanged since last time
+ */
 static void
 load(Certificates *file, const char *path)
 {

@@ -229,6 +229,7 @@ zigzag(uint64 bits)
 	return (int64) bits < 0 ? ~(bits << 1) : bits << 1;
 }
 
+/* Append a numeric field.  Returns NULL, or what the value should have been. */
 static const char *
 pack_number(StringInfo buf, const ProtobufCFieldDescriptor *field,
 			const JsonbValue *value)

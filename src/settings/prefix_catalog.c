@@ -27,6 +27,7 @@
 
 #define ASSIGNMENT		PREFIX_SETTING "="
 
+/* The value of quorum.prefix in a row of pg_db_role_setting, or NULL */
 static char *
 prefix_in(Relation catalog, HeapTuple row)
 {

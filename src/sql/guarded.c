@@ -171,6 +171,12 @@ cluster_has_guards(bool serializable)
 	return has;
 }
 
+/*
+ * Execute a command only if the reads still hold.  They are checked here up to
+ * some revision, and the guard has the state machine check the rest.  A guard
+ * can be wider than the reads, so after its failure they are checked again.  A
+ * cluster without guards gets only the first check.
+ */
 static Quorum__Result *
 execute_guarded(Quorum__Command *command, List *reads,
 				Quorum__Result *(*execute) (Quorum__Command *command))

@@ -40,6 +40,9 @@ concerns(const Quorum__Guard *guard, const KeyVersion *version)
 				compare_with_span) != NULL;
 }
 
+/*
+ * Has the revision index a change of a guarded key after the guard's revision?
+ */
 static bool
 changed_in_tree(StoreView *view, const Quorum__Guard *guard, GuardFilter counts,
 				void *arg)

@@ -384,6 +384,10 @@ typedef struct Comparison
 								 * equal one has a lower id */
 } Comparison;
 
+/*
+ * Compare our position in etcd's log with those of the connected voters.  The
+ * newest is best, and among equals that of the lowest member id.
+ */
 static Comparison
 compare_directories(void)
 {

@@ -45,6 +45,7 @@ socket_watch(WatchedSocket *socket, pgsocket fd, uint32 events)
 	changed = true;
 }
 
+/* Rebuild the set if the sockets have changed, else only update their events */
 static void
 prepare_wait_set(void)
 {

@@ -141,6 +141,7 @@ reports_get(Peer *peer, MemberReport *report)
 	}
 }
 
+/* The report of a peer as a message; NULL stands for this member */
 static Quorum__Report *
 encode(Peer *peer)
 {

@@ -169,6 +169,7 @@ failed(const char *file, const char *cause)
 	return trial;
 }
 
+/* Turn OpenSSL's refusal of a certificate chain into a verdict with a cause */
 static PeerTrial
 judge_refusal(ChainRefusal refusal, const PeerConnection *params)
 {
@@ -224,6 +225,7 @@ judge_failure(const Server *server, const DialFailure *failure,
 				  server->failure != NULL ? server->failure : cause);
 }
 
+/* Connect to the trial's server as to a peer, driving both ends in turn */
 static PeerTrial
 shake_hands(Server *server, const char *host, const char *sslmode)
 {

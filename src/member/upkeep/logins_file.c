@@ -44,6 +44,9 @@ logins_file_exists(void)
 	return access(LOGINS_FILE, F_OK) == 0;
 }
 
+/*
+ * Add a role or a revocation, whose name is in hex.  False for any other line.
+ */
 static bool
 parse_line(const char *line, LoginsFile *contents)
 {

@@ -83,6 +83,7 @@ keys_find_change(KeysModify *modify, ProtobufCBinaryData key)
 	return entry != NULL ? entry->change : NULL;
 }
 
+/* Find or add the attempt's change of a key.  ERROR if it exceeds a limit. */
 static KeysChange *
 change_of(KeysModify *modify, ProtobufCBinaryData key)
 {

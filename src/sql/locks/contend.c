@@ -153,6 +153,7 @@ sleep_in_queue(Driver *driver)
 	return true;
 }
 
+/* Carry out the steps that the contender asks for, and return its last one */
 static ContenderStep
 drive(Driver *driver)
 {

@@ -107,6 +107,7 @@ range_of(const Quorum__PullRange *from)
 	return range;
 }
 
+/* Index the ranges of a request, and keep them for the session's later calls */
 static void
 remember_set(ProtobufCBinaryData request)
 {

@@ -271,6 +271,7 @@ write_batch(PolledSet *set)
 		(void) polled_applied(set, &call.write, call.result);
 }
 
+/* Delete or put one key, as the phase says, with a command of its own */
 static void
 write_key(PolledSet *set, PolledKey *key)
 {

@@ -85,6 +85,11 @@ add_tally(Count *count, Tally tally)
 	count->stale[count->nstale++] = tally;
 }
 
+/*
+ * Count the keys between the bounds: by the tallies of this level that lie
+ * wholly within them, and the gaps by the next lower level.  Below level 0,
+ * the keys themselves are read.
+ */
 static void
 add_range(Count *count, int level, Bound lower, Bound upper)
 {
