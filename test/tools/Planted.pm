@@ -38,6 +38,7 @@ sub read_bugs
 		elsif (/^-(.*)/) { $bugs[-1]{old} .= "$1 " }
 		elsif (/^\+(.*)/) { $bugs[-1]{new} .= "$1 " }
 		elsif (/^=(.*)/) { $bugs[-1]{message} = $1 }
+		elsif (/^\?(.*)/) { $bugs[-1]{seeds} = $1 }
 		elsif (/^[^#]/) { die "invalid line in $path: $_\n" }
 	}
 	return @bugs;
