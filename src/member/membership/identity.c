@@ -538,6 +538,7 @@ void
 identity_await_store(void)
 {
 	worker->meta.joining = worker->meta.keeps_store = true;
+	worker->meta.took_members = true;
 	worker->meta.vote = 0;
 	identity_write_meta();
 	ereport(LOG,

@@ -227,7 +227,18 @@ takeover_open(void)
 	worker->takeover = create_takeover(dir);
 	problem = takeover_check_members(dir);
 	if (problem == NULL && founded != NULL && !store_fits_directory(founded))
+	{
+		/*
+		 * its store is from the others, and its outdated directory is of no
+		 * use
+		 */
+		if (worker->meta.took_members)
+		{
+			close_directory();
+			return true;
+		}
 		problem = "Its cluster or its members are not those with which the takeover has begun.";
+	}
 	if (problem != NULL)
 	{
 		refuse(problem);

@@ -108,6 +108,8 @@ typedef struct MemberMeta
 	/* fingerprints of the starts before that one (trust/history.c) */
 	uint16		earlier_starts[MEMBER_EARLIER_STARTS];
 	uint8		copy_stage;		/* a CopyStage */
+	bool		took_members;	/* in a takeover, the others' list of members
+								 * has replaced that of its directory */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
