@@ -63,6 +63,10 @@ sub read_tree
 sub write_tree
 {
 	my ($top, $tree) = @_;
+
+	# This stands in for the server, whose files appear whole, so no start is cut off in here.
+	my $steps_before = $steps_left;
+	$steps_left = -1;
 	for my $name (keys %$tree)
 	{
 		make_path(dirname("$top$name"));
@@ -71,6 +75,7 @@ sub write_tree
 		  ? symlink(${ $tree->{$name} }, "$top$name")
 		  : append_to_file("$top$name", $tree->{$name});
 	}
+	$steps_left = $steps_before;
 	return;
 }
 
