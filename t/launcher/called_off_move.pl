@@ -79,7 +79,7 @@ $cluster->stop('TERM', $one, $two);
 start_from('new', $three);
 start_from('old', $one);
 await_log($_, qr/message from another history of the cluster/) for $one, $three;
-ok(!has_logged($_, qr/quarantined/), "without a majority, $_->{name} keeps its place")
+ok(!has_logged($_, qr/member is quarantined: it/), "without a majority, $_->{name} keeps its place")
   for $one, $three;
 for my $member ($one, $three)
 {
@@ -90,7 +90,7 @@ for my $member ($one, $three)
 
 start_from('old', $two);
 is(get(), 'of the originals', 'two originals serve their own history beside a copy');
-await_log($three, qr/is quarantined/);
+await_log($three, qr/member is quarantined: it/);
 like(
 	sql_at($three, 'SELECT quarantined FROM quorum.status'),
 	qr/the majority have not worked with/,

@@ -88,7 +88,7 @@ all_serve('moved', 'the release accepts copies');
 
 start_present('first', $one, $two);
 start_present('second', $three);
-await_log($three, qr/is quarantined/);
+await_log($three, qr/member is quarantined: it/);
 is(get(), 'original', 'after an upgrade, such a copy does not stop its originals');
 $cluster->stop('TERM', @all);
 

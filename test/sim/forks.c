@@ -58,9 +58,9 @@
 /* A set of disks, and what the cluster has done on them */
 typedef struct History
 {
-	int			number;
 	struct History *parent;		/* from which it was copied; NULL: the first */
 	SimDisk    *disks[SIM_MAX_SERVERS];
+	int			number;
 	ServerSet	has_run;		/* with a majority of this history */
 } History;
 

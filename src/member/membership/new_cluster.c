@@ -44,8 +44,11 @@ own_new_record(List *members)
 
 		/* the old id counts more than the name, which may have been changed */
 		if (member->id == worker->meta.replaces)
+		{
 			old = member;
-		else if (old == NULL && strcmp(member->name, setting_member_name) == 0)
+			break;
+		}
+		if (old == NULL && strcmp(member->name, setting_member_name) == 0)
 			old = member;
 	}
 	if (old != NULL)
