@@ -20,7 +20,7 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
 	build/counters build/rulings build/start_decisions build/timeofday.so build/slowdisk.so build/names.so \
-	build/failing.so build/badsector.so build/statfs.so
+	build/failing.so build/badsector.so build/statfs.so build/diskgate
 
 vpath %.c tools
 vpath %.h tools
@@ -56,7 +56,7 @@ build/rulings build/start_decisions: Makefile | build
 	$(CC) $(CFLAGS) -D_GNU_SOURCE -Wall $(WERROR) -I../src -isystem "$$($(PG_CONFIG) --includedir-server)" -o $@ $(filter %.c,$^) \
 		-L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lm
 
-build/proxy: proxy.c Makefile | build
+build/proxy build/diskgate: build/%: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
 build/timeofday.so build/slowdisk.so build/names.so build/failing.so build/badsector.so build/statfs.so: build/%.so: %.c Makefile | build

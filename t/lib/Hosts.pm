@@ -15,6 +15,7 @@
 #   Hosts::Names     the name server; likewise
 #   Hosts::Host      a machine: commands, files, power, addresses, clock
 #   Hosts::Member    the command pg_quorum and SQL; a host has these methods too
+#   Hosts::Slow      a narrow link and a slow disk; likewise
 #   Hosts::Wire      the delay between a host and the bridge
 #   Hosts::Job       a command that runs in the background
 #
@@ -44,7 +45,7 @@ sub obstacle
 	return 'hosts need root' if $> != 0;
 	my @folders = split(/:/, Hosts::System::PATH);
 	for my $program (
-		qw(ip nft dnsmasq vde_switch wirefilter mkfs.ext4 losetup unshare nsenter setpriv))
+		qw(ip tc nft dnsmasq vde_switch wirefilter mkfs.ext4 losetup unshare nsenter setpriv))
 	{
 		return "hosts need the program $program" unless first { -x "$_/$program" } @folders;
 	}
@@ -61,12 +62,14 @@ sub obstacle
 
 # Where there is an obstacle, a test is skipped, and another program dies.
 #
-#   logs    folder for each host's /var/log (default: "hosts" among the logs of the test)
-#   disks   folder for the images of the disks (default: in memory)
+#   logs         folder for each host's /var/log (default: "hosts" among the logs of the test)
+#   disks        folder for the images of the disks (default: in memory)
+#   slow_disks   'flushes' permits delay_flushes(), and 'writes' stall_disk() too.  Each
+#                such system call then takes a detour through another process.
 sub new
 {
 	my ($class, %args) = @_;
-	if (my $obstacle = obstacle())
+	if (my $obstacle = obstacle() // ($args{slow_disks} && Hosts::Slow::obstacle()))
 	{
 		Test::More::plan(skip_all => $obstacle) if $INC{'Test/More.pm'};
 		croak $obstacle;
@@ -82,6 +85,7 @@ sub new
 		disks => $args{disks}
 		? tempdir(DIR => File::Spec->rel2abs($args{disks}), CLEANUP => 1)
 		: '/run/bed',
+		slow_disks => $args{slow_disks},
 		hosts => [],
 		last_number => 0
 	}, $class;

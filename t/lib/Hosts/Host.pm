@@ -14,7 +14,7 @@ package Hosts::Host;
 
 use strict;
 use warnings;
-use parent 'Hosts::Member';
+use parent qw(Hosts::Member Hosts::Slow);
 use Carp;
 use Cwd 'abs_path';
 use File::Basename 'dirname';
@@ -106,6 +106,7 @@ sub command
 		LANG => 'C.UTF-8',
 		%{ $args{env} // {} });
 	return (
+		$self->gate_command,
 		'nsenter',
 		"--target=$self->{init}",
 		qw(--net --mount --uts --ipc --pid),
@@ -206,6 +207,7 @@ sub power_on
 		$self->cable, qw(type veth peer name eth0 address),
 		$self->mac, 'netns', $self->{init});
 	$self->set_addresses;
+	$self->limit_bandwidth($self->{megabits}) if $self->{megabits};
 	$self->plug;
 	$self->link_up;
 	$self->start_server if $args{member} // 1;
