@@ -142,9 +142,14 @@ buffers_unlock_all(void)
 static void
 take_time(void)
 {
-	if (sim.process != NULL && locks_held == 0 && !sim.checking &&
-		InterruptHoldoffCount == 0)
-		sim_work(sim.server->work_time);
+	if (sim.process == NULL || locks_held != 0 || sim.checking ||
+		InterruptHoldoffCount != 0)
+		return;
+	sim_work(sim.server->work_time);
+
+	/* a write cannot wait where it is made, with its pages locked */
+	if (sim.process == sim.server->worker_process)
+		disk_await_writes();
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */

@@ -26,6 +26,9 @@
 /* The position of the first record; 0 would be invalid */
 #define WAL_START		((XLogRecPtr) 4096)
 
+/* So much WAL can be written before a disk has to take some of it */
+#define WAL_BUFFERS		MB
+
 /* The change of one page, followed by an image of it or by fragments */
 typedef struct PageChange
 {
@@ -79,6 +82,26 @@ disk_wal_end(const SimDisk *disk)
 	return WAL_START + disk->wal.len;
 }
 
+static ClockTime
+flush_duration(const SimDisk *disk, XLogRecPtr lsn)
+{
+	ClockTime	duration = disk->flush_time;
+
+	if (!disk->is_even)
+		duration = sim_between(duration / 2, duration * 3 / 2);
+	if (disk->bandwidth > 0)
+		duration += (int64) (lsn - disk->flushed) * SECOND / disk->bandwidth;
+	return duration;
+}
+
+/* The hang may be cut short */
+static void
+await_end_of_hang(const SimDisk *disk)
+{
+	while (sim.now < disk->hangs_until)
+		sim_sleep(Min(disk->hangs_until - sim.now, SECOND));
+}
+
 void
 disk_flush(XLogRecPtr lsn)
 {
@@ -87,10 +110,21 @@ disk_flush(XLogRecPtr lsn)
 	Assert(lsn <= disk_wal_end(disk));
 	if (lsn <= disk->flushed)
 		return;
-	sim_sleep(sim_between(disk->flush_time / 2, disk->flush_time * 3 / 2));
-	while (sim.now < disk->hangs_until)
-		sim_sleep(disk->hangs_until - sim.now);
+	sim_sleep(flush_duration(disk, lsn));
+	await_end_of_hang(disk);
 	disk->flushed = Max(disk->flushed, lsn);
+}
+
+void
+disk_await_writes(void)
+{
+	SimDisk    *disk = sim.server->disk;
+	XLogRecPtr	end = disk_wal_end(disk);
+
+	if (disk->writes_hang && end > disk->flushed)
+		await_end_of_hang(disk);
+	if (disk->bandwidth > 0 && end > disk->flushed + WAL_BUFFERS)
+		disk_flush(end);
 }
 
 /* ---------- writing a record ---------- */

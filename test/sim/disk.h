@@ -45,7 +45,10 @@ typedef struct SimDisk
 	int			ages_writes;
 
 	ClockTime	flush_time;		/* what a flush usually takes */
+	bool		is_even;		/* each takes just that */
+	int64		bandwidth;		/* in bytes a second; 0: no limit */
 	ClockTime	hangs_until;
+	bool		writes_hang;	/* then too, and not only flushes */
 	uint64		free_bytes;
 	bool		wal_is_full;	/* until a checkpoint ends */
 } SimDisk;
@@ -58,6 +61,9 @@ extern XLogRecPtr disk_wal_end(const SimDisk *disk);
 
 /* In a process of the server: wait until the WAL is durable up to here */
 extern void disk_flush(XLogRecPtr lsn);
+
+/* In the raft worker: wait if the disk does not take its writes */
+extern void disk_await_writes(void);
 
 /* Log that a file gets shorter, flush, and cut it */
 extern void disk_truncate(SimFile *file, BlockNumber nblocks);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * faults.c
- *	  The faults of servers.  Those of the network are in network.c.
+ *	  The faults of servers.  Those of the network are in network_faults.c.
  *
  * Each run leaves out about half of the kinds, and has the others with very
  * different weights.  A run that has a little of everything goes far in no
@@ -80,6 +80,13 @@ static void
 crash(SimServer *server)
 {
 	sim_server_crash(server);
+	sim_after(choose_duration(), restart, server);
+}
+
+static void
+crash_processes(SimServer *server)
+{
+	sim_server_kill(server);
 	sim_after(choose_duration(), restart, server);
 }
 
@@ -171,6 +178,7 @@ static void
 hang_disk(SimServer *server)
 {
 	server->disk->hangs_until = sim.now + choose_duration();
+	server->disk->writes_hang = sim_one_in(3);
 }
 
 static void
@@ -251,6 +259,7 @@ static const Fault kinds[] = {
 	{"fault: planned restart", shut_down},
 	{"fault: termination of the worker", raft_worker_terminate},
 	{"fault: crash", crash},
+	{"fault: crash of the processes", crash_processes},
 	{"fault: crash of all servers", crash_all},
 	{"fault: error of the worker", raft_worker_fail},
 	{"fault: pause of the server", pause_server},
@@ -306,8 +315,12 @@ faults_after_promise(void)
 static void
 crash_leader(void *arg)
 {
-	if (!sim.healed && server_leader() != NULL)
+	if (sim.healed || server_leader() == NULL)
+		return;
+	if (sim_one_in(2))
 		crash(server_leader());
+	else
+		crash_processes(server_leader());
 }
 
 void

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * faults.h
- *	  The faults of servers.  Those of the network are in network.c.
+ *	  The faults of servers.  Those of the network are in network_faults.c.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

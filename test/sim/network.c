@@ -8,6 +8,9 @@
  * its successor, and one that breaks loses its tail.  A cut holds up what one
  * server sends to another, or only its large messages.
  *
+ * The connections on a narrow route share its bandwidth, segment by segment.
+ * A sender is blocked while more is unread than the sockets' buffers hold.
+ *
  * An address is "host=nK", where K is the number of the server.
  *
  * Copyright (c) 2026, pg_quorum developers
@@ -24,6 +27,7 @@
 #include "member/trust/certificates.h"
 #include "member/network/network.h"
 #include "member/links/peer_head.h"
+#include "member/links/peers.h"
 #include "member/state/timeouts.h"
 #include "network.h"
 #include "operator.h"
@@ -32,10 +36,14 @@
 /* What passes where large packets are lost */
 #define SMALL_BYTES			1400
 
+/* A narrow route serves each connection for so long, or for one packet */
+#define SEGMENT_TIME		(5 * MS)
+
 typedef struct Message
 {
 	struct Message *next;
-	ClockTime	arrives;
+	ClockTime	arrives;		/* CLOCK_NEVER while a part is unsent */
+	uint32		unsent;
 	uint32		len;
 	char		bytes[FLEXIBLE_ARRAY_MEMBER];
 } Message;
@@ -61,6 +69,8 @@ struct Outgoing
 	uint64		unread;
 	bool		moving;			/* is move() scheduled? */
 	ClockTime	held_since;		/* by a cut; else CLOCK_NEVER */
+	bool		dropped;		/* a firewall drops its packets */
+	uint64		served;			/* Cable.bytes after its last segment */
 
 	/* the receiver's end */
 	dlist_node	in_receiver;
@@ -69,13 +79,14 @@ struct Outgoing
 	bool		paused;
 };
 
-/* What one server sends to another one */
-typedef struct Route
+/* What carries the bytes of a route */
+typedef struct Cable
 {
-	ClockTime	cut_until;
-	ClockTime	small_until;	/* large messages are cut off until then */
-	ClockTime	slow_until;
-} Route;
+	SimServer  *from;
+	SimServer  *to;
+	bool		busy;			/* is transmit() scheduled? */
+	uint64		bytes;			/* that it has carried */
+} Cable;
 
 typedef struct SimHost
 {
@@ -83,6 +94,7 @@ typedef struct SimHost
 	dlist_head	incoming;
 	Outgoing   *delivering;
 	Route		routes[SIM_MAX_SERVERS];
+	Cable		cables[SIM_MAX_SERVERS];
 } SimHost;
 
 static ClockTime longest_delay;
@@ -93,14 +105,14 @@ static int	break_one_in;
 static Route *
 route_of(const Outgoing *out)
 {
-	return &out->from->host->routes[out->to->number];
+	return network_route(out->from, out->to);
 }
 
 static ClockTime
 delay(const Outgoing *out)
 {
 	if (sim.healed)
-		return sim_between(50, 500);
+		return route_of(out)->latency + sim_between(50, 500);
 	if (route_of(out)->slow_until > sim.now || sim_one_in(straggle_one_in))
 		return sim_spread(10 * MS, 3 * SECOND);
 	return sim_between(longest_delay / 10, longest_delay);
@@ -112,7 +124,7 @@ is_cut(const Outgoing *out, uint32 len)
 {
 	const Route *route = route_of(out);
 
-	return route->cut_until > sim.now ||
+	return route->cut_until > sim.now || out->dropped ||
 		(len > SMALL_BYTES && route->small_until > sim.now);
 }
 
@@ -233,7 +245,9 @@ network_close(Outgoing *out)
 	sim_check(!out->closed, "a connection is closed twice");
 	dlist_delete(&out->in_sender);
 	out->closed = true;
-	if (out->waiting > 0)
+	if (out->dropped)
+		lose_from(out, out->flying);
+	else if (out->waiting > 0)
 		lose_tail(out);
 }
 
@@ -265,7 +279,7 @@ reach_server(void *arg)
 		return;
 	if (is_cut(out, 0) || to->paused_until > sim.now)
 		try_again(reach_server, out);
-	else if (!to->up)
+	else if (!to->up || route_of(out)->refused_until > sim.now)
 		fail(out, "", "Connection refused");
 	else if (to->worker == NULL || to->shared->status.role == MEMBER_STOPPED)
 		fail(out, PEER_NOT_READY, "member is not ready to receive messages");
@@ -318,6 +332,8 @@ move(void *arg)
 
 	for (; out->flying != NULL; out->flying = out->flying->next)
 	{
+		if (out->flying->unsent > 0)
+			break;
 		if (out->flying->arrives > sim.now)
 		{
 			sim_after(out->flying->arrives - sim.now, move, out);
@@ -333,6 +349,101 @@ move(void *arg)
 		sim_wake(out->to->worker_process);
 	}
 	out->moving = false;
+}
+
+/* The last byte of a message has left its sender by this time */
+static void
+launch(Outgoing *out, Message *message, ClockTime left_at)
+{
+	message->arrives = left_at + delay(out);
+	if (!out->moving)
+		sim_after(message->arrives - sim.now, move, out);
+	out->moving = true;
+}
+
+/* The first message of a connection that has not left completely, or NULL */
+static Message *
+first_unsent(const Outgoing *out)
+{
+	Message    *message = out->flying;
+
+	while (message != NULL && message->unsent == 0)
+		message = message->next;
+	return message;
+}
+
+/* The connection that has waited longest for a cable; NULL if none waits */
+static Outgoing *
+next_to_serve(const Cable *cable)
+{
+	Outgoing   *next = NULL;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &cable->to->host->incoming)
+	{
+		Outgoing   *out = dlist_container(Outgoing, in_receiver, iter.cur);
+
+		if (out->from != cable->from || first_unsent(out) == NULL)
+			continue;
+		if (next == NULL || out->served < next->served)
+			next = out;
+	}
+	return next;
+}
+
+/* Send one segment over a route that is narrow, or has just been */
+static void
+transmit(void *arg)
+{
+	Cable	   *cable = arg;
+	const Route *route = network_route(cable->from, cable->to);
+	Outgoing   *out = next_to_serve(cable);
+	Message    *message;
+	int64		bytes;
+	ClockTime	duration = 0;
+
+	cable->busy = out != NULL;
+	if (out == NULL)
+		return;
+	message = first_unsent(out);
+	bytes = message->unsent;
+	if (route->narrow_until > sim.now)
+	{
+		int64		segment = route->bandwidth * SEGMENT_TIME / SECOND;
+
+		bytes = Min(bytes, Max(segment, SMALL_BYTES));
+		duration = bytes * SECOND / route->bandwidth;
+	}
+	message->unsent -= bytes;
+	cable->bytes += bytes;
+	out->served = cable->bytes;
+
+	/* the socket takes more, unless the receiver has stopped reading */
+	if (out->first == out->flying)
+		out->since = sim.now;
+	if (message->unsent == 0)
+		launch(out, message, sim.now + duration);
+	sim_after(duration, transmit, cable);
+}
+
+/* Send a message at once, or let it wait for its cable */
+static void
+dispatch(Outgoing *out, Message *message)
+{
+	Cable	   *cable = &out->from->host->cables[out->to->number];
+
+	if (route_of(out)->narrow_until <= sim.now)
+	{
+		message->unsent = 0;
+		cable->bytes += message->len;
+		launch(out, message, sim.now + message->len / 1000);
+		return;
+	}
+	message->unsent = message->len;
+	message->arrives = CLOCK_NEVER;
+	if (!cable->busy)
+		sim_after(0, transmit, cable);
+	cable->busy = true;
 }
 
 bool
@@ -351,16 +462,13 @@ network_put(Outgoing *out, const char *bytes, uint32 len)
 
 	message = MemoryContextAlloc(sim.memory, offsetof(Message, bytes) + len);
 	message->next = NULL;
-	message->arrives = sim.now + delay(out) + len / 1000;
 	message->len = len;
 	memcpy(message->bytes, bytes, len);
 	*(out->last != NULL ? &out->last->next : &out->first) = message;
 	out->last = message;
 	if (out->flying == NULL)
 		out->flying = message;
-	if (!out->moving)
-		sim_after(message->arrives - sim.now, move, out);
-	out->moving = true;
+	dispatch(out, message);
 
 	out->unread += len;
 	if (out->waiting == 0)
@@ -489,149 +597,103 @@ network_shmem_init(void)
 {
 }
 
-/* ---------- faults ---------- */
+/* ---------- for faults and checks ---------- */
 
-static void
-cut(int from, int to, ClockTime until)
+Route *
+network_route(const SimServer *from, const SimServer *to)
 {
-	Route	   *route = &sim.servers[from].host->routes[to];
-
-	route->cut_until = Max(route->cut_until, until);
+	return &from->host->routes[to->number];
 }
 
-void
-network_deafen(SimServer *server, ClockTime duration)
+uint64
+network_bytes(const SimServer *from, const SimServer *to)
 {
-	for (int i = 0; i < sim.nservers; i++)
-		cut(i, server->number, sim.now + duration);
+	return from->host->cables[to->number].bytes;
 }
 
-void
-network_mute(SimServer *server, ClockTime duration)
+static List *
+connections(const SimServer *from, const SimServer *to)
 {
-	for (int i = 0; i < sim.nservers; i++)
-		cut(server->number, i, sim.now + duration);
-}
-
-void
-network_isolate(SimServer *server, ClockTime duration)
-{
-	network_deafen(server, duration);
-	network_mute(server, duration);
-}
-
-typedef enum NetworkFault
-{
-	FAULT_PARTITION,
-	FAULT_ONE_WAY,
-	FAULT_PAIR,
-	FAULT_SMALL_ONLY,
-	FAULT_SLOW,
-	FAULT_BREAK,
-	NETWORK_FAULTS
-} NetworkFault;
-
-static const char *const fault_names[NETWORK_FAULTS] = {
-	"fault: partition", "fault: one-way partition", "fault: cut between two",
-	"fault: loss of large packets", "fault: slow routes",
-	"fault: broken connections"
-};
-
-static bool allowed[NETWORK_FAULTS];
-static ClockTime interval;
-
-static void
-break_connections(SimServer *from, int to)
-{
+	List	   *found = NIL;
 	dlist_iter	iter;
 
 	dlist_foreach(iter, &from->host->outgoing)
 	{
 		Outgoing   *out = dlist_container(Outgoing, in_sender, iter.cur);
 
-		if (out->to->number == to && sim_one_in(2))
-			fail(out, "", "Connection reset by peer");
+		if (out->to == to)
+			found = lappend(found, out);
+	}
+	return found;
+}
+
+void
+network_reset(const SimServer *from, const SimServer *to, int one_in)
+{
+	ListCell   *cell;
+
+	foreach(cell, connections(from, to))
+	{
+		if (sim_one_in(one_in))
+			fail(lfirst(cell), "", "Connection reset by peer");
 	}
 }
 
-/* The fault concerns the routes from some of the servers to the others */
-static void
-strike_routes(NetworkFault fault, uint32 some, uint32 others, ClockTime until)
+void
+network_break_one(const SimServer *from, const SimServer *to, bool silently)
 {
-	for (int from = 0; from < sim.nservers; from++)
-	{
-		for (int to = 0; to < sim.nservers; to++)
-		{
-			Route	   *route = &sim.servers[from].host->routes[to];
+	List	   *all = connections(from, to);
+	Outgoing   *out;
 
-			if (!(some & 1 << from) || !(others & 1 << to))
-				continue;
-			if (fault == FAULT_SMALL_ONLY)
-				route->small_until = until;
-			else if (fault == FAULT_SLOW)
-				route->slow_until = until;
-			else if (fault == FAULT_BREAK)
-				break_connections(&sim.servers[from], to);
-			else
-				cut(from, to, until);
-			if (fault == FAULT_PARTITION || fault == FAULT_PAIR)
-				cut(to, from, until);
-		}
-	}
+	if (all == NIL)
+		return;
+	out = list_nth(all, (int) sim_between(0, list_length(all) - 1));
+	if (silently)
+		out->dropped = true;
+	else
+		fail(out, "", "Connection reset by peer");
 }
 
-static void
-strike(void *arg)
+bool
+network_works(const SimServer *from, const SimServer *to)
 {
-	NetworkFault fault = sim_between(0, NETWORK_FAULTS - 1);
-	uint32		some = (uint32) sim_between(1, (1 << sim.nservers) - 1);
-	uint32		others = ~some;
-	ClockTime	duration = sim_spread(100 * MS, 12 * SECOND);
+	List	   *all = connections(from, to);
+	ListCell   *cell;
 
-	if (sim.healed)
-		return;
-	sim_after(sim_between(1, 2 * interval), strike, NULL);
-	if (!allowed[fault])
-		return;
-	if (fault == FAULT_PAIR)
+	foreach(cell, all)
 	{
-		some = 1 << sim_between(0, sim.nfounders - 1);
-		others = 1 << sim_between(0, sim.nfounders - 1);
+		const Outgoing *out = lfirst(cell);
+
+		if (out->state != OUTGOING_UP || !out->accepted || out->dropped ||
+			out->held_since != CLOCK_NEVER)
+			return false;
+		if (out->last != NULL && out->first->arrives > sim.now + 10 * MS)
+			return false;
 	}
-	sim_trace("%s, from servers %x to %x, for %d ms", fault_names[fault], some,
-			  others & ((1 << sim.nservers) - 1), (int) (duration / MS));
-	sim_count(fault_names[fault]);
-	strike_routes(fault, some, others, sim.now + duration);
+
+	/* the link for snapshots is opened only when it is needed */
+	return list_length(all) >= LINK_COUNT - 1;
 }
 
 void
 network_begin(void)
 {
-	for (int i = 0; i < sim.nservers; i++)
+	foreach_server(server, ALL_SERVERS)
 	{
 		SimHost    *host = MemoryContextAllocZero(sim.memory, sizeof(SimHost));
 
 		dlist_init(&host->outgoing);
 		dlist_init(&host->incoming);
-		sim.servers[i].host = host;
+		for (int i = 0; i < sim.nservers; i++)
+			host->cables[i] = (Cable) {.from = server, .to = &sim.servers[i]};
+		server->host = host;
 	}
 	longest_delay = sim_spread(100, sim.calm ? MS : 30 * MS);
-	window = sim_spread(16 * 1024, 4 * 1024 * 1024);
-	straggle_one_in = break_one_in = 0;
+
+	/* in a slow run the bandwidth is the limit, and not the buffers */
+	window = sim_spread((sim.slow ? 256 : 16) * KB, 4 * MB);
 	if (sim.calm)
 		return;
 	straggle_one_in = sim_swarm(300, 10000);
 	break_one_in = sim_swarm(100, 5000);
-	for (int i = 0; i < NETWORK_FAULTS; i++)
-		allowed[i] = sim_one_in(2);
-	interval = sim_spread(SECOND, 6 * SECOND);
-	sim_after(sim_between(1, 2 * interval), strike, NULL);
-}
-
-void
-network_heal(void)
-{
-	for (int i = 0; i < sim.nservers; i++)
-		memset(sim.servers[i].host->routes, 0,
-			   sizeof(sim.servers[i].host->routes));
 }

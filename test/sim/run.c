@@ -203,6 +203,7 @@ sim_run(uint64 seed, bool tracing)
 				all_workloads[i]->begin())
 				workloads[nworkloads++] = all_workloads[i];
 		network_begin();
+		network_faults_begin();
 		faults_begin();
 		operator_begin();
 		(void) sim_spawn(NULL, "run", direct_run, &over);

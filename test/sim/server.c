@@ -177,6 +177,13 @@ sim_server_crash(SimServer *server)
 }
 
 void
+sim_server_kill(SimServer *server)
+{
+	network_worker_ends(server, false);
+	sim_server_crash(server);
+}
+
+void
 sim_server_retire(SimServer *server)
 {
 	if (server->up)

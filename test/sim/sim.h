@@ -23,6 +23,9 @@
 #define MS					INT64CONST(1000)
 #define SECOND				(1000 * MS)
 
+#define KB					INT64CONST(1024)
+#define MB					(1024 * KB)
+
 typedef struct SimProcess SimProcess;
 
 /* A machine with a PostgreSQL instance.  It lives as long as the run. */
@@ -72,6 +75,7 @@ typedef struct Sim
 	bool		forks;			/* a run on copies of the disks (forks.c) */
 	bool		takeover;		/* a run that takes etcd over (takeovers.c) */
 	bool		damage;			/* a run with bad pages (repairs.c) */
+	bool		slow;			/* a run whose last faults stay (slow.c) */
 	bool		launcher;		/* the members run as under "pg_quorum etcd" */
 	bool		healed;			/* the faults have ended */
 	bool		tracing;
@@ -188,6 +192,9 @@ extern void sim_server_retire(SimServer *server);
 
 /* Not in one of its own processes */
 extern void sim_server_crash(SimServer *server);
+
+/* The same, but its machine lives, and ends all connections at once */
+extern void sim_server_kill(SimServer *server);
 
 /* One of those that are up; NULL if there is none */
 extern SimServer *sim_any_server(void);
