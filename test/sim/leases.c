@@ -23,6 +23,7 @@
 #include "client.h"
 #include "disk.h"
 #include "faults.h"
+#include "leases.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/renewals.h"
 #include "store/leases/lease_read.h"
@@ -31,16 +32,7 @@
 /* Without faults, a renewal is in time if it is sent so long before the end */
 #define CALM_MARGIN			SECOND
 
-typedef struct Lease
-{
-	int64		id;				/* its place in the list, from 1 */
-	int64		ttl;			/* s; the longest that was asked for */
-	ClockTime	promised;		/* it must last until then */
-	ClockTime	renew_at;
-	bool		has_key;
-	bool		revoked;		/* a client has asked for that */
-	ClockTime	ended;			/* 0: its key has not been deleted */
-} Lease;
+typedef SimLease Lease;
 
 static List *leases;
 static List *held;				/* those that are still renewed */
@@ -54,7 +46,7 @@ leases_begin(void)
 	nwanted = (int) sim_spread(1, 8);
 	max_ttl = (int) sim_between(3, 15);
 	extend_one_in = sim_swarm(1, 4);
-	return sim.calm || !sim_one_in(4);
+	return sim.calm || sim.slow || !sim_one_in(4);
 }
 
 /* ---------- checks ---------- */
@@ -128,8 +120,8 @@ ask(QuestionKind kind, const Lease *lease, int64 if_none)
 	return answer == NULL ? if_none : lease_get_word(answer, 0);
 }
 
-static void
-ask_time_left(const Lease *lease)
+void
+leases_ask_time_left(const Lease *lease)
 {
 	ClockTime	promised = lease->promised;
 	int64		left = ask(QUESTION_LEASE_TTL, lease, PG_INT32_MAX);
@@ -139,9 +131,8 @@ ask_time_left(const Lease *lease)
 				"would, says the leader, end");
 }
 
-/* Returns false if the lease is gone */
-static bool
-renew(Lease *lease)
+int64
+leases_renew(Lease *lease)
 {
 	ClockTime	sent = sim.now;
 	ClockTime	promised = lease->promised;
@@ -164,7 +155,7 @@ renew(Lease *lease)
 			  sent + CALM_MARGIN > promised,
 			  "lease " INT64_FORMAT " was not renewed, without any fault",
 			  lease->id);
-	return ttl != 0;
+	return ttl;
 }
 
 static bool
@@ -257,8 +248,8 @@ plan_renewal(Lease *lease)
 		lease->renew_at = sim.now + lease->ttl * sim_between(100, 1000) * MS;
 }
 
-static void
-begin_lease(void)
+Lease *
+leases_grant(int64 ttl)
 {
 	MemoryContext old = MemoryContextSwitchTo(sim.memory);
 	Lease	   *lease = palloc0(sizeof(Lease));
@@ -266,13 +257,14 @@ begin_lease(void)
 	leases = lappend(leases, lease);
 	MemoryContextSwitchTo(old);
 	lease->id = list_length(leases);
-	lease->ttl = sim_between(2, max_ttl);
+	lease->ttl = ttl;
 	plan_renewal(lease);
 	if (!(sim_one_in(2) ? put_leased(lease, 0) : grant_and_put(lease)))
-		return;
+		return NULL;
 	MemoryContextSwitchTo(sim.memory);
 	held = lappend(held, lease);
 	MemoryContextSwitchTo(old);
+	return lease;
 }
 
 static void
@@ -287,7 +279,8 @@ tend_lease(Lease *lease)
 	if (sim_one_in(20))
 		revoke_lease(lease);
 	else if (!sim_one_in(20))
-		kept = sim_one_in(extend_one_in) ? extend(lease) : renew(lease);
+		kept = sim_one_in(extend_one_in) ? extend(lease) :
+			leases_renew(lease) != 0;
 	if (!kept)
 		held = list_delete_ptr(held, lease);
 }
@@ -308,9 +301,9 @@ leases_step(void *arg)
 		return true;
 	}
 	if (list_length(held) < nwanted)
-		begin_lease();
+		(void) leases_grant(sim_between(2, max_ttl));
 	else if (sim_one_in(3))
-		ask_time_left(list_nth(held, (int) sim_between(0, nwanted - 1)));
+		leases_ask_time_left(list_nth(held, (int) sim_between(0, nwanted - 1)));
 	return true;
 }
 

@@ -161,6 +161,8 @@ simulate(PG_FUNCTION_ARGS)
 			continue;
 		if (strstr(options, "--damage") != NULL && !HAS_DAMAGE(seed))
 			continue;
+		if (strstr(options, "--slow") != NULL && !IS_SLOW(seed))
+			continue;
 		ok = run_in_child(seed, tracing);
 		runs++;
 		simulated += report->duration;

@@ -29,6 +29,7 @@
 #include "repairs.h"
 #include "server.h"
 #include "settings/settings.h"
+#include "slow.h"
 #include "store/read/meta.h"
 #include "takeovers.h"
 
@@ -335,6 +336,14 @@ operator_add(SimServer *via, SimServer *server)
 		listing.records[server->number].id != 0;
 }
 
+void
+operator_move_leader(SimServer *server)
+{
+	if (server->worker != NULL)
+		ask(QUORUM__MEMBER_REQUEST__KIND__MOVE_LEADER, server,
+			server->worker->meta.member_id);
+}
+
 static void
 rejoin(void *arg)
 {
@@ -482,6 +491,8 @@ operator_begin(void)
 		(void) sim_spawn(NULL, "operator", forks_main, &settled);
 	else if (sim.damage)
 		(void) sim_spawn(NULL, "operator", repairs_main, &settled);
+	else if (sim.slow)
+		(void) sim_spawn(NULL, "operator", slow_main, &settled);
 	else if (sim.recovers)
 		(void) sim_spawn(NULL, "operator", recovery_main, &settled);
 	else

@@ -27,6 +27,9 @@ extern bool operator_allows_loss(SimServer *server);
 /* Add a server to the cluster of another.  True: it has a place there now. */
 extern bool operator_add(SimServer *via, SimServer *server);
 
+/* Ask any member to make this one the leader */
+extern void operator_move_leader(SimServer *server);
+
 /* In a raft worker: no copy and no member with lost data takes part */
 extern void operator_check_member(void);
 

@@ -32,7 +32,7 @@
 static const Workload *const all_workloads[] = {
 	&key_workload, &bulk_workload, &lease_workload, &lock_workload,
 	&watch_workload, &command_workload, &import_workload, &retention_workload,
-	&poll_workload
+	&poll_workload, &progress_workload
 };
 
 static const Workload *workloads[lengthof(all_workloads)];
@@ -66,6 +66,16 @@ workloads_applied(void)
 }
 
 /* ---------- the beginning ---------- */
+
+static bool
+suits_run(const Workload *workload)
+{
+	/* the stories of a slow run bring their own load */
+	if (sim.slow)
+		return workload == &key_workload || workload == &lease_workload ||
+			workload == &progress_workload;
+	return !sim.forks && workload->administers == sim.administered;
+}
 
 /* Those that are the same on all servers */
 static void
@@ -152,6 +162,8 @@ direct_run(void *arg)
 
 	if (sim.forks)
 		forks_await_end_of_faults();
+	else if (sim.slow)
+		sim_sleep(sim_between(3 * SECOND, 15 * SECOND));
 	else
 		sim_sleep(sim_between(20 * SECOND, 60 * SECOND));
 	sim_trace("the faults end");
@@ -159,7 +171,9 @@ direct_run(void *arg)
 	faults_heal();
 	network_heal();
 
-	deadline = sim.now + PROGRESS_WITHIN * (sim.recovers || sim.forks ? 2 : 1);
+	deadline = sim.now + PROGRESS_WITHIN;
+	if (sim.recovers || sim.forks || sim.slow)
+		deadline += PROGRESS_WITHIN;
 	while ((missing = missing_progress()) != NULL)
 	{
 		sim_check(sim.now < deadline, "no progress: %s", missing);
@@ -191,6 +205,7 @@ sim_run(uint64 seed, bool tracing)
 		sim.forks = HAS_FORKS(seed);
 		sim.takeover = HAS_TAKEOVER(seed);
 		sim.damage = HAS_DAMAGE(seed);
+		sim.slow = IS_SLOW(seed);
 		sim.launcher = sim.forks;
 		choose_settings();
 		sim_scheduler_begin();
@@ -198,9 +213,7 @@ sim_run(uint64 seed, bool tracing)
 		servers_begin();
 		raft_worker_begin();
 		for (size_t i = 0; i < lengthof(all_workloads); i++)
-			if (!sim.forks &&
-				all_workloads[i]->administers == sim.administered &&
-				all_workloads[i]->begin())
+			if (suits_run(all_workloads[i]) && all_workloads[i]->begin())
 				workloads[nworkloads++] = all_workloads[i];
 		network_begin();
 		network_faults_begin();

@@ -52,6 +52,7 @@ extern const Workload watch_workload;
 extern const Workload command_workload;
 extern const Workload import_workload;
 extern const Workload retention_workload;
+extern const Workload progress_workload;
 
 /* A client asks for a compaction up to here (retention.c) */
 extern void retention_waive(int64 revision);
