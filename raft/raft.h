@@ -1013,6 +1013,13 @@ extern enum raft_rc raft_check(struct raft *r);
 extern raft_index raft_tail_start(const struct raft *r, raft_index index,
 								  uint64_t bytes);
 
+/*
+ * Where the entry "index" ends in the log, in bytes of payload and overhead.
+ * Only differences mean something.  On a leader they stay valid when the log is
+ * compacted.  An index outside of the log counts as its nearer end.
+ */
+extern uint64_t raft_log_offset(const struct raft *r, raft_index index);
+
 /* Hash of the complete state, to compare two runs in tests. */
 extern uint64_t raft_hash(const struct raft *r);
 

@@ -82,6 +82,15 @@ raft_tail_start(const struct raft *r, raft_index index, uint64_t bytes)
 	return lo;
 }
 
+uint64_t
+raft_log_offset(const struct raft *r, raft_index index)
+{
+	const struct raft_trail *t = &r->trail;
+	raft_index	at = Max(Min(index, t->last), t->base);
+
+	return t->total[at & (t->total_cap - 1)] + at * RAFT_ENTRY_OVERHEAD;
+}
+
 void
 raft_current_conf(const struct raft *r, struct raft_conf *conf)
 {

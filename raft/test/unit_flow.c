@@ -391,6 +391,10 @@ tail_of_the_log_by_bytes(void)
 	CHECK_EQ(raft_tail_start(h->r, first + 9, 99), first + 9);
 	CHECK_EQ(raft_tail_start(h->r, first + 4, 250), first + 2);
 	CHECK_EQ(raft_tail_start(h->r, 0, 250), 1);
+	CHECK_EQ(raft_log_offset(h->r, first + 9) - raft_log_offset(h->r, first),
+			 9 * (100 + RAFT_ENTRY_OVERHEAD));
+	CHECK_EQ(raft_log_offset(h->r, first + 99),
+			 raft_log_offset(h->r, first + 9));
 }
 
 static void

@@ -59,6 +59,7 @@ typedef struct Stream
 	uint32		generation;		/* of the store, when it began */
 	MemoryContext context;
 	uint64		next_chunk;
+	uint64		bytes_sent;
 	char	   *pending;		/* a chunk that could not be sent yet */
 	uint32		pending_len;
 	bool		have_pending;
@@ -244,6 +245,7 @@ stream_send(Stream *stream, Peer *peer)
 		return false;
 
 	stream->next_chunk++;
+	stream->bytes_sent += stream->pending_len;
 	stream->have_pending = false;
 	if (stream->pending_len > 0)
 		pfree(stream->pending);
@@ -342,6 +344,16 @@ catchup_keeps_from(void)
 		 stream = stream->next)
 		index = Min(index, stream->index + 1);
 	return index;
+}
+
+SnapshotProgress
+catchup_progress(uint64 peer_id)
+{
+	const Stream *stream = stream_to(peer_id);
+
+	if (stream == NULL)
+		return (SnapshotProgress) {0};
+	return (SnapshotProgress) {stream->index, stream->bytes_sent, stream->done};
 }
 
 /*

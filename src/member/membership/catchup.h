@@ -28,6 +28,16 @@ extern void catchup_peer_lost(uint64 id);
 /* Index of the first log entry that a receiver still needs, or UINT64_MAX */
 extern uint64 catchup_keeps_from(void);
 
+/* How far the snapshot for a peer has got, for the diagnosis */
+typedef struct SnapshotProgress
+{
+	uint64		index;			/* 0: there is none */
+	uint64		bytes_sent;
+	bool		all_sent;
+} SnapshotProgress;
+
+extern SnapshotProgress catchup_progress(uint64 peer_id);
+
 /* On the receiver */
 extern bool catchup_receive(uint64 from, const Quorum__StateChunk *chunk);
 extern void catchup_install(const struct raft_snap *snap);
