@@ -16,6 +16,7 @@
 #include "health/health.h"
 #include "address/address.h"
 #include "member/reports/standing.h"
+#include "member/shmem/damage.h"
 #include "member/shmem/stats.h"
 #include "member/state/initial.h"
 #include "store/read/meta.h"
@@ -97,6 +98,16 @@ list_members(Diagnosis *d, Relation store)
 	}
 }
 
+/*
+ * The standing of this member while it takes part.  Its report can be a tick
+ * older than its status and its note of damage.
+ */
+static Standing
+own_standing(Standing reported)
+{
+	return damage_is_noted() ? STANDING_DAMAGED : Max(reported, STANDING_FRESH);
+}
+
 static void
 call_roll(Diagnosis *d)
 {
@@ -108,8 +119,10 @@ call_roll(Diagnosis *d)
 		if (member->is_self && !d->takes_part)
 			*standing = d->status.role == MEMBER_QUARANTINED ? STANDING_LOST :
 				STANDING_SUSPENDED;
+		else if (member->is_self)
+			*standing = own_standing(*standing);
 		/* the raft worker publishes its peers a little after the rest */
-		else if (d->takes_part && (member->is_self || member == d->leader) &&
+		else if (d->takes_part && member == d->leader &&
 				 !standing_takes_part(*standing))
 			*standing = STANDING_FRESH;
 		else if (d->takes_part)
