@@ -84,6 +84,14 @@ slow_stop(SimServer *server)
 	server->in_service = false;
 }
 
+SimServer *
+slow_await_leader(void)
+{
+	while (progress_leader() == NULL)
+		sim_sleep(10 * MS);
+	return progress_leader();
+}
+
 /* Some of the ordinary faults outlast the time in which they strike */
 static bool
 has_fault(const SimServer *server)
@@ -214,6 +222,7 @@ slow_main(void *arg)
 	sim_trace("%s", story->name);
 	sim_count(story->name);
 	story->play();
+	(void) slow_await_leader();
 	heal();
 	*(bool *) arg = true;
 }

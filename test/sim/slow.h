@@ -23,8 +23,11 @@ extern void slow_main(void *arg);
 /* Wait until these members are connected, and have all that their leader has */
 extern void slow_settle(ServerSet set);
 
-/* The same for all, and then give each a holder and demand the usual */
+/* The same for all, and then demand the usual, with a holder at each */
 extern void slow_begin_story(void);
+
+/* Wait for progress_leader(); the demands say how long that may take */
+extern SimServer *slow_await_leader(void);
 
 /* One of a set, which must not be empty */
 extern SimServer *slow_choose(ServerSet set);

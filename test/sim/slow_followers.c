@@ -49,7 +49,10 @@ put_next(void)
 {
 	char	   *key = psprintf("v%d", (int) (load.puts++ % load.nkeys));
 
-	sim_check(progress_put(key, VALUE_BYTES), "a large write has failed");
+	sim_check(progress_put(key, VALUE_BYTES),
+			  "a large write has failed; the store has %d kB, and its quota is %d",
+			  (int) (gauge_get(&member_shared->space_in_use) / KB),
+			  (int) (setting_quota_bytes / KB));
 }
 
 static void

@@ -19,14 +19,6 @@
 #include "progress.h"
 #include "slow.h"
 
-static SimServer *
-await_leader(void)
-{
-	while (progress_leader() == NULL)
-		sim_sleep(10 * MS);
-	return progress_leader();
-}
-
 /* ---------- frequent changes ---------- */
 
 static void
@@ -44,7 +36,7 @@ crash_leader(SimServer *leader)
 		sim_server_kill(leader);
 	else
 		sim_server_crash(leader);
-	(void) await_leader();
+	(void) slow_await_leader();
 	sim_server_start(leader);
 }
 
@@ -76,7 +68,7 @@ story_of_restless_leaders(void)
 		SimServer  *leader;
 
 		sim_sleep(sim_between(reign / 2, reign));
-		leader = await_leader();
+		leader = slow_await_leader();
 		if (sim_one_in(refuse_one_in))
 		{
 			lock_leader_out(leader);
@@ -113,7 +105,7 @@ story_of_crashes(void)
 	demands.new_leaders = 1;
 	for (int i = 0; i < 3; i++)
 	{
-		SimServer  *leader = await_leader();
+		SimServer  *leader = slow_await_leader();
 		ClockTime	crashed_at = sim.now;
 
 		progress_demand(demands);
@@ -154,9 +146,11 @@ story_of_firewalls(void)
 	SimServer  *leader;
 	ServerSet	minority;
 
-	slow_begin_story();
-	leader = await_leader();
+	slow_settle(founders());
+	leader = slow_await_leader();
 	minority = slow_choose_minority(~set_of(leader));
+	foreach_server(server, founders() & ~minority)
+		holders_add(server);
 	demands.serving = set_of(leader);
 	demands.pace += ELECTION_TIMEOUT / 2;	/* for connecting again */
 	progress_demand(demands);

@@ -174,14 +174,13 @@ story_of_slow_cluster(void)
 	progress_demand(demands);
 	sim_sleep(15 * SECOND + 8 * flush);
 
-	leader = progress_leader();
-	if (leader == NULL || sim_one_in(2))
+	leader = slow_await_leader();
+	if (sim_one_in(2))
 		return;
 	afflict(leader, IS_DOWN, &demands);
 	demands.new_leaders = 2;
 	progress_demand(demands);
-	while (progress_leader() == NULL)
-		sim_sleep(100 * MS);
+	(void) slow_await_leader();
 	sim_sleep(10 * SECOND + 4 * flush);
 }
 
