@@ -5,10 +5,10 @@
  *
  * - A lease that nobody renews ends within twice its TTL, plus the time without
  *   a leader.
- * - A lease stays while its holder renews it.  The holder waits for each answer,
- *   and goes to another server only if its own is down or sends it away.
+ * - A lease stays while its holder renews it.  The holder waits for each
+ *   answer, and goes elsewhere only if its server is down or sends it away.
  *
- * leases.c checks that neither ends before the time that an answer has promised.
+ * leases.c checks that neither ends earlier than an answer has promised.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -29,7 +29,7 @@ typedef struct SimLease
 /* In a client: grant a lease with a key.  NULL if that has failed. */
 extern SimLease *leases_grant(int64 ttl);
 
-/* Returns the TTL of the answer; 0 if the lease is gone, -1 without an answer */
+/* Returns the answer's TTL; 0 if the lease is gone, -1 without an answer */
 extern int64 leases_renew(SimLease *lease);
 
 /* Check that the leader expects it to last as promised */

@@ -204,12 +204,10 @@ const Workload progress_workload = {
 Demands
 progress_default_demands(void)
 {
-	return (Demands)
-	{
-		.serving = founders(),
-		.pace = FAST_PACE,
-		.election = ELECTION_TIMEOUTS * ELECTION_TIMEOUT
-	};
+	Demands		usual = {.serving = founders(), .pace = FAST_PACE};
+
+	usual.election = ELECTION_TIMEOUTS * ELECTION_TIMEOUT;
+	return usual;
 }
 
 void

@@ -3,8 +3,8 @@
  * slow_followers.c
  *	  Stories of slow runs in which a follower returns behind a narrow link.
  *
- * The sizes are megabytes, so the links are narrower than real ones: what counts
- * is for how many seconds they are full.
+ * The sizes are megabytes, so the links are narrower than real ones: what
+ * counts is for how many seconds they are full.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

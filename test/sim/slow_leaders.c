@@ -44,9 +44,11 @@ crash_leader(SimServer *leader)
 static void
 lock_leader_out(SimServer *leader)
 {
+	ClockTime	heartbeat = setting_heartbeat_interval * MS;
+
 	sim_count("slow: leaders that all refuse");
 	network_firewall(leader, founders(), true, sim_spread(100 * MS, SECOND));
-	sim_after(sim_spread(MS, 3 * MS * setting_heartbeat_interval), hurry, leader);
+	sim_after(sim_spread(MS, 3 * heartbeat), hurry, leader);
 }
 
 /* No leader lasts as long as a lease */

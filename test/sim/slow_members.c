@@ -98,7 +98,7 @@ afflict(SimServer *server, Trouble trouble, Demands *demands)
 	demands->serving &= ~set_of(server);
 	if (trouble <= DISK_HANGS)
 		demands->unable |= set_of(server);
-	else
+	else if (trouble != DISK_IS_SLOW)
 		demands->laggard |= set_of(server);
 }
 
@@ -109,11 +109,17 @@ afflict(SimServer *server, Trouble trouble, Demands *demands)
 void
 story_of_minority(void)
 {
-	ServerSet	minority = slow_choose_minority(founders());
 	Demands		demands = progress_default_demands();
+	ServerSet	minority;
 
 	if (sim_one_in(2))
 		slow_settle(founders());
+	minority = slow_choose_minority(founders());
+
+	/* the leader's faults are the most interesting */
+	while (progress_leader() != NULL && !sim_one_in(3) &&
+		   (minority & set_of(progress_leader())) == 0)
+		minority = slow_choose_minority(founders());
 	foreach_server(server, minority)
 		afflict(server, sim_between(0, TROUBLES - 1), &demands);
 	slow_settle(demands.serving);
