@@ -216,6 +216,7 @@ mix_peer(uint64_t h, const struct raft_peer *p)
 	h = mix(mix(h, p->recent_active), p->app_paused);
 	h = mix(mix(mix(h, p->silent_ticks), p->last_echo), p->read_ack);
 	h = mix(mix(mix(h, p->vote), p->window.count), p->window.limit);
+	h = mix(h, p->pre_vote);
 	for (i = 0; i < p->window.count; i++)
 	{
 		const struct raft_inflight *f =
@@ -309,6 +310,7 @@ raft_hash(const struct raft *r)
 	}
 	h = mix(mix(mix(h, r->now), r->election_elapsed), r->heartbeat_elapsed);
 	h = mix(mix(mix(h, r->election_timeout), r->leader_silent), r->rng);
+	h = mix(h, r->vote_wait);
 	h = mix(mix(mix(h, r->transferee), r->lease_given_up), r->pending_conf);
 	h = mix(mix(mix(h, r->uncommitted), r->want_bcast), r->want_round);
 	h = mix_reads(h, r);

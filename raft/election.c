@@ -16,6 +16,15 @@
  * disturb the cluster.  The exception is a leadership transfer, which the
  * leader itself has requested.
  *
+ * An election takes two flushes, one after the other: the candidate's, and then
+ * the voters'.  On slow disks that is longer than the election timeout, and
+ * every election would be given up before it could end.  So the time that a
+ * member has waited for its own disk lengthens its timeout.  And a candidate
+ * that has gone back to the pre-vote still counts the votes of its term.
+ *
+ * When a leader is known to be gone, all voters begin their pre-vote at once.
+ * Lest they split the vote, a pre-candidate gives way to a better one.
+ *
  * Vote messages also carry the commit index (vote_carries_commit).  From it, a
  * member can learn that a configuration change in its log is committed, and
  * apply it.  Otherwise the change could block elections while few members know
@@ -33,6 +42,15 @@
  */
 #include "raft_int.h"
 
+/*
+ * A member waits so many times as long for an election as it has waited for its
+ * own disk: the others may have to finish a flush before they begin the next.
+ */
+#define VOTE_WAIT_FACTOR		2
+
+/* But at most so many election timeouts, in case that was a single stall */
+#define VOTE_WAIT_TIMEOUTS		10
+
 static bool
 vote_value(const void *arg, raft_id id, uint64_t *value)
 {
@@ -41,6 +59,17 @@ vote_value(const void *arg, raft_id id, uint64_t *value)
 	if (p == NULL || p->vote == RAFT_VOTE_NONE)
 		return false;
 	*value = p->vote == RAFT_VOTE_YES;
+	return true;
+}
+
+static bool
+pre_vote_value(const void *arg, raft_id id, uint64_t *value)
+{
+	const struct raft_peer *p = raft_peer_get(arg, id);
+
+	if (p == NULL || p->pre_vote == RAFT_VOTE_NONE)
+		return false;
+	*value = p->pre_vote == RAFT_VOTE_YES;
 	return true;
 }
 
@@ -53,52 +82,50 @@ add_commit(const struct raft *r, struct raft_msg *m)
 	raft_trail_term(&r->trail, r->commit, &m->commit_term);
 }
 
+/* Ask a voter for its vote in our term, or for its pre-vote for the next. */
+static void
+request_vote(struct raft *r, raft_id to, enum raft_campaign_type type)
+{
+	bool		pre = type == RAFT_CAMPAIGN_PRE;
+	struct raft_msg m = {0};
+
+	m.to = to;
+	m.term = pre ? r->term + 1 : r->term;
+	if (to == r->cfg.id)
+	{
+		m.type = pre ? RAFT_MSG_PRE_VOTE_RESP : RAFT_MSG_VOTE_RESP;
+		raft_send(r, &m);
+		return;
+	}
+	m.type = pre ? RAFT_MSG_PRE_VOTE : RAFT_MSG_VOTE;
+	m.index = r->trail.last;
+	m.log_term = raft_trail_last_term(&r->trail);
+	m.force = type == RAFT_CAMPAIGN_TRANSFER;
+	m.priority = r->cfg.priority;
+	add_commit(r, &m);
+	RAFT_TRACE(r, RAFT_EV_VOTE_REQUEST,.peer = m.to,.msg_type = m.type,
+			   .last = m.index,.last_term = m.log_term);
+	raft_send(r, &m);
+}
+
 /*
  * Become candidate or pre-candidate, and ask every voter, including ourselves.
  */
 static void
 campaign(struct raft *r, enum raft_campaign_type type)
 {
-	bool		pre = type == RAFT_CAMPAIGN_PRE;
 	raft_id		voters[RAFT_MAX_MEMBERS * 2];
-	raft_term	term;
 	int			n;
 	int			i;
 
-	if (pre)
-	{
+	if (type == RAFT_CAMPAIGN_PRE)
 		raft_become_pre_candidate(r);
-		term = r->term + 1;
-	}
 	else
-	{
 		raft_become_candidate(r);
-		term = r->term;
-	}
 
 	n = raft_conf_voters(&r->conf, voters);
 	for (i = 0; i < n; i++)
-	{
-		struct raft_msg m = {0};
-
-		m.to = voters[i];
-		m.term = term;
-		if (voters[i] == r->cfg.id)
-		{
-			m.type = pre ? RAFT_MSG_PRE_VOTE_RESP : RAFT_MSG_VOTE_RESP;
-			raft_send(r, &m);
-			continue;
-		}
-		m.type = pre ? RAFT_MSG_PRE_VOTE : RAFT_MSG_VOTE;
-		m.index = r->trail.last;
-		m.log_term = raft_trail_last_term(&r->trail);
-		m.force = type == RAFT_CAMPAIGN_TRANSFER;
-		m.priority = r->cfg.priority;
-		add_commit(r, &m);
-		RAFT_TRACE(r, RAFT_EV_VOTE_REQUEST,.peer = m.to,.msg_type = m.type,
-				   .last = m.index,.last_term = m.log_term);
-		raft_send(r, &m);
-	}
+		request_vote(r, voters[i], type);
 }
 
 /* Start an election, if this member is allowed to. */
@@ -196,6 +223,36 @@ answer_type(const struct raft_msg *m)
 		RAFT_MSG_PRE_VOTE_RESP;
 }
 
+/* Is our log strictly more up to date than the candidate's? */
+static bool
+is_behind(const struct raft *r, const struct raft_msg *m)
+{
+	raft_term	last_term = raft_trail_last_term(&r->trail);
+
+	return m->log_term < last_term ||
+		(m->log_term == last_term && m->index < r->trail.last);
+}
+
+/*
+ * We are a pre-candidate, and have answered another one.  Let the better one go
+ * on: the one with the longer log, or else with the lower id.
+ *
+ * If the other one cannot win our vote, we need its own.  It has ignored our
+ * request if it still had a leader then, so we ask again.
+ */
+static void
+meet_rival(struct raft *r, const struct raft_msg *m, bool granted)
+{
+	const struct raft_peer *rival = raft_peer_get(r, m->from);
+
+	if (rival == NULL)
+		return;
+	if (granted && (is_ahead(r, m) || m->from < r->cfg.id))
+		raft_become_follower(r, r->term, 0);
+	else if (is_behind(r, m) && rival->pre_vote == RAFT_VOTE_NONE)
+		request_vote(r, m->from, RAFT_CAMPAIGN_PRE);
+}
+
 /*
  * Handle a vote request of the current term or a pre-vote request of a later
  * one.  Learners answer as voters do: the candidate may know of a promotion
@@ -232,6 +289,9 @@ raft_handle_vote(struct raft *r, const struct raft_msg *m)
 	}
 	raft_send(r, &resp);
 	raft_commit_by_vote(r, m);
+	if (r->role == RAFT_PRE_CANDIDATE && m->type == RAFT_MSG_PRE_VOTE &&
+		!r->cfg.scripted)
+		meet_rival(r, m, !resp.reject);
 }
 
 /*
@@ -282,10 +342,24 @@ raft_commit_by_vote(struct raft *r, const struct raft_msg *m)
 		raft_become_follower(r, r->term, 0);
 }
 
-/* Result of the election so far. */
+/*
+ * Is this pre-candidate still a candidate of its term?  Not after a restart, or
+ * after it has led or followed in that term: then its own vote is not counted.
+ */
+bool
+raft_awaits_votes(const struct raft *r)
+{
+	const struct raft_peer *self = raft_peer_get(r, r->cfg.id);
+
+	return !r->cfg.scripted && self != NULL && self->vote == RAFT_VOTE_YES;
+}
+
+/* Result of the election or the pre-vote so far. */
 static enum raft_vote_result
 tally(struct raft *r, int msg_type)
 {
+	bool		pre = msg_type == RAFT_MSG_PRE_VOTE_RESP;
+	raft_value_fn value = pre ? pre_vote_value : vote_value;
 	const struct raft_peer *p;
 	uint64_t	granted = 0;
 	uint64_t	refused = 0;
@@ -293,17 +367,18 @@ tally(struct raft *r, int msg_type)
 
 	raft_foreach_peer(r, i, p)
 	{
+		enum raft_vote vote = pre ? p->pre_vote : p->vote;
+
 		if (p->learner)
 			continue;
-		granted += p->vote == RAFT_VOTE_YES;
-		refused += p->vote == RAFT_VOTE_NO;
+		granted += vote == RAFT_VOTE_YES;
+		refused += vote == RAFT_VOTE_NO;
 	}
 	RAFT_TRACE(r, RAFT_EV_VOTE_TALLY,.msg_type = msg_type,.a = granted,
 			   .b = refused);
 	if (raft_broken(r, RAFT_BREAK_JOINT_VOTE_ONE_SIDE))
-		return raft_quorum_vote(r->conf.voters, r->conf.n_voters, vote_value,
-								r);
-	return raft_joint_vote(&r->conf, vote_value, r);
+		return raft_quorum_vote(r->conf.voters, r->conf.n_voters, value, r);
+	return raft_joint_vote(&r->conf, value, r);
 }
 
 /*
@@ -314,16 +389,22 @@ void
 raft_handle_vote_resp(struct raft *r, const struct raft_msg *m)
 {
 	struct raft_peer *p = raft_peer_of(r, m->from);
+	bool		pre = m->type == RAFT_MSG_PRE_VOTE_RESP;
 
 	RAFT_TRACE(r, RAFT_EV_VOTE_COUNTED,.peer = m->from,.msg_type = m->type,
 			   .flag = !m->reject);
-	if (p != NULL && p->vote == RAFT_VOTE_NONE)
-		p->vote = m->reject ? RAFT_VOTE_NO : RAFT_VOTE_YES;
+	if (p != NULL)
+	{
+		enum raft_vote *vote = pre ? &p->pre_vote : &p->vote;
+
+		if (*vote == RAFT_VOTE_NONE)
+			*vote = m->reject ? RAFT_VOTE_NO : RAFT_VOTE_YES;
+	}
 
 	switch (tally(r, m->type))
 	{
 		case RAFT_VOTE_WON:
-			if (r->role == RAFT_PRE_CANDIDATE)
+			if (pre)
 				campaign(r, RAFT_CAMPAIGN_REAL);
 			else
 			{
@@ -344,8 +425,18 @@ raft_handle_vote_resp(struct raft *r, const struct raft_msg *m)
 void
 raft_tick_election(struct raft *r)
 {
+	uint32_t	extension;
+
+	/* another election would only wait for the same disk */
+	if (r->leader == 0 && raft_holds_vote(r))
+	{
+		r->vote_wait++;
+		return;
+	}
+	extension = Min(VOTE_WAIT_FACTOR * r->vote_wait,
+					VOTE_WAIT_TIMEOUTS * r->cfg.election_tick);
 	r->election_elapsed++;
-	if (r->election_elapsed < r->election_timeout)
+	if (r->election_elapsed < r->election_timeout + extension)
 		return;
 	if (!raft_promotable(r))
 		raft_set_leader(r, 0);	/* no campaign makes it forget a dead one */

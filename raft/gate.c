@@ -40,6 +40,22 @@ raft_unsynced(const struct raft *r)
 		(r->installing && !r->install_handed);
 }
 
+/* Does our vote, for ourselves or for another member, wait for the disk? */
+bool
+raft_holds_vote(const struct raft *r)
+{
+	size_t		i;
+
+	for (i = r->gate_head; i < r->gate.n; i++)
+	{
+		const struct raft_msg *m = &GATE(r)[i].msg;
+
+		if (m->type == RAFT_MSG_VOTE_RESP && !m->reject)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Must the message wait for a write?  A request for a vote must, too.  If a
  * crash could forget the term, this member could campaign again in the same

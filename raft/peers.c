@@ -82,6 +82,7 @@ raft_peers_track(struct raft *r, const struct raft_changer *c)
 		p->id = c->tracked[i].id;
 		p->learner = c->tracked[i].learner;
 		p->vote = RAFT_VOTE_NONE;
+		p->pre_vote = RAFT_VOTE_NONE;
 		p->silent_ticks = 0;
 		raft_progress_init(p, 0, Max(r->trail.last, 1));
 		p->recent_active = true;

@@ -386,8 +386,9 @@ struct raft_config
 										 * otherwise only the snapshot named by
 										 * raft_snapshot_ready() */
 	bool		apply_unstable; /* hand out committed entries for apply before
-								 * they are durable here; only for a host that
-								 * writes synchronously before it applies */
+								 * they are durable here; only for a host whose
+								 * state machine cannot become durable before
+								 * its log */
 	bool		no_conf_validation; /* accept any configuration change as a
 									 * proposal */
 	int64_t		priority;		/* a voter refuses a candidate with a lower

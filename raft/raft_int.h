@@ -174,7 +174,8 @@ struct raft_peer
 	uint64_t	last_echo;		/* latest of our ticks that a heartbeat
 								 * response returned */
 	uint64_t	read_ack;		/* latest read round that it confirmed */
-	enum raft_vote vote;
+	enum raft_vote vote;		/* for us, in the current term */
+	enum raft_vote pre_vote;	/* in our latest pre-vote */
 	struct raft_window window;
 };
 
@@ -389,6 +390,7 @@ struct raft
 	uint32_t	election_elapsed;
 	uint32_t	heartbeat_elapsed;
 	uint32_t	election_timeout;	/* randomized */
+	uint32_t	vote_wait;		/* for the disk, in this election */
 	uint32_t	leader_silent;
 	uint64_t	rng;
 
@@ -457,6 +459,7 @@ extern void raft_peers_track(struct raft *r, const struct raft_changer *c);
 extern void raft_send(struct raft *r, struct raft_msg *m);
 extern void raft_release(struct raft *r);
 extern bool raft_unsynced(const struct raft *r);
+extern bool raft_holds_vote(const struct raft *r);
 
 /* step.c */
 extern enum raft_rc raft_step_internal(struct raft *r, const struct raft_msg *m,
@@ -481,6 +484,7 @@ enum raft_campaign_type
 };
 extern enum raft_rc raft_hup(struct raft *r, enum raft_campaign_type type);
 extern bool raft_in_lease(const struct raft *r);
+extern bool raft_awaits_votes(const struct raft *r);
 extern void raft_handle_vote(struct raft *r, const struct raft_msg *m);
 extern void raft_handle_vote_resp(struct raft *r, const struct raft_msg *m);
 extern void raft_refuse_old_vote(struct raft *r, const struct raft_msg *m);

@@ -5,7 +5,8 @@
  *
  * Every change of role goes through one of these functions.  All except the
  * one to pre-candidate reset the state that belongs to a role.  A
- * pre-candidate has not started a new term: it keeps its term and vote.
+ * pre-candidate has not started a new term: it keeps its term, its vote, and
+ * the votes that it has got in this term.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -29,18 +30,6 @@ raft_set_leader(struct raft *r, raft_id leader)
 	raft_reads_fail_forwarded(r);
 }
 
-static void
-clear_votes(struct raft *r)
-{
-	struct raft_peer *p;
-	int			i;
-
-	raft_foreach_peer(r, i, p)
-	{
-		p->vote = RAFT_VOTE_NONE;
-	}
-}
-
 /*
  * Reset the state that belongs to a role.  The vote is cleared only if the
  * term changes.
@@ -59,17 +48,19 @@ reset(struct raft *r, raft_term term)
 	}
 	raft_set_leader(r, 0);
 	r->election_elapsed = 0;
+	r->vote_wait = 0;
 	r->heartbeat_elapsed = 0;
 	r->election_timeout = r->cfg.election_tick +
 		raft_random_below(&r->rng, r->cfg.election_tick);
 	raft_transfer_abort(r);
-	clear_votes(r);
 	raft_foreach_peer(r, i, p)
 	{
 		bool		self = p->id == r->cfg.id;
 
 		raft_progress_init(p, self ? r->trail.last : 0, r->trail.last + 1);
 		p->silent_ticks = 0;
+		p->vote = RAFT_VOTE_NONE;
+		p->pre_vote = RAFT_VOTE_NONE;
 	}
 	r->pending_conf = 0;
 	r->uncommitted = 0;
@@ -103,9 +94,16 @@ raft_become_candidate(struct raft *r)
 void
 raft_become_pre_candidate(struct raft *r)
 {
+	struct raft_peer *p;
+	int			i;
+
 	if (!RAFT_ENSURE(r, r->role != RAFT_LEADER))
 		return;
-	clear_votes(r);
+	raft_foreach_peer(r, i, p)
+	{
+		p->pre_vote = RAFT_VOTE_NONE;
+	}
+	r->vote_wait = 0;
 	raft_set_leader(r, 0);
 	r->role = RAFT_PRE_CANDIDATE;
 	RAFT_TRACE0(r, RAFT_EV_PRE_CANDIDATE);

@@ -147,6 +147,7 @@ step_from_leader(struct raft *r, const struct raft_msg *m,
 				 const struct raft_entry *entries)
 {
 	r->election_elapsed = 0;
+	r->vote_wait = 0;
 	r->leader_silent = 0;
 	raft_set_leader(r, m->from);
 	switch (m->type)
@@ -172,7 +173,8 @@ step_candidate(struct raft *r, const struct raft_msg *m,
 		raft_become_follower(r, m->term, m->from);
 		return step_from_leader(r, m, entries);
 	}
-	if (m->type == mine)
+	if (m->type == mine ||
+		(m->type == RAFT_MSG_VOTE_RESP && !m->reject && raft_awaits_votes(r)))
 		raft_handle_vote_resp(r, m);
 	else if (m->type == RAFT_MSG_TIMEOUT_NOW)
 		RAFT_TRACE(r, RAFT_EV_TIMEOUT_NOW_IGNORED,.peer = m->from);

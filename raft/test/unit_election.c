@@ -919,6 +919,130 @@ election_timer(void)
 	CHECK_EQ(host_status(h).election_elapsed, 0);
 }
 
+static void
+with_pre_vote_and_leases(struct raft_config *cfg)
+{
+	cfg->pre_vote = true;
+	cfg->check_quorum = true;
+}
+
+/* Let time pass, in which each member's flushes take so many ticks. */
+static void
+tick_with_slow_disks(struct net *net, const int *flush_ticks, int ticks)
+{
+	raft_seq	flushing[NET_MAX] = {0};
+	int			ends[NET_MAX] = {0};
+
+	for (int now = 0; now < ticks; now++)
+	{
+		for (int i = 0; i < net->n; i++)
+		{
+			struct host *h = net->h[i];
+			struct raft_status st = host_status(h);
+
+			h->hold_disk = true;
+			if (flushing[i] == 0 && st.seq_handed > st.seq_durable)
+			{
+				flushing[i] = st.seq_handed;
+				ends[i] = now + flush_ticks[i];
+			}
+			if (flushing[i] != 0 && now >= ends[i])
+			{
+				host_persist_to(h, flushing[i]);
+				flushing[i] = 0;
+			}
+		}
+		net_tick(net, 1);
+	}
+}
+
+static void
+ends_on_slow_disks(void)
+{
+	static const int flush_ticks[][3] = {
+		{10, 10, 10}, {50, 50, 50}, {0, 50, 50}, {30, 40, 50}
+	};
+
+	for (int i = 0; i < 4; i++)
+	{
+		struct net *net = net_new_cfg(3, with_pre_vote_and_leases);
+		raft_term	first = host_status(net->h[0]).term;
+
+		tick_with_slow_disks(net, flush_ticks[i], 300);
+		CHECK(net_leader(net) != 0);
+		CHECK_EQ(host_status(net->h[0]).term, first + 1);
+	}
+}
+
+/* After a restart it may have led in that term already. */
+static void
+late_vote_counts_only_without_a_restart(void)
+{
+	for (int restarts = 0; restarts <= 1; restarts++)
+	{
+		struct raft_config cfg;
+		struct host *h;
+		raft_term	term;
+
+		host_config(&cfg, 1);
+		cfg.pre_vote = true;
+		h = host_new_cfg(&cfg, 3);
+		term = host_status(h).term + 1;
+		(void) raft_campaign(h->r);
+		(void) host_vote_resp(h, RAFT_MSG_PRE_VOTE_RESP, 2, term, false);
+		CHECK_EQ(host_status(h).role, RAFT_CANDIDATE);
+		if (restarts)
+			CHECK(host_restart(h));
+		host_tick(h, 2 * (int) cfg.election_tick);
+		CHECK_EQ(host_status(h).role, RAFT_PRE_CANDIDATE);
+		(void) host_vote_resp(h, RAFT_MSG_VOTE_RESP, 2, term, false);
+		(void) host_vote_resp(h, RAFT_MSG_VOTE_RESP, 3, term, false);
+		CHECK_EQ(host_status(h).role,
+				 restarts ? RAFT_PRE_CANDIDATE : RAFT_LEADER);
+	}
+}
+
+static void
+give_leader_up(struct host *h)
+{
+	(void) raft_forget_leader(h->r);
+	(void) raft_campaign(h->r);
+	host_pump(h);
+}
+
+/* Whoever notices first, and whoever has the longer log: no tick is needed. */
+static void
+voters_that_lose_the_leader_elect_at_once(void)
+{
+	for (int variant = 0; variant < 12; variant++)
+	{
+		struct net *net = net_new_cfg(3, with_pre_vote_and_leases);
+		int			first = 1 + variant % 2;
+		bool		together = variant / 2 % 2 == 0;
+		int			behind = variant / 4;	/* 0: none */
+		raft_index	index;
+
+		(void) raft_campaign(net->h[0]->r);
+		net_run(net);
+		CHECK_EQ(net_leader(net), 1);
+		net->cut[0][behind] = true;
+		CHECK_EQ(host_propose(net->h[0], 1, &index), RAFT_OK);
+		net_run(net);
+		net_isolate(net, 1);
+
+		give_leader_up(net->h[first]);
+		if (!together)
+		{
+			net_run(net);
+			CHECK_EQ(host_status(net->h[first]).role, RAFT_PRE_CANDIDATE);
+		}
+		give_leader_up(net->h[3 - first]);
+		net_run(net);
+		CHECK(host_status(net->h[1]).role == RAFT_LEADER ||
+			  host_status(net->h[2]).role == RAFT_LEADER);
+	}
+}
+
 const struct unit_test unit_election[] = {
 	{"election/starts_as_follower", starts_as_follower},
 	{"election/times_out_and_campaigns", times_out_and_campaigns},
@@ -998,5 +1122,10 @@ const struct unit_test unit_election[] = {
 	{"election/silence_of_the_leader_is_counted",
 		silence_of_the_leader_is_counted},
 	{"election/election_timer", election_timer},
+	{"election/ends_on_slow_disks", ends_on_slow_disks},
+	{"election/late_vote_counts_only_without_a_restart",
+		late_vote_counts_only_without_a_restart},
+	{"election/voters_that_lose_the_leader_elect_at_once",
+		voters_that_lose_the_leader_elect_at_once},
 	{NULL, NULL}
 };
