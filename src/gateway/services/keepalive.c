@@ -4,16 +4,17 @@
  *	  LeaseKeepAlive: streams of lease renewals.
  *
  * Only the leader renews leases.  A question to it costs about the same for
- * one renewal as for a thousand.  So only one question is under way at a
- * time; the renewals that arrive on all streams in the meantime are collected
- * for the next one.  If they are too many, the streams take turns.  While none
- * is under way, the leader's gateway can often answer a renewal itself.
+ * one renewal as for a thousand.  So while a question is under way, the
+ * renewals that arrive on all streams are collected for the next one.  If they
+ * are too many, the streams take turns.  The leader's gateway can often answer
+ * a renewal itself.
+ *
+ * An answer can take long if the leader is far, or has to log a renewal.  The
+ * leases that wait must not expire meanwhile, so further questions follow after
+ * a pause.  The renewals of each stream are still answered in order.
  *
  * As in etcd, a renewal needs write permission for all keys of the lease, and a
  * refused one ends the stream.
- *
- * Because the questions follow one another, the renewals of each stream are
- * answered in order.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -31,14 +32,20 @@
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"
 #include "gateway/services/lease.h"
+#include "gateway/transport/timer.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/renewals.h"
+#include "settings/settings.h"
 #include "store/auth/access.h"
 
 /*
  * The gateway stops reading from a stream with this many unanswered renewals.
+ * It limits the renewals of a stream in each round trip to the leader.
  */
-#define STREAM_MAX_RENEWALS		256
+#define STREAM_MAX_RENEWALS		(2 * LEASES_PER_QUESTION)
+
+/* Questions under way.  The pause before the next one doubles with each. */
+#define MAX_QUESTIONS			8
 
 typedef struct KeepAlive
 {
@@ -52,16 +59,24 @@ typedef struct KeepAlive
 
 typedef struct Renewal
 {
-	dlist_node	node;			/* in "unasked" or "asked" */
+	dlist_node	node;			/* in "unasked", or in its question */
 	dlist_node	stream_node;
 	KeepAlive  *stream;			/* NULL if the stream has ended */
 	int64		id;
+	bool		has_ttl;		/* it only waits for earlier ones of its stream */
+	int64		ttl;
 } Renewal;
+
+typedef struct Asked
+{
+	dlist_head	renewals;
+	uint32		n;
+} Asked;
 
 static MemoryContext renewals_context = NULL;
 static dlist_head waiting = DLIST_STATIC_INIT(waiting);	/* of streams */
-static dlist_head asked = DLIST_STATIC_INIT(asked);
-static bool asking;
+static int	nquestions;
+static Timer question_pause;
 
 static void ask(void);
 
@@ -77,6 +92,7 @@ renewal_new(KeepAlive *stream, int64 id)
 	renewal = MemoryContextAlloc(renewals_context, sizeof(Renewal));
 	renewal->stream = stream;
 	renewal->id = id;
+	renewal->has_ttl = false;
 	dlist_push_tail(&stream->renewals, &renewal->stream_node);
 	stream->n++;
 	call_hold(stream->call, GetMemoryChunkSpace(renewal));
@@ -127,16 +143,24 @@ respond(Call *call, int64 id, int64 ttl)
 	call_send(call, &response.base);
 }
 
+/* Send the answers that no earlier renewal of the stream holds up */
 static void
-answer(Renewal *renewal, int64 ttl)
+answer_in_order(KeepAlive *stream)
 {
-	KeepAlive  *stream = renewal->stream;
+	while (!dlist_is_empty(&stream->renewals))
+	{
+		Renewal    *renewal = dlist_head_element(Renewal, stream_node,
+												 &stream->renewals);
+		int64		id = renewal->id;
+		int64		ttl;
 
-	if (stream != NULL)
-		respond(stream->call, renewal->id, ttl);
-	renewal_free(renewal);
-	if (stream != NULL)
+		if (!renewal->has_ttl)
+			return;
+		ttl = renewal->ttl;
+		renewal_free(renewal);
+		respond(stream->call, id, ttl);
 		stream_answered(stream);
+	}
 }
 
 /* MemberCallDone */
@@ -144,39 +168,54 @@ static void
 answered(MemberCallOutcome outcome, Quorum__Result *result,
 		 const char *bytes, uint32 len, void *arg)
 {
-	uint32		n = (uint32) (uintptr_t) arg;
-	uint32		i;
+	Asked	   *asked = arg;
+	bool		ok = outcome == MEMBER_CALL_DONE &&
+		len == asked->n * sizeof(int64);
 
-	asking = false;
-	for (i = 0; i < n; i++)
+	for (uint32 i = 0; i < asked->n; i++)
 	{
-		Renewal    *renewal = dlist_container(Renewal, node,
-											  dlist_pop_head_node(&asked));
+		dlist_node *node = dlist_pop_head_node(&asked->renewals);
+		Renewal    *renewal = dlist_container(Renewal, node, node);
 
-		if (outcome == MEMBER_CALL_DONE && len == n * sizeof(int64))
-			answer(renewal, lease_get_word(bytes, i));
-		else
+		if (ok && renewal->stream != NULL)
 		{
-			if (renewal->stream != NULL)
-				errors_finish_with(renewal->stream->call, lease_error(outcome));
-			renewal_free(renewal);
+			renewal->has_ttl = true;
+			renewal->ttl = lease_get_word(bytes, i);
+			answer_in_order(renewal->stream);
+			continue;
 		}
+		if (renewal->stream != NULL)
+			errors_finish_with(renewal->stream->call, lease_error(outcome));
+		renewal_free(renewal);
 	}
+	pfree(asked);
+	nquestions--;
+	timer_clear(&question_pause);
+	ask();
+}
+
+static void
+ask_after_pause(Timer *timer)
+{
 	ask();
 }
 
 /*
- * Sends the collected renewals to the leader, unless a question is under way.
+ * Sends the collected renewals to the leader, unless it is too early.
  */
 static void
 ask(void)
 {
 	char		question[LEASES_PER_QUESTION * sizeof(int64)];
-	int			n = 0;
+	int64		pause_ms = (int64) setting_heartbeat_interval << nquestions;
+	Asked	   *asked;
 
-	if (asking || dlist_is_empty(&waiting))
+	if (dlist_is_empty(&waiting) || timer_is_set(&question_pause) ||
+		nquestions == MAX_QUESTIONS)
 		return;
-	while (n < LEASES_PER_QUESTION && !dlist_is_empty(&waiting))
+	asked = MemoryContextAllocZero(renewals_context, sizeof(Asked));
+	dlist_init(&asked->renewals);
+	while (asked->n < LEASES_PER_QUESTION && !dlist_is_empty(&waiting))
 	{
 		KeepAlive  *stream = dlist_container(KeepAlive, node,
 											 dlist_pop_head_node(&waiting));
@@ -184,14 +223,17 @@ ask(void)
 
 		if (!dlist_is_empty(&stream->unasked))
 			dlist_push_tail(&waiting, &stream->node);
-		lease_put_word(question, n++, dlist_container(Renewal, node, node)->id);
-		dlist_push_tail(&asked, node);
+		lease_put_word(question, asked->n++,
+					   dlist_container(Renewal, node, node)->id);
+		dlist_push_tail(&asked->renewals, node);
 	}
-	asking = true;
+	nquestions++;
+	timer_set(&question_pause, clock_plus_ms(gateway_now, pause_ms),
+			  ask_after_pause);
 	(void) member_call_ask_leader(gateway_requests, NULL,
 								  QUESTION_LEASE_KEEPALIVE, question,
-								  n * sizeof(int64), -1, answered,
-								  (void *) (uintptr_t) n);
+								  asked->n * sizeof(int64), -1, answered,
+								  asked);
 }
 
 void
@@ -222,7 +264,7 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 		errors_finish(call, error);
 		return;
 	}
-	if (!asking &&
+	if (stream->n == 0 &&
 		(ttl = member_lease_renew_at_once(call_store(), request->id)) > 0)
 	{
 		respond(call, request->id, ttl);
@@ -271,6 +313,11 @@ keepalive_ended(Call *call)
 	{
 		Renewal    *renewal = dlist_container(Renewal, stream_node, iter.cur);
 
+		if (renewal->has_ttl)
+		{
+			renewal_free(renewal);
+			continue;
+		}
 		dlist_delete(&renewal->stream_node);
 		renewal->stream = NULL;
 	}
