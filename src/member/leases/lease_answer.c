@@ -59,8 +59,8 @@ lessor_is_confirmed(void)
 }
 
 /*
- * Is each grant or revocation that was answered applied here?  A leader that
- * has begun to hand over cannot know that, and has no lease.
+ * Is each grant or revocation that this leader has committed applied here, and
+ * has it not begun to hand over?
  */
 bool
 lessor_is_current(void)
@@ -75,12 +75,29 @@ lessor_is_current(void)
 	return quorum.lease_ticks > 0;
 }
 
+/* Does the lessor have all leases that a question names? */
+static bool
+knows_all(const Question *question)
+{
+	bool		wait = false;
+
+	if (!lessor_knows(question))
+		return false;
+	for (int i = 0; i < count_leases(question); i++)
+	{
+		if (find_lease(question, i, &wait) == NULL)
+			return false;
+	}
+	return true;
+}
+
 /*
  * lessor_is_certain() -- can this renewal be answered without a read round?
  *
  * Yes, if a quorum has confirmed this leader a moment ago.  A later leader is
  * elected after that moment, and adds an election timeout to every lease.  So
- * it does not end the lease earlier than this answer promises.
+ * it does not end the lease earlier than this answer promises.  But it may have
+ * granted a lease already, so only a round proves that there is none.
  *
  * This relies on a clock that does not stand still, as etcd does.  So it is
  * done only for etcd's clients.  Locks in SQL always get their round.
@@ -88,7 +105,21 @@ lessor_is_current(void)
 bool
 lessor_is_certain(const Question *question)
 {
-	return question->of_gateway && lessor_is_confirmed() && lessor_is_current();
+	return question->of_gateway && lessor_is_confirmed() &&
+		lessor_is_current() && knows_all(question);
+}
+
+/*
+ * Would the next leader give this lease less than its TTL?  It would if the
+ * lease has a checkpoint, or no entry in the tenure of this leader.
+ */
+static bool
+needs_entry(const Lease *lease)
+{
+	if (lease->stored.remaining > 0)
+		return true;
+	return Max(lease->stored.index, lease->checkpointed) <
+		worker->lessor->first_index;
 }
 
 /*
@@ -123,8 +154,7 @@ lessor_keepalive(Question *question, char **answer, uint32 *len)
 		}
 		lease_renew(lease, now);
 
-		/* the next leader must find the full TTL in its log */
-		if (lease->stored.remaining > 0)
+		if (needs_entry(lease))
 			recorded = lappend(recorded, lease);
 		wait |= lease->checkpointed > status.commit;
 	}

@@ -23,6 +23,7 @@
 
 #include "store/leases/leased_batch.h"
 #include "member/leases/lease_table.h"
+#include "member/reports/tenures.h"
 #include "member/state/timeouts.h"
 #include "util/secret_hash.h"
 
@@ -66,7 +67,7 @@ typedef struct Change
 	int64		id;
 } Change;
 
-/* The seconds that the next leader would give a lease */
+/* The seconds that the next leader would give a lease, at most */
 static int64
 recorded_time(const StoreLease *stored)
 {
@@ -187,6 +188,8 @@ adopt(Lease *lease, const StoreLease *stored)
 	lease->stored.remaining = remaining;
 	if (renewed)
 		lease->expiry = clock_now() + recorded_time(stored) * USECS_PER_SEC;
+	if (absent)
+		lease->expiry -= tenures_time_after(stored->index);
 	/* nobody could renew it during the election; as in etcd */
 	if (absent && is_inherited(stored))
 		lease->expiry = clock_plus_ms(lease->expiry, setting_election_timeout);

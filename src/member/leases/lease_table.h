@@ -46,6 +46,7 @@ typedef struct Lessor
 {
 	MemoryContext context;
 	uint64		term;
+	uint64		first_index;	/* of its tenure (reports/tenures.c) */
 	ClockTime	now;			/* when this turn began */
 
 	/* lease_table.c */

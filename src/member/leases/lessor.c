@@ -18,6 +18,7 @@
 #include "utils/memutils.h"
 
 #include "member/leases/lease_table.h"
+#include "member/reports/tenures.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
 #include "store/read/meta.h"
@@ -41,7 +42,9 @@ lessor_create(void)
 	worker->lessor = MemoryContextAllocZero(context, sizeof(Lessor));
 	worker->lessor->context = context;
 	worker->lessor->term = worker->meta.term;
+	worker->lessor->first_index = worker->applied + 1;
 	worker->lessor->batch_limit = REVOKE_BATCH_FIRST;
+	tenures_begin(worker->lessor->first_index);
 	lease_table_create();
 	worker_again();				/* questions may have waited for it */
 }
@@ -264,6 +267,8 @@ lessor_run(ClockTime turn_began)
 
 	if (lessor != NULL && (!leads || lessor->term != worker->meta.term))
 		lessor_stop();
+	if (worker->lessor != NULL)
+		tenures_advance(turn_began);
 
 	/*
 	 * Before an entry of this term, the store may lack renewals that an earlier

@@ -8,8 +8,8 @@
  * if it could renew any lease at once when a turn ends, the gateway may do that
  * in its place, and leave a note.  The next turn begins by taking the notes.
  *
- * Notes that no lessor takes do no harm.  The leases have no checkpoint, so the
- * next lessor gives them their full TTL.
+ * Notes that no lessor takes do no harm.  The leases have no checkpoint, and an
+ * entry in this tenure, so the next lessor gives them their full TTL.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -40,6 +40,7 @@ typedef struct Renewals
 {
 	slock_t		mutex;
 	ClockTime	allowed_since;	/* 0: not allowed; the raft worker writes it */
+	uint64		first_index;	/* of the lessor that has allowed it */
 	int			count;
 	Note		notes[MAX_NOTES];	/* the worker's while not allowed */
 } Renewals;
@@ -67,7 +68,7 @@ renewals_shmem_init(void)
 /* ---------- the gateway ---------- */
 
 static bool
-leave_note(int64 id)
+leave_note(int64 id, uint64 *first_index)
 {
 	Renewals   *renewals = member_shared->renewals;
 	ClockTime	now = clock_now();
@@ -75,6 +76,7 @@ leave_note(int64 id)
 
 	SpinLockAcquire(&renewals->mutex);
 	allowed = renewals->allowed_since != 0 && renewals->count < MAX_NOTES;
+	*first_index = renewals->first_index;
 	if (allowed)
 		renewals->notes[renewals->count++] =
 			(Note) {id, Max(now, renewals->allowed_since)};
@@ -87,9 +89,10 @@ int64
 member_lease_renew_at_once(Relation store, int64 id)
 {
 	StoreLease	lease;
+	uint64		first_index;
 
-	if (!lessor_is_confirmed() || !leave_note(id) ||
-		!store_get_lease(store, id, &lease))
+	if (!lessor_is_confirmed() || !leave_note(id, &first_index) ||
+		!store_get_lease(store, id, &lease) || lease.index < first_index)
 		return 0;
 	return lease.remaining > 0 ? 0 : lease.ttl;
 }
@@ -102,7 +105,10 @@ set_allowed(Renewals *renewals, ClockTime since)
 	SpinLockAcquire(&renewals->mutex);
 	renewals->allowed_since = since;
 	if (since != 0)
+	{
 		renewals->count = 0;
+		renewals->first_index = worker->lessor->first_index;
+	}
 	SpinLockRelease(&renewals->mutex);
 }
 

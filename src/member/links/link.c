@@ -168,6 +168,12 @@ link_failed(Link *link)
 	{
 		link->peer->failure = reach_classify(error);
 		link->peer->failed_attempt = link->dialed_at;
+		if (link->ready)
+			link->peer->link_ended_at = clock_now();
+		else if (!bulk->ready)
+			link->peer->has_gone =
+				!clock_exceeds(link->peer->link_ended_at, clock_now(),
+							   setting_election_timeout);
 		link->peer->other_history = is(error, PEER_WRONG) &&
 			strcmp(error->message, WRONG_HISTORY) == 0;
 	}

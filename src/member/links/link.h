@@ -67,6 +67,10 @@ struct Link
 	bool		stalled;
 	char	   *last_error;		/* kept to log a repeated failure only once */
 
+	/* of the tenures that were last sent (reports/tenures.c) */
+	uint64		tenures_term;
+	int64		tenures_clock;
+
 	/* collected during a turn of the worker, sent by peers_flush() */
 	Quorum__PeerBatch batch;
 	bool		queued;			/* is anything in it? */

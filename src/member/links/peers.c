@@ -29,6 +29,7 @@
 #include "member/links/pieces.h"
 #include "member/reports/reports.h"
 #include "member/reports/staleness.h"
+#include "member/reports/tenures.h"
 #include "member/tokens/token_key.h"
 #include "member/tokens/token_uses.h"
 
@@ -245,6 +246,7 @@ static void
 put_with_disk_state(Link *link, Quorum__PeerBatch *batch)
 {
 	batch->disk = worker->disk;
+	batch->longest_flush_ms = worker->longest_flush_ms;
 	batch->most_disks_low = worker->role == MEMBER_LEADER &&
 		gauge_get(&member_shared->most_disks_low) != 0;
 	link_put_to(link, link->peer->id, batch);
@@ -290,6 +292,7 @@ link_send_batch(Link *link)
 			token_uses_attach(link->peer, &link->batch);
 			reports_attach(link->peer, &link->batch);
 		}
+		tenures_attach(link, &link->batch);
 		link_put(link, &link->batch);
 	}
 	else

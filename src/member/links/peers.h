@@ -58,6 +58,8 @@ typedef struct Peer
 	/* does it answer?  (reach.c) */
 	Contact		failure;		/* of the express link, until it works again */
 	ClockTime	failed_attempt; /* when the last attempt that failed began */
+	ClockTime	link_ended_at;	/* when the express link last broke */
+	bool		has_gone;		/* it could not be opened again right after */
 	bool		probe_due;		/* the next batch asks for an answer */
 	ClockTime	unanswered_since;	/* 0: no answer is awaited */
 	uint32		answered_batch; /* the last one of ours that it has named */
@@ -120,6 +122,7 @@ typedef struct Peer
 	bool		key_due;		/* a request or an answer should be sent now */
 
 	DiskRoom	disk;			/* as the peer last said */
+	uint32		longest_flush_ms;	/* likewise; see Worker */
 
 	/* how far its time of day is ahead of ours, in us (time_of_day.c) */
 	int64		time_ahead;

@@ -31,6 +31,13 @@
 /* A member that lacks at most so many entries is up to date */
 #define MAX_LAG					1000
 
+/*
+ * A successor's longest recent flush must be so many times shorter than that of
+ * a leader whose disk hangs.  So leadership stays where it is if all disks are
+ * slow, or hang in turn.
+ */
+#define FASTER_DISK_FACTOR		4
+
 typedef struct Handover
 {
 	HandoverReason reason;
@@ -41,8 +48,8 @@ static const char *const details[] = {
 	[HANDOVER_DISK_LOW] = "The disk of this member is almost full.",
 	[HANDOVER_CERTIFICATE] = "The certificate of this member is not valid.",
 	[HANDOVER_DAMAGE] = "The data of this member is damaged.",
-	[HANDOVER_DISK_FULL] = "The disk of this member is almost full.",
 	[HANDOVER_DISK_HANGS] = "The disk of this member hangs.",
+	[HANDOVER_DISK_FULL] = "The disk of this member is almost full.",
 	[HANDOVER_LOCKED_OUT] = "The relations of this member are locked.",
 	[HANDOVER_SETTING] = "A setting of this member is unsafe.",
 	[HANDOVER_REMOVAL] = "This member is to be removed.",
@@ -100,6 +107,9 @@ is_improvement(const Peer *peer, const struct raft_peer_status *progress,
 	if (reason == HANDOVER_DAMAGE && peer_damage_level(peer) == own_damage)
 		return false;
 	if (reason == HANDOVER_DISK_LOW && peer->disk != DISK_FINE)
+		return false;
+	if (reason == HANDOVER_DISK_HANGS &&
+		peer->longest_flush_ms > worker->longest_flush_ms / FASTER_DISK_FACTOR)
 		return false;
 	return progress->state == RAFT_REPLICATE &&
 		progress->match + MAX_LAG >= last_index;

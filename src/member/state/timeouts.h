@@ -49,12 +49,11 @@
 /* ---------- a leader that cannot work ---------- */
 
 /*
- * It hands over, and steps down if nobody has taken over, before the others can
- * miss it at the election timeout.  Other processes report a worker as hanging
- * only when the others have certainly elected another leader.
+ * It hands over before the others can miss it at the election timeout.  Other
+ * processes report a worker as hanging only when the others have certainly
+ * elected another leader.
  */
 #define HAND_OVER_AFTER_MS		(setting_election_timeout / 2)
-#define STEP_DOWN_AFTER_MS		(setting_election_timeout * 3 / 4)
 #define ELECTION_OVER_MS		(setting_election_timeout * 2)
 
 /* A leader tries so often to hand over for a fault that the others may share */
@@ -105,6 +104,15 @@
  */
 #define REVOKE_FOR_MS			25
 #define REVOKE_EVERY_MS			90
+
+/*
+ * The courier takes renewals over from a raft worker that is so late, which the
+ * watchdog looks for at this interval.  It waits so long for each step of another
+ * member, since that one may have to elect a leader first.
+ */
+#define COURIER_AFTER_MS		(setting_heartbeat_interval + HAND_OVER_AFTER_MS)
+#define COURIER_LOOK_MS			Max(setting_election_timeout / 4, POLL_MS)
+#define COURIER_STEP_MS			ELECTION_OVER_MS
 
 /* ---------- links ---------- */
 

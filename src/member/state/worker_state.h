@@ -145,6 +145,7 @@ typedef struct Worker
 
 	MemberRole	role;			/* in Raft; MEMBER_STOPPED without a core */
 	uint64		last_leader;	/* the last one that it has known */
+	bool		may_campaign;	/* as of the last tick (lineage/supersede.c) */
 	bool		leaving;		/* the process is to end */
 	ClockTime	locked_since;	/* since when another session has locked the
 								 * relations; 0: they are free */
@@ -174,6 +175,7 @@ typedef struct Worker
 	raft_seq	seq_durable;
 	XLogRecPtr	lsn_written;
 	uint64		flush_usec;		/* how long the last flush took */
+	uint32		longest_flush_ms;	/* of the last minute or two */
 
 	/* apply */
 	uint64		apply_to;		/* committed entries up to here may be
@@ -264,6 +266,7 @@ typedef struct Worker
 
 	/* reports/ */
 	struct AgeKeeper *ages;		/* NULL while no time limits the history */
+	struct Tenures *tenures;
 
 	/* lineage/ */
 	struct Search *search;

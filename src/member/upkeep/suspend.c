@@ -333,6 +333,7 @@ suspend_receive(uint64 from, const Quorum__PeerBatch *batch)
 	if (peer == NULL)
 		return;
 	peer->disk = Min(batch->disk, DISK_FULL);
+	peer->longest_flush_ms = batch->longest_flush_ms;
 
 	/* a suspended core hears nothing, but only a leader knows its own lag */
 	if (batch->n_reports > 0 && batch->reports[0]->has_lag)

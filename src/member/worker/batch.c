@@ -22,6 +22,7 @@
 #include "member/trust/instances.h"
 #include "member/reports/reports.h"
 #include "member/reports/staleness.h"
+#include "member/reports/tenures.h"
 #include "member/reports/time_of_day.h"
 #include "member/tokens/token_key.h"
 #include "member/tokens/token_uses.h"
@@ -301,6 +302,7 @@ batch_take(const char *bytes, uint32 len)
 	if (!founding_take(head.from, batch))
 		return;
 	throttle_sender(batch, len);
+	tenures_receive(batch);		/* before a vote makes this member the leader */
 	for (i = 0; i < batch->n_messages; i++)
 	{
 		struct raft_msg msg;

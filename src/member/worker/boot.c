@@ -92,6 +92,7 @@ configure(struct raft_config *cfg)
 	cfg->snapshot_tick = Max(30000 / tick_ms, 10 * (int) cfg->election_tick);
 	cfg->forward_proposals = false;
 	cfg->snapshot_at_applied = true;
+	cfg->apply_unstable = true; /* the log comes first in the same WAL */
 	cfg->max_inflight_bytes = entries_window();
 	cfg->max_unapplied_bytes = MAX_UNAPPLIED_BYTES;
 

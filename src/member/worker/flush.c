@@ -5,7 +5,9 @@
  *
  * The worker flushes by itself if it expects that to take no longer than a step
  * of its other work, which saves two switches between processes.  Otherwise
- * the flusher does it (upkeep/flusher.c), and the worker goes on.
+ * the flusher does it (upkeep/flusher.c), and the worker goes on.  It also
+ * applies what the others have committed meanwhile, so a slow disk delays no
+ * client while a majority has faster ones.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -54,6 +56,10 @@ typedef struct Flush
 	ClockTime	slow_at;		/* the last one of a full row */
 	ClockTime	slow_logged_at;
 
+	/* the longest flush of the present period and of the one before, in ms */
+	uint32		longest[2];
+	ClockTime	period_began;
+
 	int64		pages_written;	/* when the flusher was last woken for them */
 } Flush;
 
@@ -70,8 +76,8 @@ flush_hangs(void)
 }
 
 /*
- * Does it hang, while the others commit entries?  If their disks are as slow,
- * or if there are no others, a change of leader would not help.
+ * Does it hang, while the others commit entries?  If there are no such others,
+ * a change of leader would not help.
  */
 bool
 flush_hangs_alone(void)
@@ -100,11 +106,32 @@ persisted(raft_seq seq)
 }
 
 /*
+ * Note a flush that has taken so long, or has not ended after that time.  The
+ * others learn of the longest recent one (membership/handover.c).
+ */
+static void
+note_longest(Flush *flush, uint64 usec)
+{
+	ClockTime	now = clock_now();
+	uint32		ms = (uint32) Min(usec / 1000, PG_UINT32_MAX);
+
+	if (clock_exceeds(flush->period_began, now, YIELD_EVERY_MS))
+	{
+		flush->longest[1] = flush->longest[0];
+		flush->longest[0] = 0;
+		flush->period_began = now;
+	}
+	flush->longest[0] = Max(flush->longest[0], ms);
+	worker->longest_flush_ms = Max(flush->longest[0], flush->longest[1]);
+}
+
+/*
  * Note how long a flush took, and report a disk that stays slow.
  */
 static void
 note_duration(Flush *flush, uint64 usec)
 {
+	note_longest(flush, usec);
 	worker->flush_usec = usec;
 	flush->average_usec =
 		(flush->average_usec * (AVERAGE_OVER - 1) + usec) / AVERAGE_OVER;
@@ -135,37 +162,26 @@ flusher_is_done(Flush *flush, uint64 usec)
 }
 
 /*
- * The flusher does not finish.  If this member leads, another one must lead in
- * its place.
- *
- * Heartbeats go on while the flusher waits for the disk, so the followers would
- * not notice.  They commit new entries without this member, but it can apply
- * nothing: its clients wait, and it answers no renewal of a lease.
- *
- * After half an election timeout leadership is handed over (turn.c); after
- * another quarter the leader steps down if nobody has taken over.
+ * The flusher has not finished yet.  If its disk takes nothing at all, the WAL
+ * buffers fill up and this worker stops too.  So a leader hands over before
+ * that (turn.c).
  */
 static void
 watch_flusher(Flush *flush)
 {
 	ClockTime	now = clock_now();
 
-	if (!clock_exceeds(flush->since, now, HAND_OVER_AFTER_MS))
+	note_longest(flush, now - flush->since);
+	if (flush->hangs || !clock_exceeds(flush->since, now, HAND_OVER_AFTER_MS))
 		return;
-	if (!flush->hangs)
-	{
-		flush->hangs = true;
-		flush->hang_is_logged = worker_may_log(&flush->hang_logged_at);
-		if (flush->hang_is_logged)
-			ereport(LOG,
-					(errmsg("flush of the WAL takes too long"),
-					 errdetail("It has not ended after half an election timeout (%d ms).",
-							   HAND_OVER_AFTER_MS),
-					 errhint("Check the disk that holds the WAL.")));
-	}
-	if (worker->role == MEMBER_LEADER && flush_hangs_alone() &&
-		clock_exceeds(flush->since, now, STEP_DOWN_AFTER_MS))
-		ready_require(raft_persist_failed(worker->raft, flush->seq));
+	flush->hangs = true;
+	flush->hang_is_logged = worker_may_log(&flush->hang_logged_at);
+	if (flush->hang_is_logged)
+		ereport(LOG,
+				(errmsg("flush of the WAL takes too long"),
+				 errdetail("It has not ended after half an election timeout (%d ms).",
+						   HAND_OVER_AFTER_MS),
+				 errhint("Check the disk that holds the WAL.")));
 }
 
 static uint64
@@ -244,7 +260,10 @@ flush_run(void)
 		flusher_is_done(flush, usec);
 	}
 	if (worker->seq_written == worker->seq_durable)
+	{
+		note_longest(flush, 0);
 		return;
+	}
 	if (worker->lsn_written > world_flushed())
 	{
 		if (member_shared->flusher_procno >= 0 &&

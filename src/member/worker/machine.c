@@ -50,6 +50,7 @@
 #include "member/membership/reconfigure.h"
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
+#include "member/reports/tenures.h"
 #include "member/requests/requests.h"
 #include "member/requests/roll_call.h"
 #include "member/shmem/shared.h"
@@ -141,6 +142,7 @@ begin(MemoryContext context, MemoryContext turn)
 	/* links/ */
 	peers_create(&link_callbacks);
 	worker->search = palloc0(sizeof(Search));
+	worker->tenures = tenures_create();
 
 	MemoryContextSwitchTo(old);
 	worker_again();
@@ -400,6 +402,7 @@ run_phase(ClockTime began)
 	}
 	if (founding_change_ids())
 		return;
+	turn_notice_crash();
 	turn_tick(clock_now());
 	if (leave(requests_take()))
 		return;

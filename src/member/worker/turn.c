@@ -57,10 +57,10 @@ why_unfit(void)
 {
 	if (worker->leaving)
 		return HANDOVER_SHUTDOWN;
-	if (flush_hangs_alone())
-		return HANDOVER_DISK_HANGS;
 	if (worker->disk == DISK_FULL)
 		return HANDOVER_DISK_FULL;
+	if (flush_hangs_alone())
+		return HANDOVER_DISK_HANGS;
 	if (damage_is_noted())
 		return HANDOVER_DAMAGE;
 
@@ -104,7 +104,8 @@ turn_tick(ClockTime now)
 		founding_tick();
 	else
 	{
-		if (supersede_tick())
+		worker->may_campaign = supersede_tick();
+		if (worker->may_campaign)
 			(void) ready_check_core(raft_tick(worker->raft));
 		reach_tick();
 	}
@@ -116,6 +117,35 @@ turn_tick(ClockTime now)
 	autocompact_tick();
 	corrupt_tick();
 	logins_tick();
+}
+
+/*
+ * turn_notice_crash() -- campaign without waiting for the election timeout, if
+ * the leader's server has ended the link and takes no new one.
+ *
+ * This is only a pre-vote, which members that still have the leader ignore.  So
+ * it succeeds only if a majority of the voters has lost it.
+ */
+void
+turn_notice_crash(void)
+{
+	struct raft_status status;
+
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		Peer	   *peer = &worker->peers[i];
+
+		if (!peer->has_gone)
+			continue;
+		peer->has_gone = false;
+		if (worker->phase != PHASE_RUNNING || !worker->may_campaign)
+			continue;
+		raft_status(worker->raft, &status);
+		if (status.leader != peer->id)
+			continue;
+		(void) ready_check_core(raft_forget_leader(worker->raft));
+		(void) ready_check_core(raft_campaign(worker->raft));
+	}
 }
 
 /*

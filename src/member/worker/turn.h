@@ -20,6 +20,7 @@
 
 /* Do the periodic work, if a heartbeat interval has passed */
 extern void turn_tick(ClockTime now);
+extern void turn_notice_crash(void);
 
 /* The rest of the turn: run the consensus core, and send what is due */
 extern void turn_take_part(ClockTime began);
