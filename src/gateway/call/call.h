@@ -117,6 +117,9 @@ typedef struct Method
 	/* The method reports changes of the store as they happen */
 	bool		follows_store;
 
+	/* The method only renews leases */
+	bool		renews_leases;
+
 	/*
 	 * Refusals have the code UNKNOWN.  In etcd such a method is a client within
 	 * the server, and passes on only the texts of its errors.

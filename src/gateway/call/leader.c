@@ -12,6 +12,9 @@
  * happens during each election.  Its clients then end a watch for good.  Here a
  * new call waits for the leader until the same time has passed (run.c).
  *
+ * Renewals of leases reach a leader also while the raft worker hangs, through
+ * the courier (src/member/courier/).  Their streams stay while that works.
+ *
  * A member that is quarantined or was removed will not find a leader again.  It
  * ends all calls that wait for changes, also without "hasleader".  An etcd that
  * was removed does so by exiting.
@@ -29,6 +32,7 @@
 #include "gateway/call/errors.h"
 #include "gateway/call/leader.h"
 #include "gateway/transport/timer.h"
+#include "member/courier/courier.h"
 #include "member/member.h"
 #include "settings/settings.h"
 
@@ -53,16 +57,25 @@ leader_is_lost(void)
 							   setting_election_timeout);
 }
 
+static bool
+has_courier(const Call *call)
+{
+	return call->method->renews_leases &&
+		courier_has_leader((int64) TIMEOUTS_WITHOUT_LEADER *
+						   setting_election_timeout);
+}
+
 bool
 leader_is_awaited(const Call *call)
 {
-	return call->has_leader && !leader_is_known() && !leader_is_lost();
+	return call->has_leader && !leader_is_known() && !leader_is_lost() &&
+		!has_courier(call);
 }
 
 bool
 leader_check(Call *call)
 {
-	if (!call->has_leader || leader_is_known())
+	if (!call->has_leader || leader_is_known() || has_courier(call))
 		return true;
 	errors_finish_with(call, &error_no_leader);
 	return false;
@@ -123,7 +136,7 @@ look(Timer *timer)
 			Call	   *call = need->call;
 			const CallError *error;
 
-			if (lost && needs_leader(call))
+			if (lost && needs_leader(call) && !has_courier(call))
 				error = &error_no_leader;
 			else if (quarantine != NULL && needs_changes(call))
 				error = quarantine;
@@ -142,7 +155,7 @@ leader_need_begin(LeaderNeed *need, Call *call)
 {
 	if (!needs_leader(call) && !needs_changes(call))
 		return;
-	if (needs_leader(call) && leader_is_lost())
+	if (needs_leader(call) && leader_is_lost() && !has_courier(call))
 	{
 		errors_finish_with(call, &error_no_leader);
 		return;

@@ -306,6 +306,7 @@ const Method lease_methods[] = {
 		.response = &etcdserverpb__lease_keep_alive_response__descriptor,
 		.client_streams = true,
 		.server_streams = true,
+		.renews_leases = true,
 		.message = keepalive_message,
 		.half_closed = keepalive_half_closed,
 		.ended = keepalive_ended,

@@ -41,6 +41,31 @@ typedef struct Batch
 } Batch;
 
 /*
+ * session_lease_renewed() -- note the answer to a renewal that was sent at that
+ * time in ms.  ttl is 0 if the lease is gone.
+ */
+void
+session_lease_renewed(SessionLease *lease, int64 id, int64 sent, int64 ttl)
+{
+	int			loser = -1;
+
+	SpinLockAcquire(&lease->mutex);
+	/* the entry may belong to another session by now */
+	if (lease->state == SESSION_LEASE_HELD && lease->id == id)
+	{
+		if (ttl > 0)
+			session_lease_confirm(lease, sent, ttl);
+		else
+		{
+			lease->state = SESSION_LEASE_LOST;
+			loser = lease->procno;
+		}
+	}
+	SpinLockRelease(&lease->mutex);
+	wake_procno(loser);
+}
+
+/*
  * Callback for a question that renews leases.  Without an answer it is
  * repeated after RETRY_MS.
  */
@@ -56,26 +81,8 @@ renewed(bool answered, const char *answer, uint32 len, void *arg)
 							 "could not renew the leases of %d sessions",
 							 batch->n)));
 	for (i = 0; answered && i < batch->n; i++)
-	{
-		SessionLease *lease = batch->leases[i];
-		int64		ttl = lease_get_word(answer, i);
-		int			loser = -1;
-
-		SpinLockAcquire(&lease->mutex);
-		/* the entry may belong to another session by now */
-		if (lease->state == SESSION_LEASE_HELD && lease->id == batch->ids[i])
-		{
-			if (ttl > 0)
-				session_lease_confirm(lease, batch->sent, ttl);
-			else
-			{
-				lease->state = SESSION_LEASE_LOST;
-				loser = lease->procno;
-			}
-		}
-		SpinLockRelease(&lease->mutex);
-		wake_procno(loser);
-	}
+		session_lease_renewed(batch->leases[i], batch->ids[i], batch->sent,
+							  lease_get_word(answer, i));
 	pfree(batch);
 }
 

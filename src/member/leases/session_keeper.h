@@ -67,6 +67,8 @@ extern Size session_leases_shmem_size(void);
 extern void session_leases_shmem_init(void);
 
 extern void sessions_run(void); /* the raft worker, in a turn */
+extern void session_lease_renewed(SessionLease *lease, int64 id, int64 sent,
+								  int64 ttl);
 
 static inline bool
 session_lease_move(SessionLease *lease, SessionLeaseState from,

@@ -56,6 +56,9 @@ typedef struct PeerConnection
 
 #define PEER_STREAM_CALL "CALL quorum.raft_stream()"
 
+/* The procedure knows a courier by this text (courier/detour.h) */
+#define PEER_COURIER_CALL PEER_STREAM_CALL " -- courier"
+
 /* In the catalog of the first release, peer_hash() takes only the revision */
 #define FIRST_PEER_HASH_QUERY \
 	"SELECT WHERE pg_catalog.to_regprocedure('quorum.peer_hash(bigint)') IS NOT NULL"

@@ -61,6 +61,7 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->disks_asked, false);
 	gauge_init(&member_shared->most_disks_low, 0);
 	gauge_init(&member_shared->worker_seen, 0);
+	gauge_init(&member_shared->courier_answered, 0);
 	gauge_init(&member_shared->stalled_workers, 0);
 	gauge_init(&member_shared->checker_runs, 0);
 	gauge_init(&member_shared->history_holds, 0);

@@ -125,6 +125,9 @@ typedef struct MemberShared
 	/* when the raft worker last went through its loop, a ClockTime */
 	Gauge		worker_seen;
 
+	/* when a leader last answered the courier (courier/), a ClockTime */
+	Gauge		courier_answered;
+
 	/* as the watchdog has counted them */
 	Gauge		stalled_workers;
 

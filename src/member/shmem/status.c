@@ -52,16 +52,9 @@ long
 member_worker_hangs(void)
 {
 	/* it is only read here, so the lock is not needed */
-	switch (member_shared->status.role)
-	{
-		case MEMBER_FOLLOWER:
-		case MEMBER_CANDIDATE:
-		case MEMBER_LEADER:
-		case MEMBER_LEARNER:
-			return member_turn_overdue();
-		default:
-			return 0;
-	}
+	if (!member_role_takes_part(member_shared->status.role))
+		return 0;
+	return member_turn_overdue();
 }
 
 void

@@ -23,6 +23,7 @@
 #define MEMBER_MAX_PEERS		32
 #define MEMBER_REASON_LEN		512
 #define MEMBER_ADDRESS_LEN		288 /* enough for one host and its port */
+#define MEMBER_CONNINFO_LEN		1024	/* for several hosts */
 #define MEMBER_OUTLIVED			3
 
 /*
@@ -60,6 +61,14 @@ typedef enum MemberRole
 	MEMBER_JOINING				/* asks to join the cluster, or receives its
 								 * first state */
 } MemberRole;
+
+/* Does the raft worker of a member with this role run Raft with the others? */
+static inline bool
+member_role_takes_part(MemberRole role)
+{
+	return role == MEMBER_FOLLOWER || role == MEMBER_CANDIDATE ||
+		role == MEMBER_LEADER || role == MEMBER_LEARNER;
+}
 
 /* What the reason in the status is about, if no MemberCause tells */
 typedef enum MemberTrouble
@@ -191,6 +200,8 @@ typedef struct LeaderChange
 typedef struct MemberPeer
 {
 	uint64		id;
+	char		name[MEMBER_NAME_LEN];
+	char		address[MEMBER_CONNINFO_LEN];	/* empty if it is too long */
 	bool		connected;
 	Contact		contact;
 	uint64		match_index;	/* 0 if this member is not the leader */

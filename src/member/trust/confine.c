@@ -98,7 +98,7 @@ is_members_call(const char *text)
 {
 	static const char *const calls[] = {
 		PEER_FUNCTIONS_QUERY, LINK_CHECK_QUERY, PEER_STREAM_CALL,
-		FIRST_PEER_HASH_QUERY
+		PEER_COURIER_CALL, FIRST_PEER_HASH_QUERY
 	};
 
 	for (size_t i = 0; i < lengthof(calls); i++)

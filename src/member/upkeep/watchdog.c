@@ -35,6 +35,7 @@
 
 #include "authority/authority.h"
 #include "util/clock.h"
+#include "member/courier/courier.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
@@ -183,8 +184,10 @@ watchdog_main(Datum arg)
 
 	while (!ShutdownRequestPending || must_stay())
 	{
+		long		until_launch = courier_launch();
 		long		timeout = look(false);
 
+		timeout = Min(timeout, until_launch);
 		/* here, because this worker runs in every state of the member */
 		authority_renew();
 		server_log_rotate();

@@ -51,6 +51,9 @@ publish_peers(bool leading)
 	for (i = 0; i < npeers; i++)
 	{
 		peers[i].id = worker->peers[i].id;
+		strlcpy(peers[i].name, worker->peers[i].name, MEMBER_NAME_LEN);
+		if (strlen(worker->peers[i].conninfo) < MEMBER_CONNINFO_LEN)
+			strcpy(peers[i].address, worker->peers[i].conninfo);
 		peers[i].last_heard = worker->peers[i].last_heard;
 		peers[i].contact = search_contact(&worker->peers[i]);
 		peers[i].older = worker->peers[i].version != 0 &&

@@ -23,6 +23,7 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
+#include "tcop/tcopprot.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -32,6 +33,8 @@
 
 #include "address/conninfo.h"
 #include "health/health.h"
+#include "member/courier/detour.h"
+#include "member/network/connection.h"
 #include "member/state/timeouts.h"
 #include "member/state/initial.h"
 #include "member/trust/peer_role.h"
@@ -659,6 +662,10 @@ quorum_raft_stream(PG_FUNCTION_ARGS)
 	sql_require_member();
 	PreventCommandDuringRecovery("quorum.raft_stream()");
 	procedure_require_nonatomic(fcinfo);
-	member_serve_peer();
+	if (debug_query_string != NULL &&
+		strcmp(debug_query_string, PEER_COURIER_CALL) == 0)
+		detour_serve();
+	else
+		member_serve_peer();
 	PG_RETURN_BOOL(true);
 }
