@@ -337,6 +337,9 @@ sub spoilt
 		my $busy = RawClient->http2($endpoint);
 		my $last = 2 * $#messages + 1;
 
+		# A hundred answers exceed the connection's first window, and they end in any order.
+		$busy->frame(WINDOW_UPDATE, 0, 0, pack('N', 1 << 30));
+
 		# A small read right behind them: on one connection, the order of the answers can be seen.
 		my $stream = -1;
 		$busy->send(join('', map {
@@ -349,6 +352,8 @@ sub spoilt
 		is($busy->status($last + 2), 0, "$what: and so is a small read");
 		is($busy->{status}{$last}, undef, "$what: before the answer is complete");
 		is($busy->status($last), 0, "$what: which comes");
+		is(scalar(grep { ($busy->status(2 * $_ + 1) // '') ne '0' } 0 .. $#messages), 0, "$what: no answer is missing");
+		note("$what: the answers have " . length(join('', values %{ $busy->{data} })) . ' bytes');
 	}
 
 	# Of a megabyte each, and the answer in JSON is larger than the client reads at a time.
