@@ -24,6 +24,7 @@ use strict;
 use warnings;
 use Fcntl qw(F_SETFD :flock);
 use IO::Select;
+use List::Util 'any';
 use POSIX 'WNOHANG';
 use Time::HiRes ();
 use PgQuorum::Common;
@@ -37,7 +38,7 @@ use constant POLL_SECONDS => 0.5;
 # The time between two inspections of the processes
 use constant INSPECTION_SECONDS => 2;
 
-# The time in which processes must end.  systemd waits for 90 seconds.
+# The time in which processes must end, unless they wait for the disk.  systemd waits for 90 seconds.
 use constant STOP_SECONDS => 60;
 
 # So many failures in a row show a cause that will not pass.
@@ -295,6 +296,12 @@ sub log_output
 	return;
 }
 
+# Did a process wait for the disk at the last inspection?
+sub waits_for_disk
+{
+	return any { $_ eq 'D' } values %{ $last_inspection{states} // {} };
+}
+
 # Signal the program to stop, and kill it after STOP_SECONDS.  This is called again and again,
 # because a process that is starting can miss a signal.
 sub signal_to_stop
@@ -306,6 +313,9 @@ sub signal_to_stop
 		$run->{stop_signal} = $is_volume_full ? 'QUIT' : 'INT';
 		$run->{stop_deadline} = now() + STOP_SECONDS;
 	}
+
+	# SIGKILL would not end that wait, and the recovery would flush every file.
+	$run->{stop_deadline} = now() + STOP_SECONDS if waits_for_disk();
 	if ($run->{stop_signal} ne 'KILL' && now() > $run->{stop_deadline})
 	{
 		PgQuorum::Launcher::Log::line(
