@@ -58,11 +58,22 @@ leader_is_lost(void)
 }
 
 static bool
+courier_works(void)
+{
+	return courier_has_leader((int64) TIMEOUTS_WITHOUT_LEADER *
+							  setting_election_timeout);
+}
+
+static bool
 has_courier(const Call *call)
 {
-	return call->method->renews_leases &&
-		courier_has_leader((int64) TIMEOUTS_WITHOUT_LEADER *
-						   setting_election_timeout);
+	return call->method->renews_leases && courier_works();
+}
+
+bool
+leader_is_out_of_reach(void)
+{
+	return member_lacks_leader(setting_election_timeout) && !courier_works();
 }
 
 bool

@@ -13,6 +13,9 @@
  * leases that wait must not expire meanwhile, so further questions follow after
  * a pause.  The renewals of each stream are still answered in order.
  *
+ * A member that has lost the leader ends the streams whose renewals wait, so
+ * that their clients can try another member before the leases expire.
+ *
  * As in etcd, a renewal needs write permission for all keys of the lease, and a
  * refused one ends the stream.
  *
@@ -30,6 +33,7 @@
 
 #include "gateway/call/caller.h"
 #include "gateway/call/header.h"
+#include "gateway/call/leader.h"
 #include "gateway/call/request.h"
 #include "gateway/services/lease.h"
 #include "gateway/transport/timer.h"
@@ -53,6 +57,7 @@ typedef struct KeepAlive
 	dlist_head	renewals;		/* the unanswered ones */
 	dlist_head	unasked;		/* those that wait for a question */
 	dlist_node	node;			/* in "waiting", if there are such */
+	dlist_node	stream_node;	/* in "streams" */
 	int			n;
 	bool		half_closed;
 } KeepAlive;
@@ -75,6 +80,8 @@ typedef struct Asked
 
 static MemoryContext renewals_context = NULL;
 static dlist_head waiting = DLIST_STATIC_INIT(waiting);	/* of streams */
+static dlist_head streams = DLIST_STATIC_INIT(streams);
+static Timer look_timer;
 static int	nquestions;
 static Timer question_pause;
 
@@ -194,6 +201,31 @@ answered(MemberCallOutcome outcome, Quorum__Result *result,
 	ask();
 }
 
+/*
+ * Timer, while questions are under way.  A client that has closed its side of
+ * the stream has made a single call, which waits like any other.
+ */
+static void
+look_for_leader(Timer *timer)
+{
+	dlist_mutable_iter iter;
+
+	if (leader_is_out_of_reach())
+	{
+		dlist_foreach_modify(iter, &streams)
+		{
+			KeepAlive  *stream = dlist_container(KeepAlive, stream_node,
+												 iter.cur);
+
+			if (stream->n > 0 && !stream->half_closed)
+				errors_finish_with(stream->call, &error_timeout);
+		}
+	}
+	if (nquestions > 0)
+		timer_set(timer, clock_plus_ms(gateway_now, setting_heartbeat_interval),
+				  look_for_leader);
+}
+
 static void
 ask_after_pause(Timer *timer)
 {
@@ -230,6 +262,10 @@ ask(void)
 	nquestions++;
 	timer_set(&question_pause, clock_plus_ms(gateway_now, pause_ms),
 			  ask_after_pause);
+	if (!timer_is_set(&look_timer))
+		timer_set(&look_timer,
+				  clock_plus_ms(gateway_now, setting_heartbeat_interval),
+				  look_for_leader);
 	(void) member_call_ask_leader(gateway_requests, NULL,
 								  QUESTION_LEASE_KEEPALIVE, question,
 								  asked->n * sizeof(int64), -1, answered,
@@ -254,6 +290,7 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 		stream->call = call;
 		dlist_init(&stream->renewals);
 		dlist_init(&stream->unasked);
+		dlist_push_tail(&streams, &stream->stream_node);
 	}
 	error = caller_of_call(call, &caller);
 	if (error == STORE_OK)
@@ -304,6 +341,7 @@ keepalive_ended(Call *call)
 
 	if (stream == NULL)
 		return;
+	dlist_delete(&stream->stream_node);
 	if (!dlist_is_empty(&stream->unasked))
 		dlist_delete(&stream->node);
 	while (!dlist_is_empty(&stream->unasked))
