@@ -69,7 +69,10 @@ cmp_ok(time() - $granted_at, '>=', TTL, 'but not before its TTL');
 change_leader();
 cmp_ok(remaining($renewed) + (time() - $renewed_at),
 	'>=', 3600, 'one that is renewed has its whole TTL from then on');
-cmp_ok(remaining($idle), '<', remaining($renewed) - 1, 'the time of earlier leaders counts for others');
+cmp_ok(
+	remaining($idle), '<',
+	remaining($renewed) - 1,
+	'the time of earlier leaders counts for others');
 
 # Each entry of the log is a write to the disks
 sub checkpoints

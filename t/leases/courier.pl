@@ -76,7 +76,9 @@ sub hang_one
 	my ($other) = grep { $_ != $member } $cluster->members;
 	my $holder = $cluster->session($member);
 	$cluster->send_to($holder,
-		"SELECT 'lease=' || quorum.session_lease('" . TTL . "s'), 'token=' || quorum.lock('$name');");
+			"SELECT 'lease=' || quorum.session_lease('"
+		  . TTL
+		  . "s'), 'token=' || quorum.lock('$name');");
 	$cluster->hear($holder, qr/token=\d/) or die "no lock\n";
 	my ($held) = $holder->{out} =~ /lease=(-?\d+)/;
 
@@ -118,7 +120,8 @@ for my $round (1, 2)
 	$cluster->send_to($waiter, "SELECT 'ttl=' || quorum.lease_keepalive($lease);");
 	my $stream = $console->open($cluster->endpoint(2), 'Lease/LeaseKeepAlive');
 	$stream->send({ ID => $lease });
-	is($stream->end(120)->{code}, 14, "all hang ($round): a stream ends before the request's timeout");
+	is($stream->end(120)->{code},
+		14, "all hang ($round): a stream ends before the request's timeout");
 	is(scalar @{ $stream->{responses} }, 0, '... without an answer');
 	ok($cluster->wait_until('one connection to each peer', sub { detours() == 6 }),
 		'each courier has one connection to each other member');

@@ -75,6 +75,7 @@ typedef struct Peer
 	 */
 	uint64		newcomer;
 	uint32		newcomer_since; /* batches sent before it was first heard */
+	XLogRecPtr	pin_lsn;		/* of its pin, until that is durable; else 0 */
 	uint64		copy;			/* a start that runs beside it; 0: none */
 	ClockTime	last_heard;		/* from the known start; 0: never */
 

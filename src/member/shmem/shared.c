@@ -16,6 +16,7 @@
 #include "utils/timestamp.h"
 
 #include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
 #include "member/world/world.h"
 
 MemberShared *member_shared;
@@ -73,4 +74,12 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->next_number, (uint64) GetCurrentTimestamp());
 	revision_init(&member_shared->revision);
 	member_shared->status.role = MEMBER_STOPPED;
+}
+
+void
+flusher_ask(uint64 lsn)
+{
+	if (lsn > gauge_get(&member_shared->flush_wanted))
+		gauge_set(&member_shared->flush_wanted, lsn);
+	wake_procno(member_shared->flusher_procno);
 }

@@ -175,6 +175,9 @@ typedef struct MemberShared
 
 extern MemberShared *member_shared;
 
+/* For the raft worker: have the flusher flush the WAL at least up to here */
+extern void flusher_ask(uint64 lsn);
+
 extern Size shared_shmem_size(void);
 extern void shared_shmem_init(void);
 

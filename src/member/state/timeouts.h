@@ -151,6 +151,9 @@
 /* The status calls the disk slow if many flushes in a row take so long */
 #define SLOW_DISK_MS			200
 
+/* The worker avoids work that waits for flushes if they take longer */
+#define FLUSH_WAIT_MAX_MS		(setting_election_timeout / 8)
+
 /* The file pg_quorum.identity changes so often while the member writes */
 #define FENCE_EVERY_MS			100
 

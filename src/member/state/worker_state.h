@@ -292,6 +292,11 @@ worker_again(void)
 	worker_wake_at(&worker->again, CLOCK_START);
 }
 
+/*
+ * Are flushes so slow that the others would miss a worker that waits for a few?
+ */
+extern bool worker_disk_is_slow(void);
+
 /* May a message that repeats be logged again? */
 extern bool worker_may_log(ClockTime *last);
 

@@ -127,10 +127,11 @@ instances_objection(const PeerHead *head)
 }
 
 /*
- * Record the sender of a batch durably, before the worker acts on it.
+ * Record the sender of a batch.  On a slow disk the flusher makes that durable,
+ * so that the restart of one member does not stop the others.
  */
 static void
-pin_sender(PeerPin *pin, const PeerHead *head)
+pin_sender(Peer *peer, PeerPin *pin, const PeerHead *head)
 {
 	if (pin == NULL)
 		pin = new_pin();
@@ -138,8 +139,24 @@ pin_sender(PeerPin *pin, const PeerHead *head)
 	pin->instance = head->from_instance;
 	pin->incarnation = head->incarnation;
 	pin->nonce = head->nonce;
-	world_flush(logring_write_meta(worker->log_rel, &worker->meta,
-								   sizeof(MemberMeta)));
+	peer->pin_lsn = logring_write_meta(worker->log_rel, &worker->meta,
+									   sizeof(MemberMeta));
+	if (worker_disk_is_slow() && member_shared->flusher_procno >= 0)
+		flusher_ask(peer->pin_lsn);
+	else
+		world_flush(peer->pin_lsn);
+}
+
+/* The worker acts on the batches of a start only when its pin is durable */
+static SenderTrust
+trust_pinned(Peer *peer)
+{
+	if (peer == NULL || peer->pin_lsn == InvalidXLogRecPtr)
+		return SENDER_ACCEPTED;
+	if (world_flushed() < peer->pin_lsn)
+		return SENDER_IGNORED;
+	peer->pin_lsn = InvalidXLogRecPtr;
+	return SENDER_ACCEPTED;
 }
 
 /*
@@ -218,7 +235,7 @@ instances_judge(const PeerHead *head)
 			   head->nonce == pin->nonce);
 		if (peer != NULL)
 			find_copy(peer, head);
-		return SENDER_ACCEPTED;
+		return trust_pinned(peer);
 	}
 	if (peer == NULL)
 		return SENDER_UNPROVED;
@@ -228,7 +245,7 @@ instances_judge(const PeerHead *head)
 		return SENDER_UNPROVED;
 	}
 	peer->newcomer = 0;
-	pin_sender(pin, head);
+	pin_sender(peer, pin, head);
 	peer->last_heard = clock_now();
-	return SENDER_ACCEPTED;
+	return trust_pinned(peer);
 }

@@ -270,6 +270,10 @@ shrink_run(void)
 	s->looked_at = now;
 	if (damage_is_noted())
 		return;
+
+	/* each cut waits for several flushes, and the whole member with it */
+	if (worker_disk_is_slow() && !s->begun && !space_is_short())
+		return;
 	if (!s->busy)
 	{
 		s->log = true;

@@ -184,10 +184,15 @@ watch_flusher(Flush *flush)
 				 errhint("Check the disk that holds the WAL.")));
 }
 
-static uint64
-expected_usec(const Flush *flush)
+/* Will the next flush be short?  A disk that has just hung may do so again. */
+static bool
+expects_short_flush(const Flush *flush)
 {
-	return flush->average_usec + world_bytes_to_flush() / BYTES_PER_USEC;
+	uint64		usec = flush->average_usec +
+		world_bytes_to_flush() / BYTES_PER_USEC;
+
+	return usec <= STEP_USEC &&
+		worker->longest_flush_ms < (uint32) HAND_OVER_AFTER_MS;
 }
 
 static void
@@ -210,8 +215,7 @@ delegate(Flush *flush)
 	flush->seq = worker->seq_written;
 	flush->lsn = worker->lsn_written;
 	flush->since = clock_now();
-	gauge_set(&member_shared->flush_wanted, flush->lsn);
-	wake_procno(member_shared->flusher_procno);
+	flusher_ask(flush->lsn);
 }
 
 /*
@@ -266,8 +270,7 @@ flush_run(void)
 	}
 	if (worker->lsn_written > world_flushed())
 	{
-		if (member_shared->flusher_procno >= 0 &&
-			expected_usec(flush) > STEP_USEC)
+		if (member_shared->flusher_procno >= 0 && !expects_short_flush(flush))
 		{
 			delegate(flush);
 			return;
