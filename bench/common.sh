@@ -63,6 +63,7 @@ prepare_benchmark()
 	build_and_install >&2
 	as_pg make -s -C "$PGQ_BUILD_DIR/tree/bench/tools" -j"$JOBS" PG_CONFIG="$PG_CONFIG" ||
 		die "the load generators could not be built"
+	as_pg make -s -C "$PGQ_BUILD_DIR/tree/test" build/diskgate || die "the tool for slow disks could not be built"
 	[ $build != only ] || exit 0
 }
 

@@ -11,7 +11,8 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib", "$FindBin::RealBin/../t/lib";
 use Bench::Common qw(file_content);
-use Bench::OnHosts;
+use Bench::OnHosts::Etcd;
+use Bench::OnHosts::Quorum;
 use Bench::Report;
 use Bench::Usage;
 use Getopt::Long;
@@ -44,7 +45,7 @@ sub start_etcd
 {
 	my ($bed) = @_;
 	my $cluster =
-	  Bench::OnHosts->start_etcd($bed, $option{etcd}, '--auto-tls', '--listen-client-urls',
+	  Bench::OnHosts::Etcd->start($bed, $option{etcd}, '--auto-tls', '--listen-client-urls',
 		'http://' . Bench::OnHosts::ENDPOINT . ',https://0.0.0.0:' . ETCD_TLS_PORT);
 	return ($cluster, map { 'https://' . $_->address . ':' . ETCD_TLS_PORT } $cluster->hosts);
 }
@@ -52,7 +53,7 @@ sub start_etcd
 sub start_quorum
 {
 	my ($bed) = @_;
-	my $cluster = Bench::OnHosts->start_quorum($bed);
+	my $cluster = Bench::OnHosts::Quorum->start($bed);
 	($cluster->hosts)[0]->must([qw(pg_quorum role app --password)], stdin => PASSWORD . "\n");
 	for my $host ($cluster->hosts)
 	{

@@ -1,4 +1,4 @@
-# hosts.pl - writes on separate hosts, beside etcd; called by bench/hosts.
+# hosts.pl - faults on separate hosts, beside etcd; called by bench/hosts.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,186 +9,96 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib", "$FindBin::RealBin/../t/lib";
-use Bench::Common qw(median wait_until);
-use Bench::OnHosts;
+use Bench::OnHosts::CatchUp;
+use Bench::OnHosts::Distance;
+use Bench::OnHosts::Etcd;
+use Bench::OnHosts::Failures;
+use Bench::OnHosts::Quorum;
+use Bench::OnHosts::SlowDisks;
 use Getopt::Long;
 use Hosts;
-use List::Util qw(any max);
-use POSIX 'ceil';
-use Time::HiRes qw(sleep clock_gettime CLOCK_MONOTONIC);
+use List::Util 'max';
 
-# Seconds for which a follower is silent: longer than it takes the others to give
-# up their connections and to try new ones.
-use constant SILENCE => 15;
+my %option = (
+	only => 'follower,leader,crash,far,lossy,leases,flushes,log,snapshot,large',
+	rounds => 15,
+	leases => 10_000,
+	delays => '300,1000',
+	links => '10,20',
+	missing => 48,
+	store => 2000,
+	limit => 180);
+GetOptions(
+	\%option,
+	qw(only=s rounds=i seconds=f leases=i delays=s links=s missing=f store=i limit=f alone),
+	qw(etcd=s disks=s logs=s)) or exit 2;
 
-my %option = (only => 'follower,leader,far,lossy', rounds => 15, seconds => 20);
-GetOptions(\%option, 'only=s', 'rounds=i', 'seconds=f', 'etcd=s', 'disks=s', 'logs=s') or exit 2;
-die "--rounds and --seconds must be positive\n" if $option{rounds} <= 0 || $option{seconds} <= 0;
+my @sizes = qw(rounds seconds leases delays links missing store limit);
+for my $name (grep { defined $option{$_} } @sizes)
+{
+	die "--$name must be positive\n"
+	  if $option{$name} eq '' || grep { !/^\d*\.?\d+\z/ || $_ == 0 } split(/,/, $option{$name});
+}
+my @delays = split(/,/, $option{delays});
+my @links = split(/,/, $option{links});
 
+# The measurements of each part: a function, and what it gets besides the options.
 my %parts = (
-	follower => \&silent_follower,
-	leader => \&silent_leader,
-	far => sub { distance('80 ms of round trip', 0, 0) },
-	lossy => sub { distance('80 ms of round trip, jitter, 1 % of loss', 5, 1) });
-my @parts = map { $parts{$_} // die "unknown part \"$_\"\n" } split(/,/, $option{only});
+	follower => [ [ \&Bench::OnHosts::Failures::silent_follower ] ],
+	leader => [ [ \&Bench::OnHosts::Failures::silent_leader ] ],
+	crash => [ [ \&Bench::OnHosts::Failures::crashed_leader ] ],
+	far => [ [ \&Bench::OnHosts::Distance::far_members ] ],
+	lossy => [ [ \&Bench::OnHosts::Distance::far_members, jitter => 5, loss => 1 ] ],
+	leases => [ [ \&Bench::OnHosts::Distance::far_leases ] ],
+	flushes => [
+		map { [ \&Bench::OnHosts::SlowDisks::slow_flushes, delay => $_, slow_disks => 'flushes' ] }
+		  @delays
+	],
+	log => [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'log', link => $_ ] } @links ],
+	snapshot =>
+	  [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'snapshot', link => $_ ] } @links ],
+	large => [ [ \&Bench::OnHosts::CatchUp::large_store, room => max(8192, 4 * $option{store}) ] ]);
+my @parts = map { $parts{$_} ? $_ : die "unknown part \"$_\"\n" } split(/,/, $option{only});
 
-my $bed = Hosts->new(disks => $option{disks}, logs => $option{logs});
-my $quorum = Bench::OnHosts->start_quorum($bed);
-my @sides = (Bench::OnHosts->start_etcd($bed, $option{etcd}, $quorum->timeouts), $quorum);
-
-sub now { return clock_gettime(CLOCK_MONOTONIC) }
-
-sub between
+# Run a measurement on new clusters.  "slow_disks" is the option of the bed, and "room" is what
+# a store may take, in MB, where etcd's default quota is too small.
+sub measure
 {
-	my ($from, $to, @puts) = @_;
-	return grep { $_->{sent} >= $from && $_->{sent} < $to } @puts;
-}
+	my ($name, $function, %args) = @_;
+	my $bed = Hosts->new(
+		disks => $option{disks},
+		logs => "$option{logs}/$name",
+		slow_disks => $args{slow_disks});
+	my $disk = 4096 + 2 * ($args{room} // 0);
+	$bed->add($_, disk => "${disk}M") for qw(n1 n2 n3), $option{alone} ? () : qw(e1 e2 e3);
 
-sub percentile
-{
-	my ($share, @puts) = @_;
-	my @sorted = sort { $a <=> $b } map { $_->{ms} } @puts;
-	return $sorted[ $share * $#sorted ];
-}
-
-# Print a row; the function gives the figure of a side.
-sub row
-{
-	my ($name, $format, $figure) = @_;
-	printf("  %-42s %12$format %12$format\n", $name, map { scalar $figure->($_) } @sides);
-	return;
-}
-
-sub heading
-{
-	my ($text) = @_;
-	printf("\n%-44s %12s %12s\n", $text, map { $_->name } @sides);
-	return;
-}
-
-# The rows for the puts of each side.
-sub put_rows
-{
-	my ($name, $puts) = @_;
-	row("$name: median, ms", '.1f', sub { percentile(0.5, @{ $puts->{ $_[0] } }) });
-	row("$name: 99th percentile, ms", '.1f', sub { percentile(0.99, @{ $puts->{ $_[0] } }) });
-	row("$name: longest, ms", '.1f', sub { percentile(1, @{ $puts->{ $_[0] } }) });
-	row("$name: failed or unanswered",
-		'd',
-		sub {
-			grep { !$_->{ok} } @{ $puts->{ $_[0] } };
-		});
-	return;
-}
-
-# Both sides at once, so that a slow moment of the machine shows on both.
-sub silent_follower
-{
-	my (%usual, %silent);
-	for (1 .. ceil($option{rounds} / 5))
-	{
-		my @victims;
-		for my $side (@sides)
-		{
-			my (undef, $leader, $follower, $victim) = $side->settle;
-			$side->start_puts(0.02, $leader, $follower);
-			push @victims, $victim;
-		}
-		my $began = now();
-		sleep(SILENCE);
-		my $fault = now();
-		$bed->isolate(\@victims);
-		sleep(SILENCE + 1);
-		for my $side (@sides)
-		{
-			my @puts = $side->stop_puts;
-			push @{ $usual{$side} }, between($began, $fault, @puts);
-			push @{ $silent{$side} }, between($fault, $fault + SILENCE, @puts);
-		}
-		$bed->heal;
-	}
-	heading('a follower goes silent');
-	put_rows('before', \%usual);
-	put_rows('meanwhile', \%silent);
-	return;
-}
-
-# The longest time without an acknowledged put when the leader goes silent, in ms.
-sub pause
-{
-	my ($side) = @_;
-	my (undef, $leader, @followers) = $side->settle;
-	$side->start_puts(0.02, @followers);
-
-	# at any moment between two heartbeats
-	sleep(0.3 + rand(0.2));
-	$bed->isolate($leader);
-	my $fault = now();
-	wait_until(
-		60,
-		'a put without the leader of ' . $side->name,
-		sub {
-			any { $_->{ok} && $_->{sent} > $fault } $side->puts;
-		});
-	my @ends = sort { $a <=> $b } map { $_->{ended} } grep { $_->{ok} } $side->stop_puts;
-	$bed->heal;
-	return 1000 * max(map { $ends[$_] - $ends[ $_ - 1 ] } 1 .. $#ends);
-}
-
-sub silent_leader
-{
-	my %pauses;
-	for (1 .. $option{rounds})
-	{
-		push @{ $pauses{$_} }, pause($_) for @sides;
-	}
-	@$_ = sort { $a <=> $b } @$_ for values %pauses;
-	heading("the leader goes silent, $option{rounds} times");
-	row('pause: shortest, ms', '.0f', sub { $pauses{ $_[0] }[0] });
-	row('pause: median, ms', '.0f', sub { median(@{ $pauses{ $_[0] } }) });
-	row('pause: longest, ms', '.0f', sub { $pauses{ $_[0] }[-1] });
-	return;
-}
-
-# What the network makes of the delay: the median time until a closed port refuses, in ms.
-sub round_trip
-{
-	my ($from, $to) = @_;
-	my $probe =
-	  'for (1 .. 11) { my $t = time; IO::Socket::INET->new("$ARGV[0]:9"); print 1000 * (time - $t), " " }';
-	return median(
-		split(
-			' ',
-			$from->must(
-				[ qw(perl -MIO::Socket::INET -MTime::HiRes=time -e), $probe, $to->address ])));
-}
-
-sub distance
-{
-	my ($name, $jitter, $loss) = @_;
-	my (%term, %trip, %puts);
+	my $quorum = Bench::OnHosts::Quorum->start($bed);
+	my @quota = $args{room} ? ('--quota-backend-bytes', $args{room} * 2**20) : ();
+	my @sides = (
+		$option{alone}
+		? ()
+		: Bench::OnHosts::Etcd->start($bed, $option{etcd}, $quorum->timeouts, @quota),
+		$quorum);
 	$_->settle for @sides;
-
-	# A round trip passes the wires of two hosts in both directions.
-	$_->delay(80 / 4, $jitter) for $bed->hosts;
-	$bed->drop([ $bed->hosts ], [ $bed->hosts ], percent => $loss) if $loss;
-	for my $side (@sides)
-	{
-		($term{$side}, my ($leader, $follower)) = $side->settle;
-		$trip{$side} = round_trip($leader, $follower);
-		$side->start_puts(0.2, $leader);
-	}
-	my $began = now();
-	sleep($option{seconds} + 2);
-	$puts{$_} = [ between($began, $began + $option{seconds}, $_->stop_puts) ] for @sides;
-	heading($name);
-	row('measured round trip, ms', '.1f', sub { $trip{ $_[0] } });
-	put_rows('put', \%puts);
-	row("elections in $option{seconds} s", 'd', sub { ($_[0]->settle)[0] - $term{ $_[0] } });
-	$bed->heal;
-	$_->delay(0) for $bed->hosts;
+	$function->($bed, \@sides, %option, %args);
+	$_->power_cut for grep { $_->is_on } $bed->hosts;
 	return;
 }
 
 STDOUT->autoflush(1);
-$_->() for @parts;
+my $status = 0;
+for my $part (@parts)
+{
+	my $number = 0;
+	for my $measurement (@{ $parts{$part} })
+	{
+		my $name = "$part-" . ++$number;
+
+		# A process can have only one bed of hosts.
+		my $pid = fork() // die "could not fork: $!\n";
+		if ($pid == 0) { measure($name, @$measurement); exit 0 }
+		waitpid($pid, 0);
+		$status = 1 if $? != 0;
+	}
+}
+exit $status;

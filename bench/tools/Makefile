@@ -11,7 +11,7 @@ CFLAGS += -D_GNU_SOURCE -Wall -Wextra -Wno-unused-parameter
 
 all: grpcload sqlload
 
-grpcload: grpcload.o fill.o pages.o watches.o kubernetes.o keys.o grpc.o protobuf.o load.o
+grpcload: grpcload.o fill.o pages.o renewals.o watches.o kubernetes.o keys.o grpc.o protobuf.o load.o
 	$(CC) $(CFLAGS) -o $@ $^ -lnghttp2
 
 sqlload: sqlload.o load.o

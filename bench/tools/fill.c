@@ -18,8 +18,7 @@
  */
 #include "grpc.h"
 
-/* Within etcd's limits for a transaction, which must not put a key twice */
-#define MAX_PUTS		SERVICES
+/* Within etcd's limit for a transaction */
 #define MAX_BYTES		((size_t) 1024 * 1024)
 
 /* A prime, so that its multiples reach each key once */
@@ -79,7 +78,7 @@ start_batch(Batch *batch)
 	batch->from = sent;
 	do
 		add_put_on_success(txn, key_of(sent++));
-	while (sent < total && sent - batch->from < MAX_PUTS &&
+	while (sent < total && sent - batch->from < options.batch &&
 		   txn->len + options.size < MAX_BYTES);
 	batch->to = sent;
 	call(connection_of_client(0), KV_TXN,

@@ -44,8 +44,10 @@ typedef enum CallKind
 	STREAM						/* must not end */
 } CallKind;
 
-typedef struct Call
+struct Call
 {
+	Connection *connection;
+	int32_t		id;
 	CallKind	kind;
 	const char *method;
 	Bytes		out;
@@ -55,7 +57,7 @@ typedef struct Call
 	char		error[200];
 	TakeAnswer	take;
 	void	   *arg;
-} Call;
+};
 
 static Connection connections[MAX_CONNECTIONS];
 static int	nconnections;
@@ -190,7 +192,7 @@ header(const char *name, const char *value)
 		strlen(name), strlen(value), NGHTTP2_NV_FLAG_NONE};
 }
 
-static void
+static Call *
 start_call(Connection *connection, CallKind kind, const char *method,
 		   TakeAnswer take, void *arg)
 {
@@ -206,13 +208,15 @@ start_call(Connection *connection, CallKind kind, const char *method,
 	if (options.timeout != NULL)
 		headers[nheaders++] = header("grpc-timeout", options.timeout);
 	end_message();
-	*c = (Call) {.kind = kind, .method = method, .out = request,
-		.take = take, .arg = arg};
+	*c = (Call) {.connection = connection, .kind = kind, .method = method,
+		.out = request, .take = take, .arg = arg};
 	request = (Bytes) {0};
-	if (nghttp2_submit_request(connection->session, NULL, headers, nheaders,
-							   &body, c) < 0)
+	c->id = nghttp2_submit_request(connection->session, NULL, headers, nheaders,
+								   &body, c);
+	if (c->id < 0)
 		fail(method, "the call could not be started");
 	in_flight += kind != STREAM;
+	return c;
 }
 
 /* Any status but OK ends the program. */
@@ -229,11 +233,23 @@ call_unchecked(Connection *connection, const char *method, TakeAnswer take,
 	start_call(connection, UNCHECKED, method, take, arg);
 }
 
-void
+Call *
 open_stream(Connection *connection, const char *method, TakeAnswer take,
 			void *arg)
 {
-	start_call(connection, STREAM, method, take, arg);
+	return start_call(connection, STREAM, method, take, arg);
+}
+
+void
+send_on_stream(Call *stream)
+{
+	end_message();
+	if (stream->sent == stream->out.len)
+		stream->sent = stream->out.len = 0;
+	append(&stream->out, request.data, request.len);
+
+	/* fails, without harm, if the stream still has something to send */
+	(void) nghttp2_session_resume_data(stream->connection->session, stream->id);
 }
 
 Connection *

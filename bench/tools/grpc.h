@@ -21,11 +21,13 @@
 #define KV_RANGE		"/etcdserverpb.KV/Range"
 #define KV_TXN			"/etcdserverpb.KV/Txn"
 #define LEASE_GRANT		"/etcdserverpb.Lease/LeaseGrant"
+#define LEASE_KEEPALIVE	"/etcdserverpb.Lease/LeaseKeepAlive"
 #define WATCH			"/etcdserverpb.Watch/Watch"
 
 #define WARM_UP			(SECOND * 3 / 10)
 
 typedef struct Connection Connection;
+typedef struct Call Call;
 
 /* The answer is valid until the function returns. */
 typedef void (*TakeAnswer) (void *arg, Slice answer);
@@ -41,8 +43,9 @@ extern void call(Connection *connection, const char *method, TakeAnswer take,
 				 void *arg);
 extern void call_unchecked(Connection *connection, const char *method,
 						   TakeAnswer take, void *arg);
-extern void open_stream(Connection *connection, const char *method,
-						TakeAnswer take, void *arg);
+extern Call *open_stream(Connection *connection, const char *method,
+						 TakeAnswer take, void *arg);
+extern void send_on_stream(Call *stream);
 
 extern int	calls_in_flight(void);
 extern void pump(int timeout_ms);
@@ -55,9 +58,10 @@ extern void add_put_on_success(Bytes *txn, int64_t number);
 extern void expect_keys(Slice answer, int expected);
 extern int64_t revision_of(Slice answer);
 
-/* fill.c, pages.c, watches.c, kubernetes.c */
+/* fill.c, pages.c, renewals.c, watches.c, kubernetes.c */
 extern void run_fill(void);
 extern void run_pages(bool old);
+extern void run_renewals(void);
 extern void run_watches(bool one_key);
 extern void fill_kubernetes(void);
 extern void run_kubernetes(void);

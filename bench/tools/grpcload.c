@@ -185,8 +185,7 @@ static void
 start_keepalive(Client *client)
 {
 	add_number(new_request(), 1, client->lease);
-	call(client->connection, "/etcdserverpb.Lease/LeaseKeepAlive", take_lease,
-		 client);
+	call(client->connection, LEASE_KEEPALIVE, take_lease, client);
 }
 
 static void
@@ -295,6 +294,8 @@ run_workload(void)
 {
 	if (is_workload("watch") || is_workload("fan_out"))
 		run_watches(is_workload("fan_out"));
+	else if (is_workload("renewals"))
+		run_renewals();
 	else if (is_workload("fill_kubernetes"))
 		fill_kubernetes();
 	else if (is_workload("kubernetes"))

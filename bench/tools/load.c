@@ -6,12 +6,13 @@
  *	grpcload --port P --workload W [options]
  *	sqlload --port P --workload W [options]
  *
- *	--clients N		clients, each with one request in flight, or watches (1)
+ *	--clients N		clients with one request in flight, watches or leases (1)
  *	--connections N	connections that gRPC's clients share (one for ten)
  *	--keys N		keys from which each request draws one (1000000)
  *	--name NAME		of a lock or a list; gRPC's keys then begin with "NAME/"
  *	--first N		number of the first key that "fill" writes (0)
  *	--size N		bytes of a value (256)
+ *	--batch N		most puts in a transaction of "fill" (100)
  *	--rate N		watched puts a second (5000)
  *	--seconds S		duration, after a warm-up (5)
  *	--method M		for "repeat": the gRPC method,
@@ -50,7 +51,7 @@
 #define STAMP			"sent "
 
 Options		options = {.clients = 1, .keys = 1000000, .size = 256,
-.rate = 5000, .seconds = 5};
+.batch = SERVICES, .rate = 5000, .seconds = 5};
 
 static uint64_t random_state;
 static int64_t started;
@@ -269,6 +270,10 @@ set_option(int letter, const char *name)
 		case 'z':
 			options.size = (int) number_between(name, 0, MAX_VALUE_SIZE);
 			break;
+		case 'h':
+			/* a transaction must not put a key of a list twice */
+			options.batch = (int) number_between(name, 1, SERVICES);
+			break;
 		case 'r':
 			options.rate = (int) number_between(name, 1, 1e6);
 			break;
@@ -301,6 +306,7 @@ main(int argc, char **argv)
 		{"keys", required_argument, NULL, 'k'},
 		{"first", required_argument, NULL, 'f'},
 		{"size", required_argument, NULL, 'z'},
+		{"batch", required_argument, NULL, 'h'},
 		{"rate", required_argument, NULL, 'r'},
 		{"seconds", required_argument, NULL, 's'},
 		{"method", required_argument, NULL, 'm'},

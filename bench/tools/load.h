@@ -42,6 +42,7 @@ typedef struct Options
 	int64_t		keys;
 	int64_t		first;
 	int			size;
+	int			batch;
 	int			rate;
 	double		seconds;
 	const char *method;

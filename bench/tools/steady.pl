@@ -1,7 +1,8 @@
 # steady.pl - send puts at a steady rate, whether or not earlier ones are answered.
 #
-#   perl steady.pl HOST:PORT INTERVAL
+#   perl steady.pl HOST:PORT INTERVAL BYTES
 #
+# Each put gives one key a value of so many random bytes.
 # Uses etcd's JSON API, and opens another connection whenever all are busy.  Ends
 # with its input.  Prints a line for each put: when it was sent and when it ended,
 # in seconds of the monotonic clock, and "ok", "failed" or "unanswered".
@@ -19,12 +20,7 @@ use List::Util 'max';
 use MIME::Base64;
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
-my ($address, $interval) = @ARGV;
-my $body = sprintf('{"key":"%s","value":"%s"}', map { encode_base64($_, '') } 'steady', 'v' x 256);
-my $request =
-	"POST /v3/kv/put HTTP/1.1\r\nHost: $address\r\nContent-Length: "
-  . length($body)
-  . "\r\n\r\n$body";
+my ($address, $interval, $bytes) = @ARGV;
 my $select = IO::Select->new(\*STDIN);
 my (%idle, %put);
 
@@ -37,8 +33,17 @@ sub report
 	return;
 }
 
+sub request
+{
+	my $value = substr(pack('L*', map { rand(2**32) } 0 .. $bytes / 4), 0, $bytes);
+	my $body = sprintf('{"key":"%s","value":"%s"}', map { encode_base64($_, '') } 'steady', $value);
+	my $length = length($body);
+	return "POST /v3/kv/put HTTP/1.1\r\nHost: $address\r\nContent-Length: $length\r\n\r\n$body";
+}
+
 sub send_put
 {
+	my $request = request();
 	my $put = { sent => now(), answer => '' };
 	my ($socket) = values %idle;
 	$socket //= IO::Socket::INET->new($address) // return report($put, 'failed');

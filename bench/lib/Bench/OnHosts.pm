@@ -1,5 +1,8 @@
 # Bench::OnHosts - three members of pg_quorum or of etcd on hosts of their own
-# (t/lib/Hosts.pm).  Once they run, both kinds are used through etcd's API only.
+# (t/lib/Hosts.pm), and their clients, which use etcd's API only.
+#
+# Bench::OnHosts::Quorum and Bench::OnHosts::Etcd add what differs: start(), stop_member(),
+# start_member(), crash_member() and snapshots_sent().
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,73 +13,47 @@ package Bench::OnHosts;
 
 use strict;
 use warnings;
-use Bench::Common qw(capture wait_until);
-use Cwd 'abs_path';
-use EtcdProcess 'member_flags';
-use File::Basename 'dirname';
+use Bench::Common qw(tool wait_until);
+use HTTP::Tiny;
 use JSON::PP;
 use List::Util qw(first uniq);
 
 # Clients run on the host of their member, so only the members' traffic meets the faults.
-use constant ENDPOINT => '127.0.0.1:2379';
-
-my $steady = abs_path(dirname(__FILE__) . '/../../tools/steady.pl');
-
-sub start_quorum
-{
-	my ($class, $bed) = @_;
-	return bless {
-		name => 'pg_quorum',
-		hosts => [ $bed->cluster(3, '--client-url', 'http://' . ENDPOINT) ]
-	}, $class;
-}
-
-# The flags that give an etcd the timeouts of this pg_quorum
-sub timeouts
-{
-	my ($self) = @_;
-	return map {
-		(   '--' . tr/_/-/r,
-			($self->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'"))
-	} qw(heartbeat_interval election_timeout);
-}
-
-# An etcd with TLS between its members too.
-sub start_etcd
-{
-	my ($class, $bed, $program, @flags) = @_;
-	my ($version) = capture($program, '--version') =~ /etcd Version: (\S+)/
-	  or die "$program is not an etcd\n";
-	my @hosts = map { $bed->add("e$_") } 1 .. 3;
-	my %url = map { ($_->name => 'https://' . $_->address . ':2380') } @hosts;
-	my @cluster = map { ($_ => $url{$_}) } sort keys %url;
-	my @servers;
-	for my $host (@hosts)
-	{
-		my @member = member_flags(
-			name => $host->name,
-			data_dir => '/srv/etcd',
-			client_url => 'http://' . ENDPOINT,
-			peer_url => $url{ $host->name },
-			cluster => \@cluster);
-		push @servers,
-		  $host->start(
-			[
-				$program, @member,
-				qw(--peer-auto-tls --logger zap --log-outputs /var/log/etcd.log), @flags
-			]);
-	}
-	return bless { name => "etcd $version", hosts => \@hosts, servers => \@servers }, $class;
-}
+use constant PORT => 2379;
+use constant ENDPOINT => '127.0.0.1:' . PORT;
 
 sub name { my ($self) = @_; return $self->{name} }
 sub hosts { my ($self) = @_; return @{ $self->{hosts} } }
 
+# The body of the answer of the member on this host.  Dies if it fails or takes too long.
+sub request
+{
+	my ($host, $seconds, $method, $path, %content) = @_;
+	my $http = HTTP::Tiny->new(timeout => $seconds, no_proxy => '127.0.0.1');
+	my $answer =
+	  $host->from_here(sub { $http->request($method, 'http://' . ENDPOINT . $path, \%content) });
+	die $host->name . ": $path has failed: $answer->{content}\n" if !$answer->{success};
+	return $answer->{content};
+}
+
 sub post
 {
-	my ($host, $path, $body) = @_;
+	my ($self, $host, $path, $body, $seconds) = @_;
 	return decode_json(
-		$host->must([ qw(curl -sf -m 2 -d), $body, 'http://' . ENDPOINT . "/v3/$path" ]));
+		request($host, $seconds // 2, 'POST', "/v3/$path", content => encode_json($body)));
+}
+
+sub status
+{
+	my ($self, $host, $seconds) = @_;
+	return $self->post($host, 'maintenance/status', {}, $seconds);
+}
+
+sub metric
+{
+	my ($self, $host, $name) = @_;
+	my ($value) = request($host, 30, 'GET', '/metrics') =~ /^$name (\S+)$/m;
+	return $value // die "$self->{name} has no metric $name\n";
 }
 
 # Wait until all members take writes and name the same leader.  Returns the term,
@@ -88,8 +65,8 @@ sub settle
 		120,
 		"agreement of the members of $self->{name}",
 		sub {
-			post($_, 'kv/put', '{"key":"YQ=="}') for $self->hosts;
-			my @status = map { post($_, 'maintenance/status', '{}') } $self->hosts;
+			$self->post($_, 'kv/put', { key => 'YQ==' }) for $self->hosts;
+			my @status = map { $self->status($_) } $self->hosts;
 			return if uniq(map { "$_->{leader} $_->{raftTerm}" } @status) != 1;
 			my $leader =
 			  first { $status[$_]{leader} eq $status[$_]{header}{member_id} } 0 .. $#status;
@@ -102,11 +79,20 @@ sub settle
 	return @$state;
 }
 
-# Start a client on each of these hosts that sends a put every so many seconds.
+# Start tools/grpcload on this host, with pairs of an option and its value.  Returns its job.
+sub start_load
+{
+	my ($self, $host, %option) = @_;
+	my @options = map { ("--$_", $option{$_}) } sort keys %option;
+	return $host->start([ tool('grpcload'), '--port', PORT, @options ], stdin => '');
+}
+
+# Start a client on each of these hosts that sends "rate" puts a second, with values of "bytes".
 sub start_puts
 {
-	my ($self, $interval, @hosts) = @_;
-	$self->{clients} = [ map { $_->start([ 'perl', $steady, ENDPOINT, $interval ]) } @hosts ];
+	my ($self, $hosts, %puts) = @_;
+	my @command = ('perl', tool('steady.pl'), ENDPOINT, 1 / $puts{rate}, $puts{bytes} // 256);
+	$self->{clients} = [ map { $_->start(\@command) } @$hosts ];
 	$_->hear(qr/ ok$/m) or die "$self->{name} takes no puts\n" for @{ $self->{clients} };
 	return;
 }

@@ -1,0 +1,73 @@
+# Bench::OnHosts::Etcd - three members of etcd with TLS between them, on the hosts e1 to e3.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   bench/lib/Bench/OnHosts/Etcd.pm
+
+package Bench::OnHosts::Etcd;
+
+use strict;
+use warnings;
+use parent 'Bench::OnHosts';
+use Bench::Common 'capture';
+use EtcdProcess 'member_flags';
+use List::Util 'sum';
+
+use constant LOG => '/var/log/etcd.log';
+
+sub start
+{
+	my ($class, $bed, $program, @flags) = @_;
+	my ($version) = capture($program, '--version') =~ /etcd Version: (\S+)/
+	  or die "$program is not an etcd\n";
+	my @hosts = map { $bed->host("e$_") // $bed->add("e$_") } 1 .. 3;
+	my %url = map { ($_->name => 'https://' . $_->address . ':2380') } @hosts;
+	my @cluster = map { ($_ => $url{$_}) } sort keys %url;
+	my $self = bless { name => "etcd $version", hosts => \@hosts }, $class;
+	for my $host (@hosts)
+	{
+		my @member = member_flags(
+			name => $host->name,
+			data_dir => '/srv/etcd',
+			client_url => 'http://' . Bench::OnHosts::ENDPOINT,
+			peer_url => $url{ $host->name },
+			cluster => \@cluster);
+		$self->{commands}{$host} =
+		  [ $program, @member, qw(--peer-auto-tls --logger zap --log-outputs), LOG, @flags ];
+		$self->start_member($host);
+	}
+	return $self;
+}
+
+sub stop_member
+{
+	my ($self, $host) = @_;
+	(delete $self->{servers}{$host})->stop;
+	return;
+}
+
+# Does not wait for the member.
+sub start_member
+{
+	my ($self, $host) = @_;
+	$self->{servers}{$host} = $host->start($self->{commands}{$host});
+	return;
+}
+
+sub crash_member
+{
+	my ($self, $host) = @_;
+	(delete $self->{servers}{$host})->stop('KILL');
+	return;
+}
+
+# How many snapshots the members have begun to send
+sub snapshots_sent
+{
+	my ($self) = @_;
+	return sum(map { scalar(() = $_->read_file(LOG) =~ /"sending database snapshot"/g) }
+		  $self->hosts);
+}
+
+1;

@@ -1,0 +1,64 @@
+# Bench::OnHosts::Quorum - three members that the command has made, on the hosts n1 to n3.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   bench/lib/Bench/OnHosts/Quorum.pm
+
+package Bench::OnHosts::Quorum;
+
+use strict;
+use warnings;
+use parent 'Bench::OnHosts';
+use List::Util 'sum';
+
+sub start
+{
+	my ($class, $bed) = @_;
+	my @hosts = $bed->cluster(3, '--client-url', 'http://' . Bench::OnHosts::ENDPOINT);
+	return bless { name => 'pg_quorum', hosts => \@hosts }, $class;
+}
+
+# The flags that give an etcd the timeouts of this pg_quorum
+sub timeouts
+{
+	my ($self) = @_;
+	return map {
+		(   '--' . tr/_/-/r,
+			($self->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'"))
+	} qw(heartbeat_interval election_timeout);
+}
+
+sub stop_member
+{
+	my ($self, $host) = @_;
+	$host->pg_quorum('stop');
+	return;
+}
+
+# Does not wait for the member.
+sub start_member
+{
+	my ($self, $host) = @_;
+	$self->{starts}{$host} = $host->start([qw(pg_quorum start)], stdin => '');
+	return;
+}
+
+# Kill the postmaster and its children at once.
+sub crash_member
+{
+	my ($self, $host) = @_;
+	(delete $self->{starts}{$host})->finish if $self->{starts}{$host};
+	my ($postmaster) = $host->read_file($host->data_dir . '/postmaster.pid') =~ /\A(\d+)/;
+	$host->must("kill -KILL $postmaster \$(ps -o pid= --ppid $postmaster)");
+	return;
+}
+
+# How many snapshots the members have begun to send
+sub snapshots_sent
+{
+	my ($self) = @_;
+	return sum(map { scalar(() = $_->server_log =~ /streaming the state at index/g) } $self->hosts);
+}
+
+1;
