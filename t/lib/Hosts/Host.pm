@@ -257,6 +257,21 @@ sub stop_processes
 	return keys %parent;
 }
 
+# All processes of a user crash at once.  The machine runs on, and closes their connections.
+sub kill_processes_of
+{
+	my ($self, $user) = @_;
+	my $uid = getpwnam($user);
+	my @all = $self->stop_processes;
+	my @doomed =
+	  grep { (Hosts::System::read_file("/proc/$_/status") // '') =~ /^Uid:\s+$uid\s/m } @all;
+	kill('KILL', @doomed);
+	kill('CONT', @all, @{ delete $self->{parents} });
+	wait_until("the end of the processes of $user", sub { !kill(0, @doomed) }, 60)
+	  or croak "processes on $self->{name} do not end";
+	return;
+}
+
 # The machine stands still, as a paused virtual one does.  With network => 1 only its
 # processes do, and its kernel still accepts connections and acknowledges data.
 sub freeze
