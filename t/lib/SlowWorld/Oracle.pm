@@ -5,7 +5,7 @@
 #   plan, record
 #   since       when the world began
 #   majority    the members that have only the faults of all
-#   held        the keys of the leases that are renewed, each first through another member
+#   held        the keys of the leases that are renewed
 #   abandoned   the key of a lease that was granted just before
 #   timed       also judge how long writes take
 #
@@ -212,13 +212,25 @@ sub check_abandoned_leases
 		scalar @late, @{ $late[0] }{qw(ttl key)});
 }
 
+# A client that knows one member loses its lease if that one is down, or its link is full.
+sub may_end
+{
+	my ($self, $key) = @_;
+	my $plan = $self->{plan};
+	my ($number) = $key =~ /bound-n(\d)/ or return 0;
+	return 1 if ($plan->{restless} // '') eq 'crash';
+	return 0 if grep { $_ == $number - 1 } @{ $self->{majority} };
+	return $plan->{returning} || $plan->{minority}{fault} =~ /^(?:down|narrow_link)$/;
+}
+
 sub check_held_leases
 {
 	my ($self) = @_;
 	return map {
 		sprintf('%s has ended after %.0f s, although its client sent renewals',
 			$_->{key}, $_->{gone} - $self->{since})
-	} grep { $_->{gone} } map { $self->{record}->lease($_) } @{ $self->{held} };
+	} grep { $_->{gone} }
+	  map { $self->{record}->lease($_) } grep { !$self->may_end($_) } @{ $self->{held} };
 }
 
 # This concerns the passing faults too.
