@@ -424,7 +424,8 @@ struct raft_config
 	 * them itself, including those that the instance sends to itself
 	 * (raft_step() with from == to == id).  raft_persisted() then only
 	 * advances the durable index.  A configuration change that is refused
-	 * becomes an empty entry instead of an error.
+	 * becomes an empty entry instead of an error.  A repeated probe has
+	 * entries.
 	 */
 	bool		scripted;
 

@@ -16,7 +16,9 @@
  * When a message is lost, the peer rejects the next one.  If the window is
  * full and all of it was lost, there is no next one.  Therefore a peer that
  * answers a heartbeat and lacks entries is sent an append even then, if
- * necessary an empty one.  Its answer frees the window.
+ * necessary an empty one.  Its answer frees the window.  A probe is repeated in
+ * the same way, without its entries: on a slow link they are still on their
+ * way.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -27,13 +29,9 @@
  */
 #include "raft_int.h"
 
-/*
- * Send a peer the next entries.  With if_empty, send a message even if there
- * are none, to transmit the commit index or to probe.  True if a message was
- * sent.
- */
-bool
-raft_send_append(struct raft *r, struct raft_peer *p, bool if_empty)
+static bool
+send_append(struct raft *r, struct raft_peer *p, bool if_empty,
+			bool with_entries)
 {
 	struct raft_msg m = {0};
 	bool		full = p->state == RAFT_REPLICATE &&
@@ -49,7 +47,7 @@ raft_send_append(struct raft *r, struct raft_peer *p, bool if_empty)
 	m.index = p->next - 1;
 	if (!raft_trail_term(&r->trail, m.index, &m.log_term))
 		return raft_send_snapshot(r, p);
-	if (!full && p->next <= r->trail.last)
+	if (with_entries && !full && p->next <= r->trail.last)
 	{
 		raft_index	hi = raft_trail_limit(&r->trail, p->next, r->trail.last,
 										  r->cfg.max_msg_bytes);
@@ -64,6 +62,25 @@ raft_send_append(struct raft *r, struct raft_peer *p, bool if_empty)
 	RAFT_ASSERT(r, raft_progress_sent(p, m.n_entries, m.bytes));
 	p->sent_commit = r->commit;
 	return true;
+}
+
+/*
+ * Send a peer the next entries.  With if_empty, send a message even if there
+ * are none, to transmit the commit index or to probe.  True if a message was
+ * sent.
+ */
+bool
+raft_send_append(struct raft *r, struct raft_peer *p, bool if_empty)
+{
+	return send_append(r, p, if_empty, true);
+}
+
+/* Probe without entries.  They follow when the peer has answered. */
+static void
+repeat_probe(struct raft *r, struct raft_peer *p)
+{
+	if (send_append(r, p, true, false) && p->state == RAFT_PROBE)
+		p->app_paused = true;
 }
 
 void
@@ -382,7 +399,9 @@ raft_handle_heartbeat_resp(struct raft *r, struct raft_peer *p,
 	 * The heartbeat carried the commit index already.  An append is needed
 	 * only if the peer lacks entries, or if we do not know its state.
 	 */
-	if (p->match < r->trail.last || p->state == RAFT_PROBE)
+	if (p->state == RAFT_PROBE && !r->cfg.scripted)
+		repeat_probe(r, p);
+	else if (p->match < r->trail.last || p->state == RAFT_PROBE)
 		raft_send_append(r, p, true);
 
 	if (m->ctx > p->read_ack && m->ctx <= raft_read_round(r))

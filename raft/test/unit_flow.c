@@ -123,6 +123,33 @@ probed_peer_gets_one_append_at_a_time(void)
 	CHECK_EQ(host_peer(h, 2).next, 8);
 }
 
+/* On a slow link, many heartbeats are answered before one probe is. */
+static void
+repeated_probe_has_no_entries(void)
+{
+	struct host *h = host_new(1, 3);
+	struct raft_msg hb = {.type = RAFT_MSG_HEARTBEAT_RESP,.from = 2,.term = 2};
+	size_t		i;
+
+	host_elect(h);
+	host_clear(h);
+	for (i = 0; i < 5; i++)
+	{
+		(void) host_msg(h, &hb);
+		(void) host_propose(h, 1000, NULL);
+	}
+	CHECK_EQ(host_count(h, RAFT_MSG_APP, 2), 5);
+	for (i = 0; i < h->n_out; i++)
+		CHECK_EQ(h->out[i].m.n_entries, 0);
+
+	/* the first probe was lost, and the entries follow an empty one */
+	host_clear(h);
+	(void) host_ack(h, 2, 1);
+	CHECK_EQ(host_peer(h, 2).state, RAFT_REPLICATE);
+	CHECK_EQ(host_count(h, RAFT_MSG_APP, 2), 1);
+	CHECK_EQ(host_sent(h, RAFT_MSG_APP, 2)->n_entries, 6);
+}
+
 static void
 lost_window_is_recovered_by_heartbeats(void)
 {
@@ -584,6 +611,7 @@ const struct unit_test unit_flow[] = {
 	{"flow/messages_are_bounded_in_size", messages_are_bounded_in_size},
 	{"flow/probed_peer_gets_one_append_at_a_time",
 		probed_peer_gets_one_append_at_a_time},
+	{"flow/repeated_probe_has_no_entries", repeated_probe_has_no_entries},
 	{"flow/lost_window_is_recovered_by_heartbeats",
 		lost_window_is_recovered_by_heartbeats},
 	{"flow/unreachable_peer_that_has_everything_recovers",

@@ -152,10 +152,16 @@ extern StoreCompaction store_compact_slice(Store *store, Relation tree,
 
 /*
  * writer: take a short step in the upkeep of the archive and the tallies.
- * Returns true while there may be more to do.  Must be called outside a batch,
- * and not while a snapshot is being sent.
+ * Returns true while there may be more to do.  Must be called outside a batch.
  */
 extern bool store_index_step(Store *store, Relation tree);
+
+/*
+ * writer: from now on, the steps leave the versions up to this revision where
+ * they are.  It is the highest store_snapshot_spares() of the snapshots that
+ * are being sent, or 0.
+ */
+extern void store_index_spare(Store *store, int64 revision);
 
 /* writer: do the writes outrun the current compaction? */
 extern bool store_compaction_overtaken(const Store *store);

@@ -59,6 +59,7 @@ struct Outgoing
 	bool		closed;
 	OutgoingState state;
 	PeerError	error;
+	bool		may_pause;		/* see network_allow_pauses() */
 	uint64		waiting;		/* see network_waiting() */
 	ClockTime	since;			/* opened; if blocked: something was taken */
 
@@ -316,12 +317,18 @@ network_poll(Outgoing *out)
 	if (out->state == OUTGOING_OPENING &&
 		clock_exceeds(out->since, sim.now, LINK_TIMEOUT_MS))
 		fail(out, "", "no answer in time");
-	else if (out->waiting > 0 &&
-			 clock_exceeds(out->since, sim.now, LINK_BLOCKED_MS))
-		fail(out, "", "nothing was taken in time");
-	else if (clock_exceeds(out->held_since, sim.now, LINK_BLOCKED_MS))
+	else if ((out->waiting > 0 &&
+			  clock_exceeds(out->since, sim.now,
+							out->may_pause ? FOLLOWER_WAIT_MS : LINK_DEAD_MS)) ||
+			 clock_exceeds(out->held_since, sim.now, LINK_DEAD_MS))
 		fail(out, "", "Connection timed out");
 	return out->state;
+}
+
+void
+network_allow_pauses(Outgoing *out)
+{
+	out->may_pause = true;
 }
 
 /* Let the messages arrive whose time has come */

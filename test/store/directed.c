@@ -119,6 +119,7 @@ const DirectedTest directed_tests[] = {
 	TEST(auth_large_role),
 	TEST(snapshot_copy),
 	TEST(snapshot_while_writing),
+	TEST(snapshot_while_archiving),
 	TEST(snapshot_during_import),
 	TEST(snapshot_interrupted),
 	TEST(snapshot_damaged),

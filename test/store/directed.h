@@ -156,6 +156,7 @@ extern void test_compaction_scattered(void);
 /* test_snapshots.c */
 extern void test_snapshot_copy(void);
 extern void test_snapshot_while_writing(void);
+extern void test_snapshot_while_archiving(void);
 extern void test_snapshot_during_import(void);
 extern void test_snapshot_interrupted(void);
 extern void test_snapshot_damaged(void);

@@ -24,8 +24,10 @@
 #include "store/copy/copy.h"
 #include "store/copy/snapshot.h"
 #include "store/mvcc/encoding.h"
+#include "store/read/count.h"
 #include "store/read/hash.h"
 #include "store/read/meta.h"
+#include "store/upkeep/index.h"
 
 #define TABLE		"store_test_table"
 #define OTHER_TABLE	"store_test_other_table"
@@ -151,7 +153,7 @@ drop_sender(World *world)
 
 /*
  * Stream the state to the receiver, in chunks of random size.  With write set,
- * the sender continues to write between the chunks.
+ * the sender continues to write between the chunks, and to keep up its index.
  */
 typedef struct Stream
 {
@@ -188,9 +190,13 @@ run_stream(void *arg)
 
 			fuse = -1;
 			world_random_batch(world, 3);
+			store_index_spare(world->store, store_snapshot_spares(reader));
+			while (store_index_step(world->store, world->tree))
+				;
 			fuse = blown;
 		}
 	}
+	store_index_spare(world->store, 0);
 	store_snapshot_end(reader);
 	store_install_finish(writer, stream->receiver->tree, stream->receiver->log,
 						 "meta", 4);
@@ -236,8 +242,11 @@ test_snapshot_copy(void)
 void
 test_snapshot_while_writing(void)
 {
+	IndexSizes	shipped = store_index_sizes;
+	int			few_keys = store_few_keys;
 	uint64		seed;
 
+	draw_index_sizes(11);
 	for (seed = 11; seed <= 15; seed++)
 	{
 		World	   *world = world_with_state(seed, 60);
@@ -260,6 +269,69 @@ test_snapshot_while_writing(void)
 		drop_receiver(&receiver);
 		drop_sender(world);
 	}
+	store_index_sizes = shipped;
+	store_few_keys = few_keys;
+}
+
+/* The number of versions that are not archived */
+static int
+count_in_place(World *world)
+{
+	TreeScan   *scan = tree_scan_begin(world->tree, TREE_MAIN);
+	TreeKey		first;
+	TreeItem	item;
+	int			n = 0;
+
+	number_tree_key(&first, SPACE_KEY, 0, 0);
+	tree_seek(scan, &first);
+	while (tree_next(scan, &item) && item.key.space == SPACE_KEY)
+		n++;
+	tree_scan_end(scan);
+	return n;
+}
+
+/* Deleted keys are archived during a stream, except those that it expects */
+void
+test_snapshot_while_archiving(void)
+{
+	World	   *world = world_create("snapshot", TABLE, 31);
+	int			keys = 2 * store_index_sizes.deletions;
+	StoreSnapshotReader *reader;
+	StoreSnapshotWriter *writer;
+	Quorum__StoreMeta *meta;
+	Receiver	receiver;
+	char	   *chunk;
+	uint32		len;
+
+	make_receiver(&receiver);
+	for (int i = 0; i < keys; i++)
+		world_apply(world, put_command(psprintf("old%04d", i), "v"));
+	reader = store_snapshot_begin(world->tree, &meta);
+	writer = store_install_begin(receiver.tree, meta);
+	expect(store_snapshot_spares(reader) == PG_INT64_MAX);
+	len = store_snapshot_next(reader, world->tree, 100, &chunk);
+
+	for (int i = 0; i < keys; i++)
+		world_apply(world, put_command(psprintf("new%04d", i), "v"));
+	world_apply(world, delete_all_command());
+	store_index_spare(world->store, store_snapshot_spares(reader));
+	while (store_index_step(world->store, world->tree))
+		;
+	expect(count_in_place(world) == 2 * keys);
+
+	for (; len > 0; len = store_snapshot_next(reader, world->tree, 100, &chunk))
+		expect(store_install_chunk(writer, receiver.tree, chunk, len));
+	store_snapshot_end(reader);
+	store_install_finish(writer, receiver.tree, receiver.log, "meta", 4);
+	expect(store_read_meta(receiver.tree)->live_keys == keys);
+
+	store_index_spare(world->store, 0);
+	while (store_index_step(world->store, world->tree))
+		;
+	expect(count_in_place(world) == 0);
+	check_received(world, &receiver);
+	drop_receiver(&receiver);
+	drop_sender(world);
 }
 
 /*

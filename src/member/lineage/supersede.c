@@ -103,7 +103,7 @@ static bool
 all_peers_were_tried(ClockTime since)
 {
 	/* a link to a frozen server never fails */
-	if (clock_exceeds(since, clock_now(), 2 * LINK_BLOCKED_MS))
+	if (clock_exceeds(since, clock_now(), 2 * LINK_DEAD_MS))
 		return true;
 	for (int i = 0; i < worker->npeers; i++)
 	{

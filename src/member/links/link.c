@@ -217,6 +217,9 @@ link_opened(Link *link)
 	link->refused_pause_ms = link->pause_ms;
 	link->pause_ms = LINK_PAUSE_MIN_MS;
 	stats_add_peer(link->peer->id, PEER_STAT_CONNECTS, 1);
+	/* a receiver that waits for its disk must not lose what is on its way */
+	if (link->kind != LINK_EXPRESS)
+		network_allow_pauses(link->out);
 	/* a joining instance may not know the ids of the peers */
 	if (link->kind == LINK_EXPRESS && !worker->meta.joining)
 	{

@@ -151,9 +151,10 @@ link_for(Peer *peer, LinkKind kind)
  * Queue a message of the core on the link for its type.  It is dropped if the
  * link is down.
  *
- * It is also dropped while the bulk link is stalled.  If the network loses only
- * large packets, heartbeats would otherwise keep a leader that can neither get
- * commands nor commit them.
+ * One for the express link is also dropped while the bulk link is stalled.  If
+ * the network loses only large packets, heartbeats would otherwise keep a
+ * leader that can neither get commands nor commit them.  Entries still queue
+ * up, since the peer would reject all that follows a gap.
  */
 void
 peers_queue_message(Peer *peer, Quorum__PeerMessage *message)
@@ -164,7 +165,7 @@ peers_queue_message(Peer *peer, Quorum__PeerMessage *message)
 	size_t		bytes = 0;
 	size_t		i;
 
-	if (link == NULL || link_is_stalled(peer->links[LINK_BULK]))
+	if (link == NULL || (!bulk && link_is_stalled(peer->links[LINK_BULK])))
 		return;
 	for (i = 0; i < message->n_entries; i++)
 		bytes += message->entries[i]->data.len;

@@ -16,9 +16,14 @@
  * next start or when another stream begins, and the leader's core asks for a
  * snapshot again.
  *
+ * The last chunk can be on its way for any time.  So the core waits until the
+ * receiver acknowledges the snapshot.  In case it never does, the last chunk is
+ * repeated, which a receiver answers when it has nothing left of the stream.
+ *
  * While a snapshot is streamed, compaction removes nothing from the store.
  * The log is kept from the snapshot's index on, so that the receiver can
- * continue from there.
+ * continue from there (upkeep/trim.c).  The snapshot is given up if there is no
+ * room for either.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -63,9 +68,8 @@ typedef struct Stream
 	char	   *pending;		/* a chunk that could not be sent yet */
 	uint32		pending_len;
 	bool		have_pending;
-	bool		done;
-	ClockTime	done_at;
-	bool		link_lost;		/* after the last chunk was sent */
+	bool		done;			/* the last chunk was sent, */
+	ClockTime	done_at;		/* and when it last was */
 	struct Stream *next;
 } Stream;
 
@@ -85,6 +89,9 @@ typedef struct Incoming
 typedef struct Catchup
 {
 	Stream	   *streams;
+	uint64		held_from;		/* size of the store when the streams began to
+								 * hold compaction back */
+	int64		held_revision;	/* the last compaction that they held back */
 	Incoming   *incoming;		/* NULL: none */
 	ClockTime	version_logged;
 } Catchup;
@@ -97,6 +104,18 @@ catchup_create(void)
 
 /* ---------- sender ---------- */
 
+/* Nothing more is read from the store, so compaction may go on */
+static void
+stream_release_store(Stream *stream)
+{
+	if (stream->reader == NULL)
+		return;
+	store_snapshot_end(stream->reader);
+	stream->reader = NULL;
+	worker->catchup->held_revision =
+		store_meta(worker->store)->compacted_revision;
+}
+
 static void
 stream_end(Stream *stream)
 {
@@ -105,17 +124,20 @@ stream_end(Stream *stream)
 	while (*link != stream)
 		link = &(*link)->next;
 	*link = stream->next;
-	if (stream->reader != NULL)
-		store_snapshot_end(stream->reader);
+	stream_release_store(stream);
 	MemoryContextDelete(stream->context);
 }
 
-/* The receiver will not get this snapshot; the core asks for another one */
+/*
+ * Nothing more of this snapshot will arrive.  If all was sent, the core probes
+ * whether it is installed.  Otherwise it asks for another one.
+ */
 static void
-stream_fail(Stream *stream)
+stream_stop(Stream *stream)
 {
 	if (worker->raft != NULL)
 		(void) raft_report_snapshot(worker->raft, stream->peer_id,
+									stream->done ? RAFT_SNAP_OK :
 									RAFT_SNAP_FAILED);
 	stream_end(stream);
 }
@@ -133,16 +155,17 @@ stream_to(uint64 peer_id)
 }
 
 /*
- * Can the end of this stream still be in the buffers of the network or of the
- * receiver?  Meanwhile the receiver refuses entries, so the core asks for
- * another snapshot.  That would give up the log that is kept for this one, and
- * under constant writes a slow receiver might never catch up.
+ * Is compaction removing what earlier streams have kept?  The next snapshot
+ * would contain that too, and one after the other would never let it finish.
  */
 static bool
-stream_may_arrive(const Stream *stream, uint64 term)
+compaction_comes_first(void)
 {
-	return stream->done && !stream->link_lost && stream->term == term &&
-		!clock_exceeds(stream->done_at, clock_now(), SNAPSHOT_ARRIVES_MS);
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+
+	return !catchup_active() && !worker->history_held &&
+		meta->compact_done_revision <
+		Min(worker->catchup->held_revision, meta->compacted_revision);
 }
 
 /*
@@ -150,7 +173,7 @@ stream_may_arrive(const Stream *stream, uint64 term)
  * has asked for it.
  *
  * Must be called in a turn of the worker.  Replaces an earlier stream to the
- * same peer, unless that may still arrive.
+ * same peer.
  */
 void
 catchup_start(Peer *peer, const struct raft_msg *msg)
@@ -159,23 +182,22 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 	MemoryContext context;
 	MemoryContext old;
 
+	if (stream != NULL)
+		stream_end(stream);
+
 	/*
 	 * Without checksums, own damage might not show while it is read.  A member
 	 * that applies nothing takes no snapshot.
 	 */
-	if (damage_is_noted() || peer->report.damage.handicap >= HANDICAP_NO_APPLY)
+	if (damage_is_noted() ||
+		peer->report.damage.handicap >= HANDICAP_NO_APPLY ||
+		compaction_comes_first())
 	{
 		(void) raft_report_snapshot(worker->raft, peer->id, RAFT_SNAP_FAILED);
 		return;
 	}
-	if (stream != NULL && stream_may_arrive(stream, msg->term))
-	{
-		/* the core tries entries again after the next heartbeat */
-		(void) raft_report_snapshot(worker->raft, peer->id, RAFT_SNAP_OK);
-		return;
-	}
-	if (stream != NULL)
-		stream_end(stream);
+	if (!catchup_active())
+		worker->catchup->held_from = gauge_get(&member_shared->space_in_use);
 
 	context = AllocSetContextCreate(worker->context, "pg_quorum state stream",
 									ALLOCSET_DEFAULT_SIZES);
@@ -197,33 +219,19 @@ catchup_start(Peer *peer, const struct raft_msg *msg)
 					stream->index, peer->name)));
 }
 
-/*
- * Send one chunk.  Returns false if the link does not accept it now.
- */
+/* Send the pending items, or the last chunk if there are none */
 static bool
-stream_send(Stream *stream, Peer *peer)
+send_chunk(const Stream *stream, Peer *peer, uint64 number)
 {
 	Quorum__PeerBatch batch;
 	Quorum__StateChunk chunk;
 	Quorum__PeerSnapshot snapshot;
 
-	if (!stream->have_pending)
-	{
-		MemoryContext old = MemoryContextSwitchTo(stream->context);
-
-		stream->pending_len = store_snapshot_next(stream->reader,
-												  worker->tree_rel,
-												  CHUNK_BYTES,
-												  &stream->pending);
-		stream->have_pending = true;
-		MemoryContextSwitchTo(old);
-	}
-
 	quorum__peer_batch__init(&batch);
 	quorum__state_chunk__init(&chunk);
 	batch.chunk = &chunk;
 	chunk.stream = stream->number;
-	chunk.number = stream->next_chunk;
+	chunk.number = number;
 	if (chunk.number == 0)
 		chunk.meta = stream->meta;
 	chunk.term = stream->term;
@@ -241,7 +249,28 @@ stream_send(Stream *stream, Peer *peer)
 		snapshot.configuration = stream->meta->configuration;
 		chunk.snapshot = &snapshot;
 	}
-	if (!peers_send_state(peer, &batch))
+	return peers_send_state(peer, &batch);
+}
+
+/*
+ * Send the next chunk.  Returns false if the link does not accept it now.  If
+ * the link has failed, the stream is gone then.
+ */
+static bool
+stream_send(Stream *stream, Peer *peer)
+{
+	if (!stream->have_pending)
+	{
+		MemoryContext old = MemoryContextSwitchTo(stream->context);
+
+		stream->pending_len = store_snapshot_next(stream->reader,
+												  worker->tree_rel,
+												  CHUNK_BYTES,
+												  &stream->pending);
+		stream->have_pending = true;
+		MemoryContextSwitchTo(old);
+	}
+	if (!send_chunk(stream, peer, stream->next_chunk))
 		return false;
 
 	stream->next_chunk++;
@@ -253,29 +282,45 @@ stream_send(Stream *stream, Peer *peer)
 	{
 		stream->done = true;
 		stream->done_at = clock_now();
-		store_snapshot_end(stream->reader);
-		stream->reader = NULL;
+		stream_release_store(stream);
 		stats_add(STAT_SNAPSHOTS_SENT, 1);
 		ereport(LOG,
 				(errmsg("state at index " UINT64_FORMAT " sent to member \"%s\" in " UINT64_FORMAT " chunks",
 						stream->index, peer->name, stream->next_chunk)));
 	}
-	(void) raft_report_snapshot(worker->raft, peer->id,
-								stream->done ? RAFT_SNAP_OK : RAFT_SNAP_ALIVE);
+	(void) raft_report_snapshot(worker->raft, peer->id, RAFT_SNAP_ALIVE);
 	return true;
 }
 
-/*
- * Has the receiver installed the snapshot and continued with the log?  Then
- * the log need not be kept for it longer than for other followers.
- */
+static void
+stream_run(Stream *stream, Peer *peer)
+{
+	int			n = 0;
+
+	if (stream->done)
+	{
+		if (!clock_exceeds(stream->done_at, clock_now(), RECHECK_MS))
+			return;
+		stream->done_at = clock_now();
+		(void) send_chunk(stream, peer, stream->next_chunk - 1);
+		return;
+	}
+	while (n < CHUNKS_PER_TURN && !stream->done && stream_send(stream, peer))
+		n++;
+	/* otherwise the link wakes the worker when it takes more */
+	if (n == CHUNKS_PER_TURN)
+		worker_again();
+}
+
+/* Does the core still wait for this snapshot? */
 static bool
-stream_has_served(const Stream *stream)
+stream_is_awaited(const Stream *stream)
 {
 	struct raft_peer_status progress;
 
-	return !peers_progress(stream->peer_id, &progress) ||
-		(progress.state == RAFT_REPLICATE && progress.match >= stream->index);
+	return worker->role == MEMBER_LEADER &&
+		peers_progress(stream->peer_id, &progress) &&
+		progress.state == RAFT_SNAPSHOT;
 }
 
 /*
@@ -285,36 +330,57 @@ stream_has_served(const Stream *stream)
 void
 catchup_run(void)
 {
+	Incoming   *in = worker->catchup->incoming;
 	Stream	   *stream;
 	Stream	   *next;
 
 	for (stream = worker->catchup->streams; stream != NULL; stream = next)
 	{
 		Peer	   *peer = peers_find(stream->peer_id);
-		int			n;
 
 		next = stream->next;
-		if (stream->done)
-		{
-			if (worker->role != MEMBER_LEADER || stream_has_served(stream) ||
-				clock_exceeds(stream->done_at, clock_now(),
-							  SNAPSHOT_KEEPS_LOG_MS))
-				stream_end(stream);
+		if (!stream_is_awaited(stream))
+			stream_end(stream);
+		else if (peer == NULL || damage_is_noted() ||
+				 stream->generation != store_generation(worker->tree_rel))
+			stream_stop(stream);
+		else
+			stream_run(stream, peer);
+	}
+
+	/* its sender has given it up, and the log has come instead */
+	if (in != NULL && !worker->applying && worker->applied >= in->snap.index)
+		catchup_discard();
+}
+
+/*
+ * catchup_keep_within() -- give up the snapshots after which the log does not
+ * continue, as it begins at first.  Give up all if the store has grown by more
+ * than room while compaction waits for them.
+ */
+void
+catchup_keep_within(uint64 first, uint64 room)
+{
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+	uint64		size = gauge_get(&member_shared->space_in_use);
+	bool		store_fits = size <= worker->catchup->held_from + room ||
+		meta->compact_done_revision >= meta->compacted_revision;
+	Stream	   *stream;
+	Stream	   *next;
+
+	for (stream = worker->catchup->streams; stream != NULL; stream = next)
+	{
+		const Peer *peer = peers_find(stream->peer_id);
+
+		next = stream->next;
+		if (stream->done || (store_fits && stream->index + 1 >= first))
 			continue;
-		}
-		if (peer == NULL || worker->role != MEMBER_LEADER ||
-			damage_is_noted() ||
-			stream->generation != store_generation(worker->tree_rel))
-		{
-			stream_fail(stream);
-			continue;
-		}
-		for (n = 0; n < CHUNKS_PER_TURN && !stream->done &&
-			 stream_send(stream, peer); n++)
-			;
-		/* otherwise the link wakes the worker when it takes more */
-		if (n == CHUNKS_PER_TURN)
-			worker_again();
+		ereport(LOG,
+				(errmsg("gave up streaming the state to member \"%s\"",
+						peer != NULL ? peer->name : "?"),
+				 errdetail("There is no room for what has been written since it began."),
+				 errhint("The link to that member, or its disk, is too slow for the writes.")));
+		stream_stop(stream);
 	}
 }
 
@@ -334,18 +400,6 @@ catchup_active(void)
 	return false;
 }
 
-uint64
-catchup_keeps_from(void)
-{
-	uint64		index = PG_UINT64_MAX;
-	Stream	   *stream;
-
-	for (stream = worker->catchup->streams; stream != NULL;
-		 stream = stream->next)
-		index = Min(index, stream->index + 1);
-	return index;
-}
-
 SnapshotProgress
 catchup_progress(uint64 peer_id)
 {
@@ -356,8 +410,22 @@ catchup_progress(uint64 peer_id)
 	return (SnapshotProgress) {stream->index, stream->bytes_sent, stream->done};
 }
 
+/* The argument for store_index_spare() */
+int64
+catchup_spares(void)
+{
+	int64		revision = 0;
+	Stream	   *stream;
+
+	for (stream = worker->catchup->streams; stream != NULL;
+		 stream = stream->next)
+		if (!stream->done)
+			revision = Max(revision, store_snapshot_spares(stream->reader));
+	return revision;
+}
+
 /*
- * The receiver has reported that it could not use the snapshot.
+ * The receiver has reported that it has no use for more of the snapshot.
  */
 void
 catchup_report(uint64 from, const Quorum__StateReport *report)
@@ -365,21 +433,19 @@ catchup_report(uint64 from, const Quorum__StateReport *report)
 	Stream	   *stream = stream_to(from);
 
 	if (stream != NULL && stream->number == report->stream && report->failed)
-		stream_fail(stream);
+		stream_stop(stream);
 }
 
 /*
- * The link for snapshots was closed, so the receiver has missed a chunk.
+ * The link for snapshots was closed, so the receiver may have missed a chunk.
  */
 void
 catchup_peer_lost(uint64 id)
 {
 	Stream	   *stream = stream_to(id);
 
-	if (stream != NULL && stream->done)
-		stream->link_lost = true;
-	else if (stream != NULL)
-		stream_fail(stream);
+	if (stream != NULL)
+		stream_stop(stream);
 }
 
 /* ---------- receiver ---------- */
@@ -401,14 +467,33 @@ catchup_discard(void)
 	worker->catchup->incoming = NULL;
 }
 
-/* Tell the sender of a chunk that its snapshot is of no use.  Returns false. */
+/* Does the store's file hold a part of a snapshot? */
+bool
+catchup_is_receiving(void)
+{
+	return worker->catchup->incoming != NULL;
+}
+
+static bool
+incoming_has(uint64 from, const Quorum__StateChunk *chunk)
+{
+	const Incoming *in = worker->catchup->incoming;
+
+	return in != NULL && in->from == from && in->stream == chunk->stream;
+}
+
+/*
+ * Tell the sender of a chunk that its snapshot is of no use.  Returns false.
+ * The rest of an old stream can arrive beside a new one, which goes on.
+ */
 static bool
 incoming_fail(uint64 from, const Quorum__StateChunk *chunk)
 {
 	Peer	   *peer = peers_find(from);
 	Quorum__PeerBatch *batch = peer != NULL ? peers_batch(peer) : NULL;
 
-	catchup_discard();
+	if (incoming_has(from, chunk))
+		catchup_discard();
 	if (batch != NULL)
 	{
 		batch->report = palloc(sizeof(Quorum__StateReport));
@@ -484,15 +569,15 @@ catchup_receive(uint64 from, const Quorum__StateChunk *chunk)
 	Incoming   *in;
 	struct raft_msg msg = {0};
 
-	if (chunk->number == 0)
+	if (chunk->number == 0 && chunk->term >= worker->meta.term)
 	{
 		catchup_discard();
 		worker->catchup->incoming = incoming_begin(from, chunk);
 	}
 	in = worker->catchup->incoming;
-	if (in == NULL || in->stream != chunk->stream)
+	if (!incoming_has(from, chunk) || chunk->number > in->next_chunk)
 		return incoming_fail(from, chunk);
-	if (in->from != from || in->complete || in->next_chunk != chunk->number)
+	if (in->complete || chunk->number < in->next_chunk)
 		return false;
 	in->next_chunk++;
 

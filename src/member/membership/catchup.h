@@ -22,11 +22,10 @@ extern void catchup_start(Peer *peer, const struct raft_msg *msg);
 /* Send a few more chunks */
 extern void catchup_run(void);
 extern bool catchup_active(void);
+extern int64 catchup_spares(void);
 extern void catchup_report(uint64 from, const Quorum__StateReport *report);
 extern void catchup_peer_lost(uint64 id);
-
-/* Index of the first log entry that a receiver still needs, or UINT64_MAX */
-extern uint64 catchup_keeps_from(void);
+extern void catchup_keep_within(uint64 first, uint64 room);
 
 /* How far the snapshot for a peer has got, for the diagnosis */
 typedef struct SnapshotProgress
@@ -42,5 +41,6 @@ extern SnapshotProgress catchup_progress(uint64 peer_id);
 extern bool catchup_receive(uint64 from, const Quorum__StateChunk *chunk);
 extern void catchup_install(const struct raft_snap *snap);
 extern void catchup_discard(void);
+extern bool catchup_is_receiving(void);
 
 #endif							/* PGQ_MEMBER_CATCHUP_H */

@@ -47,9 +47,16 @@ extern Outgoing *network_open(const char *member, const char *conninfo);
 
 /*
  * Go on as far as possible.  Called at least once in a tick.  A connection
- * fails if it does not come up, or if nothing is taken from it for long.
+ * fails if it does not come up, or if nothing reaches the other machine for
+ * LINK_DEAD_MS.  It may be as slow as it likes.
  */
 extern OutgoingState network_poll(Outgoing *out);
+
+/*
+ * It is up: keep it also while the other machine answers, but has no room
+ * because the receiver does not read.
+ */
+extern void network_allow_pauses(Outgoing *out);
 
 /* Send a copy of a message, if it is up.  False: it has failed now. */
 extern bool network_put(Outgoing *out, const char *bytes, uint32 len);

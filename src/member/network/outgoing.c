@@ -65,11 +65,13 @@ struct Outgoing
 	struct FailedSwitches *failed;
 	WatchedSocket socket;
 	bool		withheld;		/* see PeerConnection */
-	ClockTime	since;			/* start of this step; if it is up: when the
-								 * socket last took something */
+	bool		may_pause;		/* see network_allow_pauses() */
+	ClockTime	since;			/* start of this step */
 	uint64		waiting;		/* see network_waiting() */
 	uint64		acked;			/* bytes that the peer's TCP has acknowledged */
 	ClockTime	acked_at;		/* when TCP last was seen to deliver */
+	ClockTime	looked_at;		/* at the state of TCP */
+	bool		unanswered;		/* its probes, for LINK_DEAD_MS */
 	PeerError	error;
 };
 
@@ -187,9 +189,6 @@ flush(Outgoing *out, size_t added)
 	}
 	if (!worked(out, rc >= 0))
 		return;
-	if (rc > 0 &&
-		(out->waiting == 0 || (out->socket.happened & WL_SOCKET_WRITEABLE)))
-		out->since = clock_now();
 	out->waiting = rc > 0 ? out->waiting + added : 0;
 	out->socket.happened &= ~WL_SOCKET_WRITEABLE;
 	out->socket.wanted = WL_SOCKET_READABLE |
@@ -385,6 +384,60 @@ take_results(Outgoing *out)
 	}
 }
 
+/* Ask TCP whether it delivers, unless that was done so many ms ago */
+static void
+look_at_tcp(Outgoing *out, int interval)
+{
+	ClockTime	now = clock_now();
+	bool		delivers = true;
+
+	if (!clock_exceeds(out->looked_at, now, interval))
+		return;
+	out->looked_at = now;
+#ifdef __linux__
+	{
+		struct tcp_info info = {0};
+		socklen_t	size = sizeof(info);
+
+		/* a Unix socket has no such state, and leaves the zeros */
+		(void) getsockopt(out->socket.fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+		delivers = info.tcpi_lost == 0 || info.tcpi_bytes_acked != out->acked;
+		out->acked = info.tcpi_bytes_acked;
+
+		/* probes of a closed window get rare, and one may be on its way */
+		out->unanswered = info.tcpi_probes > 1 &&
+			info.tcpi_last_ack_recv > LINK_DEAD_MS;
+	}
+#endif
+	if (delivers)
+		out->acked_at = now;
+}
+
+/* What TCP_USER_TIMEOUT would find, except for a window that stays closed */
+static bool
+is_dead(Outgoing *out)
+{
+	look_at_tcp(out, RETRY_MS);
+	return out->unanswered ||
+		clock_exceeds(out->acked_at, out->looked_at, LINK_DEAD_MS);
+}
+
+/*
+ * Linux applies TCP_USER_TIMEOUT also to a closed window whose probes are
+ * answered.  So it only ends a connection that is stuck in a proxy, and
+ * is_dead() finds the other failures.
+ */
+void
+network_allow_pauses(Outgoing *out)
+{
+#ifdef __linux__
+	int			timeout = FOLLOWER_WAIT_MS;
+
+	out->may_pause = setsockopt(out->socket.fd, IPPROTO_TCP, TCP_USER_TIMEOUT,
+								&timeout, sizeof(timeout)) == 0;
+#endif
+}
+
 OutgoingState
 network_poll(Outgoing *out)
 {
@@ -408,9 +461,8 @@ network_poll(Outgoing *out)
 			out->failed->count++;
 		fail(out, "", "no answer in time");
 	}
-	else if (out->step == STEP_UP && out->waiting > 0 &&
-			 clock_exceeds(out->since, clock_now(), LINK_BLOCKED_MS))
-		fail(out, "", "nothing was taken in time");
+	else if (out->step == STEP_UP && out->may_pause && is_dead(out))
+		fail(out, "", "connection timed out");
 	return out->step == STEP_UP ? OUTGOING_UP :
 		out->step == STEP_FAILED ? OUTGOING_FAILED : OUTGOING_OPENING;
 }
@@ -447,23 +499,10 @@ network_waiting(const Outgoing *out)
 bool
 network_is_stalled(Outgoing *out)
 {
-#ifdef __linux__
-	struct tcp_info info = {0};
-	socklen_t	size = sizeof(info);
-	ClockTime	now = clock_now();
-
 	/* spare each message the system call */
-	if (!clock_exceeds(out->acked_at, now, POLL_MS))
-		return false;
-	if (getsockopt(out->socket.fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
-	{
-		if (info.tcpi_lost == 0 || info.tcpi_bytes_acked != out->acked)
-			out->acked_at = now;
-		out->acked = info.tcpi_bytes_acked;
-		return clock_exceeds(out->acked_at, now, setting_election_timeout);
-	}
-#endif
-	return false;
+	look_at_tcp(out, POLL_MS);
+	return clock_exceeds(out->acked_at, out->looked_at,
+						 setting_election_timeout);
 }
 
 const PeerError *

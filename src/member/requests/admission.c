@@ -42,6 +42,7 @@ typedef struct Admission
 	int			count;
 	int			cost;
 
+	uint64		size;			/* see admission_set_size() */
 	ClockTime	alarm_proposed_at;
 	Timer		alarm_timer;
 	bool		reported;		/* the alarm was on since the last put */
@@ -59,8 +60,7 @@ static bool
 quota_reached(uint64 more)
 {
 	return setting_quota_bytes > 0 &&
-		gauge_get(&member_shared->space_in_use) + more >=
-		(uint64) setting_quota_bytes;
+		worker->admission->size + more >= (uint64) setting_quota_bytes;
 }
 
 /* Returns whether this member's NOSPACE alarm is on; proposes it if not */
@@ -88,6 +88,12 @@ raise_alarm(void)
 		requests_propose(&command))
 		admission->alarm_proposed_at = clock_now();
 	return false;
+}
+
+void
+admission_set_size(uint64 size)
+{
+	worker->admission->size = size;
 }
 
 void

@@ -32,6 +32,9 @@ extern void admission_begin(void);
  */
 extern bool admission_admits(RequestSlot *slot, uint64 term);
 
+/* So many bytes of the store count against the quota now */
+extern void admission_set_size(uint64 size);
+
 /*
  * Raise this member's NOSPACE alarm if the store has reached its quota.  As in
  * etcd, one that was disarmed stays off until the next put.

@@ -124,9 +124,11 @@
 #define LINK_PAUSE_MAX_MS		2000
 #define LINK_PAUSE_REFUSED_MS	LINK_TIMEOUT_MS
 
-/* Each step of connecting may take so long; a blocked link twice as long */
+/* Each step of connecting may take so long */
 #define LINK_TIMEOUT_MS			5000
-#define LINK_BLOCKED_MS			(2 * LINK_TIMEOUT_MS)
+
+/* A connection ends if the other machine acknowledges nothing for so long */
+#define LINK_DEAD_MS			(2 * LINK_TIMEOUT_MS)
 
 /* ---------- membership ---------- */
 
@@ -140,11 +142,10 @@
 #define BOTH_RUN_MS				2000
 
 /*
- * The end of a snapshot counts as still on its way for so long, and the log is
- * kept for its receiver for at most so long.
+ * The leader gives up the log and the snapshot for a follower that takes
+ * nothing of them for so long, which is longer than a reboot.
  */
-#define SNAPSHOT_ARRIVES_MS		(setting_election_timeout * 10)
-#define SNAPSHOT_KEEPS_LOG_MS	60000
+#define FOLLOWER_WAIT_MS		(5 * 60 * 1000)
 
 /* ---------- the disk ---------- */
 

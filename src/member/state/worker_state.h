@@ -180,6 +180,7 @@ typedef struct Worker
 	/* apply */
 	uint64		apply_to;		/* committed entries up to here may be
 								 * applied */
+	uint64		leader_commit;	/* in the last append received; 0: none */
 	uint64		applied;
 	uint64		applied_term;
 	bool		applying;		/* a batch is half applied; see worker/apply.c */
@@ -218,6 +219,7 @@ typedef struct Worker
 	struct Suspension *suspension;
 	struct AutoCompaction *autocompaction;	/* NULL before the first tick */
 	struct CompactionPace *compaction;
+	bool		history_held;	/* it waits for an export or a reader */
 	struct Shrink *shrink;
 	struct Space *space;
 	struct Trim *trim;

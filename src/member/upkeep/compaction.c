@@ -67,14 +67,13 @@ compaction_create(void)
 }
 
 /*
- * May revisions be removed now?  Not while the state is being sent to another
- * member, or exported.  If the result is true, no export can begin until
- * store_unblock_exports().
+ * May revisions be removed now?  Not while the state is being exported.  If the
+ * result is true, no export can begin until store_unblock_exports().
  */
 static bool
 may_remove(void)
 {
-	if (catchup_active() || !store_block_exports(worker->tree_rel))
+	if (!store_block_exports(worker->tree_rel))
 		return false;
 
 	/*
@@ -124,6 +123,7 @@ run_slice(CompactionPace *pace, ClockTime now)
 	rest = compaction_rest(rest, written, hurry);
 	if (pgWalUsage.wal_records > records && FAULT_WANTED("slow_compaction"))
 		rest = TEST_REST_USEC;
+	worker->history_held = state == COMPACTION_BLOCKED;
 	if (state == COMPACTION_DONE || state == COMPACTION_BLOCKED)
 		pace->looked_at = now;
 	else
@@ -137,8 +137,9 @@ run_slice(CompactionPace *pace, ClockTime now)
 static void
 run_index(CompactionPace *pace, ClockTime now)
 {
-	if (timer_is_set(&pace->index_rest) || catchup_active())
+	if (timer_is_set(&pace->index_rest))
 		return;
+	store_index_spare(worker->store, catchup_spares());
 	while (store_index_step(worker->store, worker->tree_rel))
 	{
 		if (clock_work_usec(now, clock_now()) >= STEP_USEC)
@@ -169,7 +170,8 @@ compaction_run(void)
 	if (timer_is_set(&pace->rest) ||
 		!clock_exceeds(pace->looked_at, now, UPKEEP_MS))
 		return;
-	if (!may_remove())
+	worker->history_held = !catchup_active() && !may_remove();
+	if (catchup_active() || worker->history_held)
 	{
 		pace->looked_at = now;
 		return;

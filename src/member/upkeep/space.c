@@ -8,6 +8,9 @@
  * would make the store grow (store/upkeep/alarms.c).  The size is also checked before
  * a client's command is proposed (requests/admission.c).
  *
+ * The alarm stops the writes of all members, so space that only this member
+ * needs for a while does not count: see exempt_bytes().
+ *
  * If the alarm is disarmed while its cause remains, the next put raises it.
  *
  * Copyright (c) 2026, pg_quorum developers
@@ -22,6 +25,7 @@
 #include "common/relpath.h"
 #include "utils/rel.h"
 
+#include "member/membership/catchup.h"
 #include "member/requests/admission.h"
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
@@ -42,6 +46,10 @@ typedef struct Space
 	PgqRelNode	file;			/* as the flusher knows it */
 	bool		nospace;		/* the alarms as they were logged */
 	bool		corrupt;
+	int64		compacted;		/* the newest compaction, */
+	uint64		compacted_size; /* and the bytes in use when it came */
+	int64		late;			/* the newest one that may be late here */
+	uint64		leader_commit;	/* at the last look */
 } Space;
 
 Space *
@@ -80,6 +88,46 @@ log_alarm(bool *logged, bool active, const char *on, const char *off)
 }
 
 /*
+ * The bytes in use that do not count against the quota.
+ *
+ * A member that receives a snapshot has two stores, and the others have
+ * measured both.  Physical compaction may be later here than on the others: if
+ * a snapshot or an export holds it back, and on a follower, which may be slow
+ * or catch up.  How much it will free is not known.  So until it is done, only
+ * what was written after the newest compaction counts.
+ */
+static uint64
+exempt_bytes(Space *space, uint64 in_use, bool has_two_stores)
+{
+	const Quorum__StoreMeta *meta = store_meta(worker->store);
+
+	if (has_two_stores || space->compacted != meta->compacted_revision)
+		space->compacted_size = in_use;
+	space->compacted = meta->compacted_revision;
+	if (worker->role != MEMBER_LEADER || worker->history_held ||
+		catchup_active())
+		space->late = meta->compacted_revision;
+	if (has_two_stores || meta->compact_done_revision <
+		Min(space->late, meta->compacted_revision))
+		return Min(space->compacted_size, in_use);
+	return 0;
+}
+
+/*
+ * Is the store as recent as the leader's was at the last look?  A follower that
+ * is behind may pass through states whose alarm has long been disarmed.
+ */
+static bool
+is_recent(Space *space)
+{
+	uint64		commit = space->leader_commit;
+
+	space->leader_commit = worker->leader_commit;
+	return worker->role == MEMBER_LEADER ||
+		(commit != 0 && worker->applied >= commit);
+}
+
+/*
  * space_watch_store() -- measure the store, and raise the alarm if necessary.
  * In a turn.
  */
@@ -90,6 +138,8 @@ space_watch_store(void)
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	ClockTime	now = clock_now();
 	TreeStat	stat;
+	uint64		in_use;
+	bool		has_two_stores;
 
 	if (!clock_exceeds(space->looked_at, now, UPKEEP_MS))
 		return;
@@ -103,9 +153,12 @@ space_watch_store(void)
 			  "alarm CORRUPT is off");
 
 	tree_stat(worker->tree_rel, &stat);
-	gauge_set(&member_shared->space_in_use,
-			  (uint64) (stat.pages - stat.free_pages) * BLCKSZ);
-	admission_watch_quota();
+	in_use = (uint64) (stat.pages - stat.free_pages) * BLCKSZ;
+	has_two_stores = catchup_is_receiving() || stat.garbage_pages > 0;
+	gauge_set(&member_shared->space_in_use, in_use);
+	admission_set_size(in_use - exempt_bytes(space, in_use, has_two_stores));
+	if (is_recent(space))
+		admission_watch_quota();
 }
 
 bool

@@ -4,8 +4,10 @@
  *	  How much of the log a member keeps.
  *
  * Applied entries only spare a follower a snapshot.  Each member keeps a few,
- * since it may become the leader.  The leader keeps more for a follower that
- * needs them, as long as it can be expected to fetch them.
+ * since it may become the leader.  The leader keeps all that a follower needs,
+ * as long as there is room, the follower makes progress, and it has not missed
+ * too many while it was away.  A removal cannot be undone, so none of these
+ * conditions fails because of a moment.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -36,12 +38,6 @@
 #define SHARE_MIN				(2 * MB)
 #define SHARE_MAX				(8192 * MB)
 
-/* For a follower that answers: this many times catchup_entries */
-#define FOLLOWER_FACTOR			20
-
-/* A follower that fetches nothing for longer than a reboot gets a snapshot */
-#define FOLLOWER_WAIT_MS		(5 * 60 * 1000)
-
 /* A file is left alone up to this size, and for a while after it has grown */
 #define RESTING_BYTES			(2 * DEFAULT_BYTES)
 #define GROWN_MS				60000
@@ -49,8 +45,9 @@
 typedef struct Follower
 {
 	raft_id		id;
-	raft_index	match;
+	raft_index	position;		/* see position_of() */
 	ClockTime	moved_at;		/* or was last up to date */
+	raft_index	left_at;		/* applied index when it was last connected */
 } Follower;
 
 typedef struct Trim
@@ -92,50 +89,83 @@ all_but(uint64 entries, uint64 bytes)
 	return Max(worker->applied - Min(entries, worker->applied), upto);
 }
 
+/*
+ * The entry after which a follower will go on, perhaps by means of a snapshot.
+ * 0 means that it has not answered in this term.
+ */
+static raft_index
+position_of(const struct raft_peer_status *peer, raft_index first)
+{
+	if (peer->state == RAFT_SNAPSHOT)
+		return peer->pending_snapshot;
+	if (peer->match != 0 && peer->match + 1 < first)
+		return peer->next - 1;
+	return peer->match;
+}
+
+static void
+note_progress(Follower *follower, const struct raft_peer_status *peer,
+			  raft_index first)
+{
+	Peer	   *known = peers_find(peer->id);
+	raft_index	position = position_of(peer, first);
+	bool		is_new = follower->id != peer->id;
+
+	/* the core ends a snapshot that makes no progress */
+	if (is_new || follower->position != position ||
+		position >= worker->applied || peer->state == RAFT_SNAPSHOT)
+		follower->moved_at = clock_now();
+	if (is_new || (known != NULL && peers_connected(known)))
+		follower->left_at = worker->applied;
+	follower->id = peer->id;
+	follower->position = position;
+}
+
+/*
+ * Has a follower missed so much that a snapshot is likely to be cheaper?  One
+ * that was catching up when it left may miss as much again as it lacked then.
+ */
+static bool
+has_missed_too_much(const Follower *follower)
+{
+	uint64		lacked = 0;
+
+	if (follower->position != 0 && follower->position < follower->left_at)
+		lacked = follower->left_at - follower->position;
+	return worker->applied - follower->left_at >
+		Max(lacked, (uint64) setting_catchup_entries);
+}
+
 /* The last entry that need not be kept for this follower */
 static raft_index
-spared_by(const struct raft_peer_status *peer, Follower *follower,
-		  raft_index first, uint64 bytes)
+spared_by(const Follower *follower, raft_index first, uint64 room)
 {
-	ClockTime	now = clock_now();
-	uint64		entries = setting_catchup_entries;
-	const Peer *known = peers_find(peer->id);
-	raft_index	least;
-
-	if (follower->id != peer->id || follower->match != peer->match ||
-		peer->match >= worker->applied)
-		*follower = (Follower) {peer->id, peer->match, now};
+	const Peer *known = peers_find(follower->id);
 
 	/* the entries may add what the store has deleted since */
 	if (known != NULL && known->disk == DISK_FULL)
 		return worker->applied;
-
-	/* 0 means that it has not answered in this term */
-	if ((peer->match != 0 && peer->match + 1 < first) ||
-		clock_exceeds(follower->moved_at, now, FOLLOWER_WAIT_MS))
+	if ((follower->position != 0 && follower->position + 1 < first) ||
+		clock_exceeds(follower->moved_at, clock_now(), FOLLOWER_WAIT_MS) ||
+		has_missed_too_much(follower))
 		return worker->applied;
-	if (peer->recent_active && peer->state == RAFT_REPLICATE)
-		entries *= FOLLOWER_FACTOR;
-	least = all_but(entries, bytes);
-	return Max(peer->match, least);
+	return Max(follower->position, all_but(PG_UINT64_MAX, room));
 }
 
 static raft_index
-spared_by_followers(const struct raft_status *status, uint64 share)
+spared_by_followers(raft_index first, uint64 room)
 {
 	struct raft_peer_status peers[RAFT_MAX_PEERS];
 	size_t		n = raft_peers(worker->raft, peers, lengthof(peers));
-	raft_index	upto = catchup_keeps_from() - 1;
+	raft_index	upto = worker->applied;
 
-	if (worker->disk != DISK_FINE)
-		upto = Max(upto, all_but(PG_UINT64_MAX, DEFAULT_BYTES));
 	for (size_t i = 0; i < n; i++)
 	{
-		/* where the disks are low, a snapshot would fit even less */
-		raft_index	spared = spared_by(&peers[i], &worker->trim->followers[i],
-									   status->first,
-									   Max(share, DEFAULT_BYTES));
+		Follower   *follower = &worker->trim->followers[i];
+		raft_index	spared;
 
+		note_progress(follower, &peers[i], first);
+		spared = spared_by(follower, first, room);
 		upto = Min(upto, spared);
 	}
 	return upto;
@@ -158,8 +188,11 @@ trim_entries(void)
 	upto = all_but(entries, bytes);
 	if (status.role == RAFT_LEADER)
 	{
-		raft_index	spared = spared_by_followers(&status, share);
+		/* where the disks are low, a snapshot would fit even less */
+		uint64		room = Max(share, DEFAULT_BYTES);
+		raft_index	spared = spared_by_followers(status.first, room);
 
+		catchup_keep_within(status.first, room);
 		upto = Min(upto, spared);
 	}
 	else

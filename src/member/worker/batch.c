@@ -321,6 +321,8 @@ batch_take(const char *bytes, uint32 len)
 		}
 		if (msg.type == RAFT_MSG_HEARTBEAT_RESP)
 			note_round_trip(head.from);
+		if (msg.type == RAFT_MSG_APP)
+			worker->leader_commit = msg.commit;
 		switch (ready_check_core(raft_step(worker->raft, &msg, entries)))
 		{
 			case RAFT_LOG_LOST:

@@ -21,6 +21,7 @@
 #include "member/worker/entries.h"
 #include "member/links/codec.h"
 #include "member/requests/slots.h"
+#include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "store/read/meta.h"
 #include "util/progress.h"
@@ -89,7 +90,8 @@ configure(struct raft_config *cfg)
 	cfg->seed = worker->nonce;
 	cfg->heartbeat_tick = 1;
 	cfg->election_tick = Max(5, setting_election_timeout / tick_ms);
-	cfg->snapshot_tick = Max(30000 / tick_ms, 10 * (int) cfg->election_tick);
+	cfg->snapshot_tick = Max(FOLLOWER_WAIT_MS / tick_ms,
+							 10 * (int) cfg->election_tick);
 	cfg->forward_proposals = false;
 	cfg->snapshot_at_applied = true;
 	cfg->apply_unstable = true; /* the log comes first in the same WAL */

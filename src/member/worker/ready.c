@@ -133,8 +133,6 @@ write_log(const struct raft_ready *rd)
 
 /* ---------- sending ---------- */
 
-#define LONG_APPEND_BYTES		(64 * 1024)
-
 /*
  * Add the entries from lo to hi to an append message.
  */
@@ -254,31 +252,6 @@ heartbeat_under_way(const Peer *peer)
 		!clock_exceeds(peer->heartbeat_at, clock_now(), RECHECK_MS);
 }
 
-/*
- * Is this message a long append, and the same as the last one to its peer?
- *
- * A follower that has stood still answers many heartbeats at once.  The core
- * repeats its probe for each, and all those copies would be in memory together.
- */
-static bool
-repeats_long_append(const struct raft_ready *rd, size_t number)
-{
-	const struct raft_msg *msg = &rd->msgs[number];
-
-	if (msg->bytes < LONG_APPEND_BYTES)
-		return false;
-	while (number > 0)
-	{
-		const struct raft_msg *last = &rd->msgs[--number];
-
-		if (last->type == RAFT_MSG_APP && last->to == msg->to)
-			return last->term == msg->term && last->index == msg->index &&
-				last->n_entries == msg->n_entries &&
-				last->commit == msg->commit;
-	}
-	return false;
-}
-
 static void
 send_messages(const struct raft_ready *rd)
 {
@@ -317,7 +290,7 @@ send_messages(const struct raft_ready *rd)
 			reader_waits = true;	/* for the commit index too */
 		if (msg->type == RAFT_MSG_APP)
 		{
-			if (hold_commit_news(peer, msg) || repeats_long_append(rd, i))
+			if (hold_commit_news(peer, msg))
 				continue;
 			peer->holding = false;
 			peer->sent_commit = msg->commit;

@@ -6,7 +6,7 @@
  *
  * The sender walks the tree in key order and leaves out everything newer than
  * the revision at which it began.  The rest does not change while it is being
- * sent, as long as no physical compaction or upkeep of the index runs.  For
+ * sent, as long as no physical compaction runs and the index spares it.  For
  * leases the applied index takes the place of the revision.  Users and roles
  * are read when the stream begins, and sent in their place in the key order.
  * Members have no versions.
@@ -156,6 +156,19 @@ store_snapshot_begin(Relation tree, Quorum__StoreMeta **meta)
 	number_tree_key(&first, 0, 0, 0);
 	position_set(&reader->next, &first);
 	return reader;
+}
+
+/* The archive and the tallies come first in the tree */
+int64
+store_snapshot_spares(const StoreSnapshotReader *reader)
+{
+	int64		revision = 0;
+
+	if (reader->next.key.space < SPACE_TALLY + KEY_SETS)
+		return PG_INT64_MAX;
+	for (int set = 0; set < KEY_SETS; set++)
+		revision = Max(revision, reader->revisions[set]);
+	return revision;
 }
 
 void

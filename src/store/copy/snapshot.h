@@ -34,6 +34,12 @@ extern StoreSnapshotReader *store_snapshot_begin(Relation tree,
  */
 extern uint32 store_snapshot_next(StoreSnapshotReader *reader, Relation tree,
 								  uint32 max_bytes, char **chunk);
+
+/*
+ * The revision up to which the rest of the stream expects the versions in their
+ * places.  PG_INT64_MAX: the archive and the tallies must not change at all.
+ */
+extern int64 store_snapshot_spares(const StoreSnapshotReader *reader);
 extern void store_snapshot_end(StoreSnapshotReader *reader);
 
 typedef struct StoreSnapshotWriter StoreSnapshotWriter;

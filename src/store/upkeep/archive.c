@@ -173,12 +173,29 @@ prefetch(Relation tree, const KeyVersion *causes, int n)
 	}
 }
 
+/* Has the key a version that a snapshot still expects in its place? */
+static bool
+is_spared(const IndexWork *work, Relation tree, const KeyVersion *cause)
+{
+	TreeKey		key;
+	TreeItem	item;
+
+	if (work->spared == 0)
+		return false;
+	version_tree_key(&key, cause->set, cause->key, cause->key_len, work->spared,
+					 PG_INT64_MAX);
+	return tree_lookup(tree, TREE_MAIN, &key, false, &item) &&
+		item.key.space == key.space &&
+		bytes_equal(item.key.data, item.key.len, key.data, key.len);
+}
+
 /* Returns false if some of it is left */
 static bool
 move_versions(Store *store, Relation tree, const KeyVersion *causes, int n)
 {
 	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
 	Move		move = {.max = store_index_sizes.changes + n};
+	IndexWork  *work = store->index;
 	const KeyVersion *cause = NULL;
 	bool		whole = true;
 
@@ -192,6 +209,12 @@ move_versions(Store *store, Relation tree, const KeyVersion *causes, int n)
 										 causes[i].key, causes[i].key_len))
 			continue;
 		cause = &causes[i];
+		if (is_spared(work, tree, cause))
+		{
+			if (work->passed_over == 0 || cause->revision < work->passed_over)
+				work->passed_over = cause->revision;
+			continue;
+		}
 		whole = add_versions(&move, scan, cause,
 							 cause->tombstone ? 0 : store_index_sizes.versions);
 	}

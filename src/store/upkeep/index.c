@@ -87,6 +87,26 @@ store_index_reset(Store *store)
 }
 
 /*
+ * store_index_spare() -- see writer.h.
+ *
+ * What a crash makes the archive forget stays in place until it is compacted.
+ */
+void
+store_index_spare(Store *store, int64 revision)
+{
+	IndexWork  *work = store->index;
+
+	work->spared = revision;
+	if (revision != 0 || work->passed_over == 0)
+		return;
+	store->meta->archive_next_revision =
+		Min(store->meta->archive_next_revision, work->passed_over);
+	store->meta->archive_next_sub = 0;
+	work->passed_over = 0;
+	work->archive_behind = true;
+}
+
+/*
  * store_index_step() -- see writer.h.
  */
 bool
@@ -97,7 +117,8 @@ store_index_step(Store *store, Relation tree)
 	bool		worked;
 
 	Assert(store->view.tree == NULL);
-	if (store->meta->format < CLUSTER_VERSION_ARCHIVE)
+	if (store->meta->format < CLUSTER_VERSION_ARCHIVE ||
+		work->spared == PG_INT64_MAX)
 		return false;
 	if (store->new_deletions >= store_index_sizes.deletions)
 	{
