@@ -13,8 +13,8 @@ BUILD = build
 
 # The real code of each scenario
 COMMON = lockfree/parking $(addprefix member/shmem/,shared revision wakeup)
-requests = $(addprefix member/requests/,answers client generation owner pending propose reads \
-	requests slots way_out)
+requests = $(addprefix member/requests/,answers borrow client generation owner pending propose \
+	reads requests slots way_out)
 watches = sql/notify/mailbox
 sessions = member/leases/session_keeper member/leases/session_lease
 

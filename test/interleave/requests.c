@@ -24,6 +24,7 @@
 #include "interleave.h"
 #include "member/links/peers.h"
 #include "member/requests/admission.h"
+#include "member/requests/borrow.h"
 #include "member/requests/generation.h"
 #include "member/requests/owner.h"
 #include "member/requests/requests_int.h"
@@ -207,6 +208,24 @@ gateway_main(void)
 	}
 }
 
+/* Answers questions beside the raft worker, or fails to */
+static void
+courier_main(void)
+{
+	for (int i = 0; i < TAGS && ntags < TAGS; i++)
+	{
+		int			index = random_below(BACKENDS + GATEWAY_SLOTS);
+		int			tag;
+		uint32		len;
+		uint64		number = borrow_question(index, QUESTION_LEASE_KEEPALIVE,
+											 (char *) &tag, &len);
+
+		yield();
+		if (number != 0 && one_in(2))
+			borrow_answer(number, QUESTION_LEASE_KEEPALIVE, (char *) &tag, len);
+	}
+}
+
 /* ---------- the raft worker ---------- */
 
 /* The steps of member/worker/apply.c */
@@ -281,6 +300,8 @@ scenario_begin(void)
 		start_client(backend_main);
 	start_client(gateway_main);
 	start_worker(worker_main);
+	if (one_in(3))
+		start_client(courier_main);
 }
 
 /* ---------- a cluster that this member leads ---------- */
