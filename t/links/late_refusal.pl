@@ -53,8 +53,13 @@ my $begun = time();
 # However long the restart takes, n3 must not campaign before the commands are under way.
 my $held = $cluster->worker_pid($new, 'pg_quorum raft');
 kill('STOP', $held);
+# Nor must n2 find its link refused, which would show the crash.
+$cluster->set_links('freeze', "$follower>$old");
 $cluster->stop_immediately($old);
 $cluster->start_member($old);
+$cluster->wait_until('the raft worker of n1',
+	sub { ($cluster->try_sql($old, 'SELECT role FROM quorum.status') // '') eq 'follower' });
+$cluster->set_links('pass', "$follower>$old");
 # heartbeats of the new leader will be heard; those of n1 are what counts here
 ok($cluster->wait_until('n1 talks to n2 again',
 		sub { ($cluster->try_sql($old, "SELECT connects > 0 FROM quorum.pg_stat_quorum_peers WHERE name = 'n$follower'") // '') eq 't' }),

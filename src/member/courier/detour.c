@@ -137,7 +137,7 @@ connect_to(const MemberPeer *peer)
 	if (peer->address[0] == '\0' ||
 		!peers_connection(peer->name, peer->address, &params))
 		return NULL;
-	dial = dial_start(params.keywords, params.values, false, COURIER_STEP_MS);
+	dial = dial_start(params.keywords, params.values, false, LINK_TIMEOUT_MS);
 	(void) dial_wait(dial, -1, PG_WAIT_EXTENSION);
 	conn = dial_end(dial);
 	if (conn != NULL && peer_certificate_of_server(conn) == NULL &&
