@@ -6,7 +6,7 @@
  * - A lease that nobody renews ends within twice its TTL, plus the time without
  *   a leader.
  * - A lease stays while its holder renews it.  The holder waits for each
- *   answer, and goes elsewhere only if its server is down or sends it away.
+ *   answer, and goes elsewhere only if its server is down.
  *
  * leases.c checks that neither ends earlier than an answer has promised.
  *
@@ -29,7 +29,6 @@ typedef struct Holder
 	SimLease   *lease;
 	SimServer  *server;			/* through which it renews */
 	int			starts;			/* of that server */
-	SimProcess *process;
 } Holder;
 
 typedef struct Abandoned
@@ -41,32 +40,30 @@ typedef struct Abandoned
 
 static List *holders;
 static List *abandoned;
-static ServerSet may_leave;
 static SimProcess *abandoners[SIM_MAX_SERVERS];
 static bool over;
 
 /* ---------- leases that are renewed ---------- */
 
-static void move_on(Holder *holder);
+/* In a process of its own, since only renewals pass a worker that hangs */
+static void
+ask_time_left(void *arg)
+{
+	leases_ask_time_left(arg);
+}
 
 static void
 holder_main(void *arg)
 {
-	Holder	   *holder = arg;
+	SimLease   *lease = ((Holder *) arg)->lease;
 
-	while (!over && holder->process == sim.process)
+	while (!over)
 	{
-		if (leases_renew(holder->lease) > 0)
-		{
-			if (sim_one_in(4))
-				leases_ask_time_left(holder->lease);
-			sim_sleep(holder->lease->ttl * SECOND / 3);
-			continue;
-		}
-		sim_sleep(100 * MS);
-		if (holder->process == sim.process &&
-			(set_of(sim.server) & may_leave) != 0)
-			move_on(holder);
+		bool		renewed = leases_renew(lease) > 0;
+
+		if (renewed && sim_one_in(4))
+			(void) sim_spawn(sim.server, "holder", ask_time_left, lease);
+		sim_sleep(renewed ? lease->ttl * SECOND / 3 : 100 * MS);
 	}
 }
 
@@ -77,18 +74,7 @@ connect_to(Holder *holder, SimServer *server)
 			  holder->lease->id, server->name);
 	holder->server = server;
 	holder->starts = server->starts;
-	holder->process = sim_spawn(server, "holder", holder_main, holder);
-}
-
-static void
-move_on(Holder *holder)
-{
-	SimServer  *server = sim_any_server();
-
-	while (server == holder->server)
-		server = sim_any_server();
-	sim_count("slow: holders that go elsewhere");
-	connect_to(holder, server);
+	(void) sim_spawn(server, "holder", holder_main, holder);
 }
 
 static void
@@ -111,23 +97,6 @@ holders_add(SimServer *server)
 	connect_to(holder, server);
 }
 
-void
-holders_may_leave(SimServer *server)
-{
-	may_leave |= set_of(server);
-}
-
-/* As the gateway, which is not simulated */
-static bool
-sends_clients_away(SimServer *server)
-{
-	SimServer  *old = sim_enter(server);
-	bool		hangs = member_worker_hangs() > 0;
-
-	sim_enter(old);
-	return hangs;
-}
-
 static void
 look_at_holder(Holder *holder)
 {
@@ -136,9 +105,8 @@ look_at_holder(Holder *holder)
 	sim_check(holder->lease->ended == 0,
 			  "lease " INT64_FORMAT " has ended, although it is renewed through %s",
 			  holder->lease->id, server->name);
-	if (!server->up || server->starts != holder->starts ||
-		((set_of(server) & may_leave) != 0 && sends_clients_away(server)))
-		move_on(holder);
+	if (!server->up || server->starts != holder->starts)
+		connect_to(holder, sim_any_server());
 }
 
 /* ---------- leases that are abandoned ---------- */
@@ -191,17 +159,18 @@ holders_hurry(SimServer *server)
 }
 
 /*
- * The revocation is a write, and may have to wait for the one before it.  So
- * the time of two writes is added.
+ * The last leader adds an election timeout, since its predecessor may have
+ * renewed the lease until then.  And the revocation is a write, which may have
+ * to wait for the one before it.
  */
 static void
 look_at_abandoned(const Abandoned *entry)
 {
 	ClockTime	leaderless = progress_leaderless() - entry->leaderless;
 	ClockTime	age = sim.now - entry->at;
+	ClockTime	grace = ELECTION_TIMEOUT + 2 * progress_pace();
 
-	sim_check(age - leaderless <=
-			  2 * entry->lease->ttl * SECOND + 2 * progress_pace(),
+	sim_check(age - leaderless <= 2 * entry->lease->ttl * SECOND + grace,
 			  "lease " INT64_FORMAT " of %d s still lives %d ms after its last renewal, %d ms of them without a leader",
 			  entry->lease->id, (int) entry->lease->ttl, (int) (age / MS),
 			  (int) (leaderless / MS));

@@ -18,9 +18,6 @@
 /* In the operator: get a lease that is renewed through this server */
 extern void holders_add(SimServer *server);
 
-/* The clients of this server may leave it if it sends them away */
-extern void holders_may_leave(SimServer *server);
-
 /* Start the client of a server that abandons its leases */
 extern void holders_start(SimServer *server);
 

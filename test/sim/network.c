@@ -464,6 +464,10 @@ network_put(Outgoing *out, const char *bytes, uint32 len)
 	raft_worker_note_output();
 	if (!sim.healed && sim_one_in(break_one_in))
 		fail(out, "", "Connection reset by peer");
+
+	/* a machine that has started again resets the connections of before */
+	if (sim.healed && out->state == OUTGOING_UP && !out->accepted && out->to->up)
+		sim_after(2 * delay(out), error_arrives, out);
 	if (out->state == OUTGOING_FAILED || !out->accepted)
 		return out->state == OUTGOING_UP;
 

@@ -11,6 +11,7 @@ SIM_REPLACED_FILES = \
 	src/main.c \
 	src/backup/etcd_dir.c \
 	src/lockfree/parking.c \
+	src/member/courier/detour.c \
 	src/member/damage/damage_file.c \
 	src/member/membership/fence.c \
 	src/member/membership/powerloss.c \

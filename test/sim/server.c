@@ -148,6 +148,7 @@ sim_server_start(SimServer *server)
 		bad_pages_start_server(server);
 	flusher_start(server);
 	raft_worker_start(server);
+	detour_start_courier(server);
 	client_start_gateway(server);
 	if (sim.takeover)
 		takeovers_start_server(server);

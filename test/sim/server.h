@@ -42,6 +42,10 @@ extern void raft_worker_terminate(SimServer *server);
 /* A member sends a message, or wakes a process */
 extern void raft_worker_note_output(void);
 
+/* ---------- detour.c ---------- */
+
+extern void detour_start_courier(SimServer *server);
+
 /* ---------- world.c ---------- */
 
 extern void flusher_start(SimServer *server);

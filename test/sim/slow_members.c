@@ -192,7 +192,7 @@ story_of_slow_cluster(void)
 
 /*
  * A fast disk stalls for longer than any lease lasts.  Its member must go on
- * passing renewals; if it hangs in a write, it must send its clients away.
+ * passing renewals, even if its raft worker hangs.
  */
 void
 story_of_stall(void)
@@ -206,8 +206,6 @@ story_of_stall(void)
 	sim_sleep(sim_between(3 * SECOND, 5 * SECOND));
 	server = slow_choose(founders());
 	server->disk->writes_hang = sim_one_in(3);
-	if (server->disk->writes_hang)
-		holders_may_leave(server);
 	sim_trace("the disk of %s takes no %s", server->name,
 			  server->disk->writes_hang ? "writes" : "flushes");
 	server->disk->hangs_until = sim.now + FOR_GOOD;

@@ -178,9 +178,11 @@ deliver(const Errand *errand, const char *ttls)
 	}
 }
 
-/* Have the leases renewed that are due.  Returns the ms to wait afterwards. */
-static long
-run_errand(Detour *detour)
+/*
+ * courier_run_errand() -- see courier.h.
+ */
+long
+courier_run_errand(Detour *detour)
 {
 	Errand		errand = {.sent_ms = clock_now_ms()};
 	const char *ttls;
@@ -222,7 +224,7 @@ courier_main(Datum arg)
 	MemoryContextSwitchTo(context);
 	while (courier_is_needed())
 	{
-		long		timeout = run_errand(detour);
+		long		timeout = courier_run_errand(detour);
 
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch,

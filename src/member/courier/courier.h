@@ -13,6 +13,8 @@
 #ifndef PGQ_MEMBER_COURIER_H
 #define PGQ_MEMBER_COURIER_H
 
+#include "member/courier/detour.h"
+
 /* Does this member take part, but its raft worker has stopped for a while? */
 extern bool courier_is_needed(void);
 
@@ -24,6 +26,9 @@ extern long courier_launch(void);
 
 /* Has a leader answered the courier within so many ms? */
 extern bool courier_has_leader(int64 ms);
+
+/* Have the leases renewed that are due.  Returns the ms to wait afterwards. */
+extern long courier_run_errand(Detour *detour);
 
 PGDLLEXPORT extern void courier_main(Datum arg);
 

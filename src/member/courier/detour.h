@@ -9,6 +9,8 @@
  * answer is the byte DETOUR_RENEWED and a TTL for each lease, or the byte
  * DETOUR_NO_LEADER alone.
  *
+ * The simulator replaces this interface (test/sim/replaced.mk).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
