@@ -6,7 +6,7 @@
  * - A lease that nobody renews ends within twice its TTL, plus the time without
  *   a leader.
  * - A lease stays while its holder renews it.  The holder waits for each
- *   answer, and goes elsewhere only if its server is down.
+ *   answer, and goes elsewhere only if its server is down or sends it away.
  *
  * leases.c checks that neither ends earlier than an answer has promised.
  *
@@ -22,6 +22,7 @@
 #include "client.h"
 #include "holders.h"
 #include "leases.h"
+#include "member/courier/courier.h"
 #include "progress.h"
 
 typedef struct Holder
@@ -29,6 +30,8 @@ typedef struct Holder
 	SimLease   *lease;
 	SimServer  *server;			/* through which it renews */
 	int			starts;			/* of that server */
+	SimProcess *process;
+	bool		waits;			/* for an answer */
 } Holder;
 
 typedef struct Abandoned
@@ -55,12 +58,18 @@ ask_time_left(void *arg)
 static void
 holder_main(void *arg)
 {
-	SimLease   *lease = ((Holder *) arg)->lease;
+	Holder	   *holder = arg;
+	SimLease   *lease = holder->lease;
 
-	while (!over)
+	while (!over && holder->process == sim.process)
 	{
-		bool		renewed = leases_renew(lease) > 0;
+		bool		renewed;
 
+		holder->waits = true;
+		renewed = leases_renew(lease) > 0;
+		if (holder->process != sim.process)
+			return;
+		holder->waits = false;
 		if (renewed && sim_one_in(4))
 			(void) sim_spawn(sim.server, "holder", ask_time_left, lease);
 		sim_sleep(renewed ? lease->ttl * SECOND / 3 : 100 * MS);
@@ -74,7 +83,8 @@ connect_to(Holder *holder, SimServer *server)
 			  holder->lease->id, server->name);
 	holder->server = server;
 	holder->starts = server->starts;
-	(void) sim_spawn(server, "holder", holder_main, holder);
+	holder->waits = false;
+	holder->process = sim_spawn(server, "holder", holder_main, holder);
 }
 
 static void
@@ -97,6 +107,18 @@ holders_add(SimServer *server)
 	connect_to(holder, server);
 }
 
+/* As leader_is_out_of_reach() of the gateway, which is not simulated */
+static bool
+sends_clients_away(SimServer *server)
+{
+	SimServer  *old = sim_enter(server);
+	bool		away = member_lacks_leader(setting_election_timeout) &&
+		!courier_has_leader(3 * (int64) setting_election_timeout);
+
+	sim_enter(old);
+	return away;
+}
+
 static void
 look_at_holder(Holder *holder)
 {
@@ -105,7 +127,8 @@ look_at_holder(Holder *holder)
 	sim_check(holder->lease->ended == 0,
 			  "lease " INT64_FORMAT " has ended, although it is renewed through %s",
 			  holder->lease->id, server->name);
-	if (!server->up || server->starts != holder->starts)
+	if (!server->up || server->starts != holder->starts ||
+		(holder->waits && sends_clients_away(server)))
 		connect_to(holder, sim_any_server());
 }
 
@@ -159,16 +182,18 @@ holders_hurry(SimServer *server)
 }
 
 /*
- * The last leader adds an election timeout, since its predecessor may have
- * renewed the lease until then.  And the revocation is a write, which may have
- * to wait for the one before it.
+ * A new leader adds an election timeout, and a checkpoint makes that last.  And
+ * the revocation is a write, which may have to wait for the one before it.
  */
 static void
 look_at_abandoned(const Abandoned *entry)
 {
 	ClockTime	leaderless = progress_leaderless() - entry->leaderless;
 	ClockTime	age = sim.now - entry->at;
-	ClockTime	grace = ELECTION_TIMEOUT + 2 * progress_pace();
+	int64		checkpoints =
+		(entry->lease->ttl - 1) / setting_lease_checkpoint_interval;
+	ClockTime	grace = (1 + checkpoints) * ELECTION_TIMEOUT +
+		2 * progress_pace();
 
 	sim_check(age - leaderless <= 2 * entry->lease->ttl * SECOND + grace,
 			  "lease " INT64_FORMAT " of %d s still lives %d ms after its last renewal, %d ms of them without a leader",

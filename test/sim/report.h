@@ -38,7 +38,7 @@ extern Report *report;
 #define HAS_FORKS(seed)			((seed) % 8 == 1)
 #define HAS_TAKEOVER(seed)		((seed) % 16 == 2)
 #define HAS_DAMAGE(seed)		((seed) % 16 == 10)
-#define IS_SLOW(seed)			((seed) % 8 == 6 && (seed) > 1000)
+#define IS_SLOW(seed)			((seed) % 8 == 6)
 #define SLOW_NUMBER(seed)		((seed) / 8)
 
 /* One run, in a process of its own (run.c) */

@@ -148,11 +148,9 @@ story_of_firewalls(void)
 	SimServer  *leader;
 	ServerSet	minority;
 
-	slow_settle(founders());
+	slow_begin_story();
 	leader = slow_await_leader();
 	minority = slow_choose_minority(~set_of(leader));
-	foreach_server(server, founders() & ~minority)
-		holders_add(server);
 	demands.serving = set_of(leader);
 	demands.pace += ELECTION_TIMEOUT / 2;	/* for connecting again */
 	progress_demand(demands);
