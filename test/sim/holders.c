@@ -127,9 +127,12 @@ look_at_holder(Holder *holder)
 	sim_check(holder->lease->ended == 0,
 			  "lease " INT64_FORMAT " has ended, although it is renewed through %s",
 			  holder->lease->id, server->name);
-	if (!server->up || server->starts != holder->starts ||
-		(holder->waits && sends_clients_away(server)))
-		connect_to(holder, sim_any_server());
+	if (server->up && server->starts == holder->starts &&
+		!(holder->waits && sends_clients_away(server)))
+		return;
+	server = sim_any_server();
+	if (!sends_clients_away(server))
+		connect_to(holder, server);
 }
 
 /* ---------- leases that are abandoned ---------- */
