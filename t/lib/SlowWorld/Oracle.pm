@@ -38,12 +38,10 @@ sub new
 {
 	my ($class, %args) = @_;
 	my $plan = $args{plan};
-	my $far =
-	  $plan->{minority} && $plan->{minority}{fault} eq 'far' ? $plan->{minority}{amount} : 0;
 
 	# A write can wait for a flush under way and for its own, on the leader and on its member.
 	# It travels from the client to that member, to the leader, and to another follower.
-	my $pace = (3 * $plan->{flush} + 3 * $plan->{round_trip} + $far) / 1000;
+	my $pace = (3 * $plan->{flush} + 3 * $plan->{round_trip}) / 1000;
 	return bless { %args, pace => $pace }, $class;
 }
 
@@ -99,6 +97,16 @@ sub check_speed
 	return;
 }
 
+# Each write crosses the leader's link.
+sub leader_has_slow_link
+{
+	my ($self) = @_;
+	my $minority = $self->{plan}{minority} // return 0;
+	my $leader = $self->{record}->reign->{leader} // return 0;
+	return 0 if grep { $_ == $leader } @{ $self->{majority} };
+	return $minority->{fault} =~ /^(?:narrow_link|far)$/;
+}
+
 sub check_writes_through
 {
 	my ($self, $member) = @_;
@@ -107,7 +115,7 @@ sub check_writes_through
 	my $since = $at_rest ? $self->rests_since + CROWD : $self->{since};
 
 	# Such writes may time out, and are still carried out.
-	if ($self->{pace} >= REQUEST_TIMEOUT - 1)
+	if ($self->{pace} >= REQUEST_TIMEOUT - 1 || $self->leader_has_slow_link)
 	{
 		return if $record->revision($member, now()) > $record->revision($member, $since);
 		return 'are not carried out';
