@@ -201,13 +201,14 @@ sub check_catching_up
 # Leases
 # ---------------------------------------------------------------------------
 
-# How much longer than promised a lease has lived in this world.  Its end is a write.
+# How much longer than promised a lease has lived in this world.  Its end is a write, which
+# can wait for two others.
 sub seconds_overdue
 {
 	my ($self, $lease) = @_;
 	my ($from, $to) = (max($lease->{granted}, $self->{since}), $lease->{gone} // now());
 	my $promised = 2 * $lease->{ttl} + $self->{record}->seconds_without_leader($from, $to);
-	return $to - $from - $promised - $self->{pace} - CROWD;
+	return $to - $from - $promised - 3 * $self->{pace} - CROWD;
 }
 
 sub check_abandoned_leases
