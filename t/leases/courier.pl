@@ -115,7 +115,9 @@ hang_one('leader', $cluster->leader);
 for my $round (1, 2)
 {
 	my @logged = map { -s $cluster->node($_)->logfile } $cluster->members;
+	my $short = $cluster->sql(1, "SELECT quorum.lease_grant('" . TTL . "s')");
 	freeze($cluster->members);
+	$cluster->advance_clock(TTL);
 	my $waiter = $cluster->session(1);
 	$cluster->send_to($waiter, "SELECT 'ttl=' || quorum.lease_keepalive($lease);");
 	my $stream = $console->open($cluster->endpoint(2), 'Lease/LeaseKeepAlive');
@@ -132,6 +134,8 @@ for my $round (1, 2)
 
 	thaw($cluster->members);
 	ok($cluster->hear($waiter, qr/ttl=1000/), 'the renewal is answered afterwards');
+	cmp_ok($cluster->sql(1, "SELECT extract(epoch FROM remaining) FROM quorum.lease_ttl($short)"),
+		'>', 0, 'the time in which nobody could renew a lease does not count against it');
 	$cluster->close_session($waiter);
 }
 

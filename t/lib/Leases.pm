@@ -17,6 +17,7 @@ package Leases;
 use strict;
 use warnings;
 use Exporter 'import';
+use PostgreSQL::Test::Utils 'slurp_file';
 
 our @EXPORT_OK = qw(ask_lessor lease_term await_lessor);
 
@@ -27,11 +28,17 @@ sub ask_lessor
 	return $cluster->sql($i, "SELECT quorum.lease_keepalive_many('{987654321}')");
 }
 
-# The leader of this term, or of a later one, counts the time from now on.
+# The leader of this term, or of a later one, counts the time from now on.  A leader that has stood
+# still begins anew too, so the result counts that like a term.
 sub lease_term
 {
 	my ($cluster, $i) = @_;
 	my $term = $cluster->sql($i, 'SELECT term FROM quorum.status');
+	for my $member ($cluster->members)
+	{
+		my @restarts = slurp_file($cluster->node($member)->logfile) =~ /time of leases anew/g;
+		$term += @restarts;
+	}
 	ask_lessor($cluster, $i);
 	return $term;
 }

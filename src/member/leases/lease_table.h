@@ -63,6 +63,7 @@ typedef struct Lessor
 	uint64		importing;		/* the last of them that ends an import; or 0 */
 
 	/* lessor.c */
+	uint64		ran_at;			/* its last turn, by staleness_clock() */
 	uint64		last_checkpoint;	/* index of its entry */
 	ClockTime	confirmed;		/* a round that began then has succeeded */
 	ReadTicket	round;			/* the one that is under way, or none */

@@ -42,6 +42,7 @@ lessor_create(void)
 	worker->lessor = MemoryContextAllocZero(context, sizeof(Lessor));
 	worker->lessor->context = context;
 	worker->lessor->term = worker->meta.term;
+	worker->lessor->ran_at = staleness_clock();
 	worker->lessor->first_index = worker->applied + 1;
 	worker->lessor->batch_limit = REVOKE_BATCH_FIRST;
 	tenures_begin(worker->lessor->first_index);
@@ -58,6 +59,8 @@ lessor_stop(void)
 {
 	if (worker->lessor == NULL)
 		return;
+	worker->revoking_term = worker->lessor->term;
+	worker->revoking_index = worker->lessor->batch_last;
 	timer_clear(&worker->lessor->batch_pause);
 	MemoryContextDelete(worker->lessor->context);
 	worker->lessor = NULL;
@@ -160,15 +163,19 @@ lessor_checkpoint(List *leases, bool full)
 static void
 confirm_expiry(Lessor *lessor)
 {
-	Lease	   *lease = first_lease(LEASE_EXPIRED);
+	dlist_head *expired = &lessor->in_state[LEASE_EXPIRED];
 
 	if (lessor->round.round != 0 && rounds_confirmed(&lessor->round))
 	{
 		lessor->confirmed = lessor->round_began;
 		lessor->round.round = 0;
 	}
-	if (lessor->round.round == 0 && lease != NULL &&
-		lease->expiry > lessor->confirmed)
+	if (lessor->round.round != 0 || dlist_is_empty(expired))
+		return;
+
+	/* the list is only roughly in the order of expiry */
+	if (dlist_head_element(Lease, node, expired)->expiry > lessor->confirmed ||
+		dlist_tail_element(Lease, node, expired)->expiry > lessor->confirmed)
 	{
 		lessor->round = rounds_join();
 		lessor->round_began = lessor->now;
@@ -253,6 +260,26 @@ lessor_applied(int64 usec)
 }
 
 /*
+ * Has the worker stood still for an election timeout?  If it still leads, the
+ * others have too, as when all disks stall, and nobody could renew a lease.
+ */
+static bool
+has_stood_still(Lessor *lessor)
+{
+	uint64		before = lessor->ran_at;
+	long		ms;
+
+	lessor->ran_at = staleness_clock();
+	ms = (long) ((lessor->ran_at - before) / 1000);
+	if (ms < setting_election_timeout)
+		return false;
+	ereport(LOG,
+			(errmsg("leader counts the time of leases anew"),
+			 errdetail("It has stood still for %ld ms.", ms)));
+	return true;
+}
+
+/*
  * lessor_run() -- expire and checkpoint leases.  In a turn, after the questions
  * have been answered.
  *
@@ -265,7 +292,8 @@ lessor_run(ClockTime turn_began)
 	bool		leads = worker->role == MEMBER_LEADER;
 	Lessor	   *lessor = worker->lessor;
 
-	if (lessor != NULL && (!leads || lessor->term != worker->meta.term))
+	if (lessor != NULL &&
+		(!leads || lessor->term != worker->meta.term || has_stood_still(lessor)))
 		lessor_stop();
 	if (worker->lessor != NULL)
 		tenures_advance(turn_began);
@@ -276,6 +304,11 @@ lessor_run(ClockTime turn_began)
 	 * apply, while an expired lease can still be renewed.
 	 */
 	if (!leads || worker->applied_term != worker->meta.term || worker->applying)
+		return;
+
+	/* a new lessor would renew the leases that the last one is revoking */
+	if (worker->revoking_term == worker->meta.term &&
+		worker->revoking_index > worker->applied)
 		return;
 	if (worker->lessor == NULL)
 		lessor_create();
