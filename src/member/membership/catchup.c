@@ -49,7 +49,9 @@
 #include "store/read/meta.h"
 
 #define CHUNK_BYTES				(256 * 1024)
-#define CHUNKS_PER_TURN			2
+
+/* While clients are served, a pause is this many times as long as a chunk */
+#define REST_FACTOR				4
 
 /* A snapshot that is sent */
 typedef struct Stream
@@ -89,6 +91,7 @@ typedef struct Incoming
 typedef struct Catchup
 {
 	Stream	   *streams;
+	Timer		rest;			/* until their next chunks */
 	uint64		held_from;		/* size of the store when the streams began to
 								 * hold compaction back */
 	int64		held_revision;	/* the last compaction that they held back */
@@ -292,24 +295,21 @@ stream_send(Stream *stream, Peer *peer)
 	return true;
 }
 
-static void
+/*
+ * Returns whether there is more to send at once.  Otherwise the link wakes the
+ * worker when it takes more.
+ */
+static bool
 stream_run(Stream *stream, Peer *peer)
 {
-	int			n = 0;
-
-	if (stream->done)
+	if (!stream->done)
+		return stream_send(stream, peer);
+	if (clock_exceeds(stream->done_at, clock_now(), RECHECK_MS))
 	{
-		if (!clock_exceeds(stream->done_at, clock_now(), RECHECK_MS))
-			return;
 		stream->done_at = clock_now();
 		(void) send_chunk(stream, peer, stream->next_chunk - 1);
-		return;
 	}
-	while (n < CHUNKS_PER_TURN && !stream->done && stream_send(stream, peer))
-		n++;
-	/* otherwise the link wakes the worker when it takes more */
-	if (n == CHUNKS_PER_TURN)
-		worker_again();
+	return false;
 }
 
 /* Does the core still wait for this snapshot? */
@@ -324,12 +324,16 @@ stream_is_awaited(const Stream *stream)
 }
 
 /*
- * catchup_run() -- send a few chunks of each stream.  Must be called in a
- * turn.
+ * catchup_run() -- send a chunk of each stream.  Must be called in a turn.
+ *
+ * A fast link would take all of the worker's time, so it pauses between two
+ * chunks if it serves clients.
  */
 void
-catchup_run(void)
+catchup_run(bool serves_clients)
 {
+	ClockTime	began = clock_now();
+	bool		more = false;
 	Incoming   *in = worker->catchup->incoming;
 	Stream	   *stream;
 	Stream	   *next;
@@ -344,9 +348,18 @@ catchup_run(void)
 		else if (peer == NULL || damage_is_noted() ||
 				 stream->generation != store_generation(worker->tree_rel))
 			stream_stop(stream);
-		else
-			stream_run(stream, peer);
+		else if (!timer_is_set(&worker->catchup->rest))
+			more |= stream_run(stream, peer);
 	}
+	if (more && serves_clients)
+	{
+		ClockTime	now = clock_now();
+
+		worker_wake_at(&worker->catchup->rest,
+					   now + REST_FACTOR * Min(now - began, STEP_USEC));
+	}
+	else if (more)
+		worker_again();
 
 	/* its sender has given it up, and the log has come instead */
 	if (in != NULL && !worker->applying && worker->applied >= in->snap.index)

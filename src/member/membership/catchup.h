@@ -19,8 +19,7 @@ extern void catchup_create(void);
 
 /* On the sender */
 extern void catchup_start(Peer *peer, const struct raft_msg *msg);
-/* Send a few more chunks */
-extern void catchup_run(void);
+extern void catchup_run(bool serves_clients);
 extern bool catchup_active(void);
 extern int64 catchup_spares(void);
 extern void catchup_report(uint64 from, const Quorum__StateReport *report);

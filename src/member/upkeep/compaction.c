@@ -86,6 +86,14 @@ may_remove(void)
 	return false;
 }
 
+/* Has no client written for a while? */
+bool
+compaction_is_alone(void)
+{
+	return clock_exceeds(worker->compaction->applied_at, clock_now(),
+						 COMPACT_ALONE_MS);
+}
+
 /*
  * compaction_rest() -- the pause after a slice that has worked for so many
  * microseconds, and has written so many pages out of shared buffers.
@@ -93,8 +101,7 @@ may_remove(void)
 int64
 compaction_rest(int64 work, int64 written, bool hurry)
 {
-	if (clock_exceeds(worker->compaction->applied_at, clock_now(),
-					  COMPACT_ALONE_MS))
+	if (compaction_is_alone())
 		return Min(work, STEP_USEC);
 	if (hurry)
 		return work;

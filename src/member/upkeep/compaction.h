@@ -15,6 +15,7 @@
 
 extern struct CompactionPace *compaction_create(void);
 extern void compaction_run(void);	/* in a turn */
+extern bool compaction_is_alone(void);
 extern int64 compaction_rest(int64 work, int64 written, bool hurry);
 
 /*

@@ -248,7 +248,7 @@ turn_take_part(ClockTime began)
 	token_key_turn();
 	if (!timer_is_set(&worker->held_until))
 		ready_release_held();
-	catchup_run();
+	catchup_run(!compaction_is_alone());
 	turn_upkeep();
 	flush_write_back();
 	turn_update_peers();
