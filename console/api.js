@@ -13,6 +13,18 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  */
 
 /**
+ * How a member catches up.  The rates are in bytes a second.
+ * @typedef {object} CatchUp
+ * @property {'log' | 'snapshot'} by
+ * @property {number} bytes_left
+ * @property {number} rate
+ * @property {number} write_rate
+ * @property {boolean | null} gains
+ * @property {number | null} seconds_left
+ * @property {string | null} limit
+ */
+
+/**
  * @typedef {object} Member
  * @property {string} id
  * @property {string | null} name
@@ -22,6 +34,8 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @property {string | null} standing
  * @property {boolean} is_self
  * @property {number | null} lag
+ * @property {CatchUp | null} catch_up
+ * @property {boolean | null} slow_disk
  * @property {number | null} round_trip_ms
  * @property {string | null} version
  * @property {number | null} size

@@ -120,7 +120,8 @@ sub member_from_view
 {
 	my ($row) = @_;
 	my %unknown = map { ($_ => undef) }
-	  qw(stays_learner former_address standing lag round_trip_ms version size disk_free cannot_reach);
+	  qw(stays_learner former_address standing lag catch_up slow_disk round_trip_ms version size
+	  disk_free cannot_reach);
 	my $is_connected = ($row->{state} // '') =~ /\A(?:connected|replicate|snapshot)\z/;
 	my $role = 'follower';
 	$role = 'learner' if $row->{is_learner};

@@ -138,6 +138,18 @@ function picture(members) {
   );
 }
 
+/** In place of the lag of a member that catches up. @param {import('../api.js').CatchUp} figures */
+function catchUp({ by, bytes_left, rate, gains, seconds_left, limit }) {
+  const outlook = seconds_left === null ? 'catches up' : `${duration(seconds_left)} left`;
+  return h(
+    'div',
+    {},
+    gains === false ? badge('does not gain', 'warning') : badge(outlook, 'accent'),
+    h('div', { class: 'note' }, `${size(bytes_left)} of ${by}, at ${size(rate)}/s`),
+    limit !== null && h('div', { class: 'note' }, `limit: ${limit}`),
+  );
+}
+
 /** @param {Member[]} members */
 function membersCard(members) {
   return card(
@@ -161,13 +173,15 @@ function membersCard(members) {
             ),
           ),
           badge(roleOf(member), toneOf(member)),
-          count(member.lag),
+          member.catch_up ? catchUp(member.catch_up) : count(member.lag),
           amount(member.round_trip_ms, 'ms'),
           member.version ?? '–',
           h(
             'div',
             {},
             size(member.size),
+            member.slow_disk === true && ' ',
+            member.slow_disk === true && badge('slow', 'warning'),
             member.disk_free !== null &&
               h('div', { class: 'note' }, `${size(member.disk_free)} free`),
           ),

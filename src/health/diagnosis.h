@@ -63,6 +63,7 @@ typedef struct Diagnosis
 	/* facts.c */
 	Tool		tool;
 	MemberStatus status;
+	MemberReport report;		/* its own, also while it has no members */
 	bool		starting;
 	bool		takes_part;		/* it hears the others, if they run */
 	const Quorum__StoreMeta *meta;	/* NULL without a store */
@@ -103,6 +104,9 @@ extern void relatives_gather(Diagnosis *d, Relation store);
 extern Ruling relatives_judge_founding(const Diagnosis *d, Ruling ruling);
 extern bool examine_relatives(Diagnosis *d);
 
+/* slow.c */
+extern bool has_slow_disk(const Diagnosis *d, const Known *member);
+
 /* verdict.c */
 extern void verdict_reach(Diagnosis *d);
 
@@ -112,6 +116,21 @@ is_working_voter(const Known *member)
 {
 	return !member->record->is_learner &&
 		standing_takes_part(member->report.standing);
+}
+
+/* Does the status say that this member serves nobody, only for a slow flush? */
+static inline bool
+is_only_slow(const Diagnosis *d)
+{
+	return d->status.trouble == TROUBLE_SLOW_DISK && d->takes_part &&
+		d->status.cause == CAUSE_NONE;
+}
+
+/* Has a leader said in the last seconds that this member catches up? */
+static inline bool
+is_catching_up(const Diagnosis *d)
+{
+	return d->report.catch_up.term != 0;
 }
 
 /* finding.c */
@@ -133,6 +152,7 @@ extern const char *shell_word(const char *word);
 /* The findings about this member, the others, the store, and the setup */
 extern void examine_self(Diagnosis *d);
 extern void examine_members(Diagnosis *d);
+extern void examine_slowness(Diagnosis *d);
 extern void examine_store(Diagnosis *d);
 extern void examine_setup(Diagnosis *d);
 extern void examine_names(Diagnosis *d);

@@ -187,6 +187,31 @@ role_of(const Diagnosis *d, const Known *member)
 }
 
 static void
+put_catch_up(StringInfo out, const CatchUpReport *report)
+{
+	static const char *const bottlenecks[] = {
+		[BOTTLENECK_UNKNOWN] = NULL,
+		[BOTTLENECK_LINK] = "link",
+		[BOTTLENECK_DISK] = "disk",
+		[BOTTLENECK_PROCESSOR] = "processor"
+	};
+	bool		gains = report->outlook == OUTLOOK_GAINS;
+
+	put_raw(out, "catch_up", report->term != 0 ? "{" : "null");
+	if (report->term == 0)
+		return;
+	put_text(out, "by", report->by_snapshot ? "snapshot" : "log");
+	put_number(out, "bytes_left", true, report->bytes_left);
+	put_number(out, "rate", true, report->rate);
+	put_number(out, "write_rate", true, report->write_rate);
+	put_answer(out, "gains", report->outlook == OUTLOOK_UNKNOWN ?
+			   ANSWER_UNKNOWN : gains ? ANSWER_YES : ANSWER_NO);
+	put_number(out, "seconds_left", gains, report->seconds_left);
+	put_text(out, "limit", bottlenecks[report->bottleneck]);
+	appendStringInfoChar(out, '}');
+}
+
+static void
 put_member(StringInfo out, const Diagnosis *d, const Known *member)
 {
 	const MemberReport *report = &member->report;
@@ -212,6 +237,10 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 	put_number(out, "lag",
 			   heard && d->leader != NULL && report->lag_term == d->status.term,
 			   report->lag);
+	put_catch_up(out, &report->catch_up);
+	put_answer(out, "slow_disk", !heard || !report->effort.known ?
+			   ANSWER_UNKNOWN : has_slow_disk(d, member) ? ANSWER_YES :
+			   ANSWER_NO);
 	put_raw(out, "round_trip_ms", heard && member->rtt_usec != 0 ?
 			psprintf("%.3f", (double) member->rtt_usec / 1000) : "null");
 	put_text(out, "version", member->is_self ? PGQ_VERSION :
@@ -346,6 +375,7 @@ health_diagnose(Relation store, bool with_setup)
 	examine_store(d);
 	if (!examine_relatives(d))
 		examine_members(d);
+	examine_slowness(d);
 	if (with_setup)
 		examine_setup(d);
 	return write_document(d);

@@ -90,7 +90,7 @@ list_members(Diagnosis *d, Relation store)
 		member->is_self = member->record->id == d->status.member_id;
 		member->host = facts_host(member->record->conninfo);
 		if (member->is_self)
-			member_get_report(&member->report);
+			member->report = d->report;
 		else if (d->takes_part)
 			add_peer_facts(member, peers, npeers, stats, nstats);
 		if (member->record->id == d->status.leader_id)
@@ -106,6 +106,20 @@ static Standing
 own_standing(Standing reported)
 {
 	return damage_is_noted() ? STANDING_DAMAGED : Max(reported, STANDING_FRESH);
+}
+
+/* Only the present leader knows how fast the others are */
+static void
+forget_outdated(const Diagnosis *d, Known *member)
+{
+	MemberReport *report = &member->report;
+	bool		is_current = d->leader != NULL &&
+		member->reachable == ANSWER_YES;
+
+	if (!is_current)
+		report->effort = (Effort) {0};
+	if (!is_current || report->catch_up.term != d->status.term)
+		report->catch_up = (CatchUpReport) {0};
 }
 
 static void
@@ -130,6 +144,8 @@ call_roll(Diagnosis *d)
 		if (*standing != STANDING_UNKNOWN)
 			member->reachable = member->is_self ||
 				*standing >= STANDING_SUSPENDED ? ANSWER_YES : ANSWER_NO;
+		if (!member->is_self)
+			forget_outdated(d, member);
 		standing_enroll(&d->roll, member->record, &member->report,
 						member->contact);
 	}
@@ -144,6 +160,9 @@ facts_gather(Diagnosis *d, Relation store)
 
 	d->tool = tool_find();
 	member_get_status(&d->status);
+	member_get_report(&d->report);
+	if (d->report.catch_up.term != d->status.term)
+		d->report.catch_up = (CatchUpReport) {0};
 	role = d->status.role;
 	d->starting = d->status.leader_id == 0 && member_is_starting();
 	d->takes_part = role == MEMBER_LEADER || role == MEMBER_FOLLOWER ||

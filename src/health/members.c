@@ -148,8 +148,10 @@ examine_peer(Diagnosis *d, const Known *member)
 	else if (member->report.lag_term == d->status.term &&
 			 member->report.lag >= FAR_BEHIND)
 		finding_add(d, "behind", SEVERITY_WARNING,
-					"Member \"%s\" is %llu log entries behind.  If that does not fall, check its disk and its network.",
-					name, (unsigned long long) member->report.lag);
+					"Member \"%s\" is %llu log entries behind.%s",
+					name, (unsigned long long) member->report.lag,
+					member->report.catch_up.term != 0 ? "" :
+					"  If that does not fall, check its disk and its network.");
 }
 
 /* The leader reaches both, but they need each other when it fails */
@@ -310,6 +312,9 @@ void
 examine_members(Diagnosis *d)
 {
 	if (!d->takes_part || d->starting || d->voters == 0)
+		return;
+	/* its own link or disk is why the others seem to be gone */
+	if (d->status.leader_id == 0 && is_catching_up(d))
 		return;
 	/* until then, the member's own reason names those that are missing */
 	if (d->status.trouble != TROUBLE_FOUNDING)

@@ -102,6 +102,8 @@ examine_reason(Diagnosis *d, bool stalls)
 	const char *id = ids[status->trouble];
 	Finding    *finding;
 
+	if (is_only_slow(d))
+		return;					/* see slow.c */
 	if (status->cause == CAUSE_DISK_FULL)
 		id = "disk";
 	else if (status->role == MEMBER_JOINING)
@@ -124,7 +126,8 @@ examine_reason(Diagnosis *d, bool stalls)
 		finding_mend(d, finding, NULL, "pg_quorum restore FILE",
 					 "pg_quorum restore FILE");
 	else if (status->role == MEMBER_JOINING && status->impaired &&
-			 status->cause != CAUSE_DISK_FULL && d->nmembers > 0)
+			 status->cause != CAUSE_DISK_FULL && d->nmembers > 0 &&
+			 status->leader_id == 0)
 	{
 		/* it has asked those that it knows, which may have moved */
 		finding_mend_here(d, finding, NULL, "pg_quorum rejoin ADDRESS", NULL);
@@ -144,6 +147,14 @@ examine_reason(Diagnosis *d, bool stalls)
 	}
 }
 
+/* Then the reason, that it waits for the state, is no trouble */
+static bool
+receives_first_state(const Diagnosis *d)
+{
+	return d->status.role == MEMBER_JOINING && is_catching_up(d) &&
+		d->status.cause != CAUSE_DISK_FULL;
+}
+
 void
 examine_self(Diagnosis *d)
 {
@@ -160,7 +171,8 @@ examine_self(Diagnosis *d)
 		return;					/* damage.c says more */
 	if (status->role == MEMBER_QUARANTINED)
 		examine_quarantine(d);
-	else if (status->reason[0] != '\0' && status->trouble != TROUBLE_DAMAGE)
+	else if (status->reason[0] != '\0' && status->trouble != TROUBLE_DAMAGE &&
+			 !receives_first_state(d))
 		examine_reason(d, stalls);
 	else if (status->role == MEMBER_JOINING)
 		finding_add(d, "joining", SEVERITY_ADVICE,

@@ -104,9 +104,13 @@ verdict_reach(Diagnosis *d)
 	else if (status->trouble == TROUBLE_CONTENTS)
 		say(d, ANSWER_NO,
 			"The cluster does not work yet: it waits for its contents.");
+	else if (status->leader_id == 0 && is_catching_up(d))
+		say(d, ANSWER_UNKNOWN,
+			"This member catches up, and hears its leader too seldom to tell whether the cluster works.");
 	else if (status->leader_id == 0)
 		judge_without_leader(d);
-	else if (status->impaired || status->no_leader[0] != '\0')
+	else if ((status->impaired && !is_only_slow(d)) ||
+			 status->no_leader[0] != '\0')
 		say(d, ANSWER_UNKNOWN,
 			"This member hears a leader but serves no clients, and cannot tell whether the cluster works.");
 	else

@@ -36,7 +36,7 @@ typedef enum Standing
 
 	/* these take part */
 	STANDING_DAMAGED = 5,		/* but can fail at any read */
-	STANDING_BEHIND = 6,		/* but confirms nothing before a snapshot */
+	STANDING_BEHIND = 6,		/* but receives a snapshot, or answers late */
 	STANDING_FRESH = 7,			/* but has only just connected */
 	STANDING_WORKS = 8
 } Standing;

@@ -14,6 +14,7 @@
 #define PGQ_MEMBER_CATCHUP_H
 
 #include "member/links/peers.h"
+#include "member/reports/backlog.h"
 
 extern void catchup_create(void);
 
@@ -26,14 +27,7 @@ extern void catchup_report(uint64 from, const Quorum__StateReport *report);
 extern void catchup_peer_lost(uint64 id);
 extern void catchup_keep_within(uint64 first, uint64 room);
 
-/* How far the snapshot for a peer has got, for the diagnosis */
-typedef struct SnapshotProgress
-{
-	uint64		index;			/* 0: there is none */
-	uint64		bytes_sent;
-	bool		all_sent;
-} SnapshotProgress;
-
+/* A SnapshotSource, for the diagnosis */
 extern SnapshotProgress catchup_progress(uint64 peer_id);
 
 /* On the receiver */

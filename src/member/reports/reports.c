@@ -24,6 +24,8 @@
 #include "member/links/link.h"
 #include "member/network/reserve.h"
 #include "member/reports/ages.h"
+#include "member/reports/backlog.h"
+#include "member/reports/effort.h"
 #include "member/reports/naming.h"
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
@@ -77,6 +79,76 @@ decode_damage(const Quorum__DamageReport *message)
 	message->repairs, message->repaired_at, message->verified};
 }
 
+static Quorum__Effort *
+encode_effort(const Effort *effort)
+{
+	Quorum__Effort *message;
+
+	if (!effort->known)
+		return NULL;
+	message = palloc(sizeof(*message));
+	quorum__effort__init(message);
+	message->slow_disk = effort->slow_disk;
+	message->flush_ms = effort->flush_ms;
+	message->waiting = effort->waiting;
+	message->working = effort->working;
+	message->unflushed = effort->unflushed;
+	return message;
+}
+
+static Effort
+decode_effort(const Quorum__Effort *message)
+{
+	if (message == NULL)
+		return (Effort) {0};
+	return (Effort) {
+		.known = true,
+		.slow_disk = message->slow_disk,
+		.flush_ms = message->flush_ms,
+		.waiting = message->waiting,
+		.working = message->working,
+		.unflushed = message->unflushed
+	};
+}
+
+static Quorum__CatchUpReport *
+encode_catch_up(const CatchUpReport *report)
+{
+	Quorum__CatchUpReport *message;
+
+	if (report->term == 0 || worker->role != MEMBER_LEADER)
+		return NULL;
+	message = palloc(sizeof(*message));
+	quorum__catch_up_report__init(message);
+	message->by_snapshot = report->by_snapshot;
+	message->bytes_left = report->bytes_left;
+	message->rate = report->rate;
+	message->write_rate = report->write_rate;
+	message->outlook = report->outlook;
+	message->seconds_left = report->seconds_left;
+	message->bottleneck = report->bottleneck;
+	return message;
+}
+
+static CatchUpReport
+decode_catch_up(const Quorum__CatchUpReport *message, uint64 term)
+{
+	if (message == NULL)
+		return (CatchUpReport) {0};
+	return (CatchUpReport) {
+		.term = term,
+		.by_snapshot = message->by_snapshot,
+		.bytes_left = message->bytes_left,
+		.rate = message->rate,
+		.write_rate = message->write_rate,
+		.outlook = message->outlook <= OUTLOOK_NO_GAIN ? message->outlook :
+		OUTLOOK_UNKNOWN,
+		.seconds_left = message->seconds_left,
+		.bottleneck = message->bottleneck <= BOTTLENECK_PROCESSOR ?
+		message->bottleneck : BOTTLENECK_UNKNOWN
+	};
+}
+
 static void
 describe_self(MemberReport *report)
 {
@@ -88,6 +160,9 @@ describe_self(MemberReport *report)
 	report->clients = reserve_clients();
 	report->room = reserve_room();
 	report->damage = describe_damage();
+	report->effort = effort_get();
+	if (!clock_exceeds(worker->catch_up_at, clock_now(), SHOWN_MS))
+		report->catch_up = worker->catch_up;
 	for (int i = 0; i < Min(worker->npeers, MEMBER_MAX_PEERS); i++)
 	{
 		Peer	   *peer = &worker->peers[i];
@@ -131,6 +206,8 @@ reports_get(Peer *peer, MemberReport *report)
 	raft_status(worker->raft, &status);
 	if (peer != NULL)
 		report->damage.repair = peer->repair;
+	report->catch_up = peer != NULL ? backlog_report(peer) :
+		(CatchUpReport) {0};
 	report->lag = report->lag_term = 0;
 	if (peer == NULL)
 		report->lag_term = status.term;
@@ -162,6 +239,8 @@ encode(Peer *peer)
 	message->clients = report->clients;
 	message->room = report->room;
 	message->damage = encode_damage(&report->damage);
+	message->effort = encode_effort(&report->effort);
+	message->catch_up = encode_catch_up(&report->catch_up);
 	message->unreached = report->unreached;
 	message->n_unreached = report->nunreached;
 	message->has_lag = is_leading() && report->lag_term != 0;
@@ -222,7 +301,10 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 
 	/* it may have gone back to a release that sends no reports */
 	if (batch->newest_version == 0 && (sender = peers_find(from)) != NULL)
+	{
 		sender->report.version[0] = '\0';
+		sender->report.effort = (Effort) {0};
+	}
 	if (batch->n_reports == 0)
 		return;
 	ages_receive(batch);
@@ -242,18 +324,26 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 			decode(message, &peer->report);
 			naming_set(peer->id, message->naming);
 		}
+		/* a leader of release 1.2 passes none on: two sources would differ */
+		if (peer != NULL &&
+			(from == status.leader || (is_leading() && message->id == from)))
+			peer->report.effort = decode_effort(message->effort);
 		if (from != status.leader)
 			continue;
 		if (peer != NULL)
 		{
 			peer->report.lag = message->lag;
 			peer->report.lag_term = lag_term;
+			peer->report.catch_up = decode_catch_up(message->catch_up,
+													status.term);
 			peer->report.standing = Min(message->standing, STANDING_WORKS);
 		}
 		else if (message->id == worker->meta.member_id)
 		{
 			worker->links->lag = message->lag;
 			worker->links->lag_term = lag_term;
+			worker->catch_up = decode_catch_up(message->catch_up, status.term);
+			worker->catch_up_at = clock_now();
 			worker->repair = decode_damage(message->damage).repair;
 			worker->repair_at = clock_now();
 		}

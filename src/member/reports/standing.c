@@ -15,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include "member/reports/backlog.h"
 #include "member/reports/reach.h"
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
@@ -50,7 +51,7 @@ excuse(Peer *peer)
 }
 
 Standing
-standing_seen(Peer *peer)
+standing_by_answers(Peer *peer)
 {
 	struct raft_peer_status progress;
 	bool		reached = reach_is_reached(peer) && peer->last_heard != 0;
@@ -69,6 +70,31 @@ standing_seen(Peer *peer)
 				   STANDING_BEHIND : STANDING_WORKS);
 	return reached && (peer->disk == DISK_FULL || peer->report.stalled) ?
 		STANDING_SUSPENDED : excuse(peer);
+}
+
+/*
+ * A full link or a slow disk can delay answers for longer than the election
+ * timeout.  Such a member is not down, and nobody should be told to start or to
+ * replace it.
+ */
+static bool
+is_merely_slow(Peer *peer)
+{
+	if (worker->role != MEMBER_LEADER || !peers_connected(peer))
+		return false;
+	return backlog_is_moving(peer) ||
+		(peer->report.effort.slow_disk &&
+		 !clock_exceeds(peer->last_heard, clock_now(), SHOWN_MS));
+}
+
+Standing
+standing_seen(Peer *peer)
+{
+	Standing	standing = standing_by_answers(peer);
+
+	if (standing == STANDING_SILENT && is_merely_slow(peer))
+		return Min(grade(peer), STANDING_BEHIND);
+	return standing;
 }
 
 /* What the leader says of a peer.  Release 1.1 names only the silent. */

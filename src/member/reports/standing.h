@@ -18,6 +18,9 @@
 /* What this member's own links and consensus core show of a peer */
 extern Standing standing_seen(Peer *peer);
 
+/* The same, but a slow member is silent whenever its answers are late */
+extern Standing standing_by_answers(Peer *peer);
+
 /* The same, unless a leader has told better.  NULL is this member. */
 extern Standing standing_of(Peer *peer);
 

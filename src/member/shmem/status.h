@@ -163,6 +163,49 @@ typedef struct DamageReport
 								 * which it has read all of its own pages */
 } DamageReport;
 
+/* What a member spends its time on (reports/effort.c) */
+typedef struct Effort
+{
+	bool		known;			/* release 1.2 does not tell */
+	bool		slow_disk;
+	uint32		flush_ms;		/* of its recent flushes; 0: below 1 ms */
+
+	/* over the last second */
+	uint32		waiting;		/* percent in which its worker was blocked */
+	uint32		working;		/* and in which it computed */
+	uint64		unflushed;		/* mean bytes of the log not yet durable */
+} Effort;
+
+/* What keeps a member from catching up faster.  Reports have these numbers. */
+typedef enum Bottleneck
+{
+	BOTTLENECK_UNKNOWN = 0,
+	BOTTLENECK_LINK = 1,
+	BOTTLENECK_DISK = 2,
+	BOTTLENECK_PROCESSOR = 3
+} Bottleneck;
+
+/* Does it gain on the writes?  Likewise. */
+typedef enum Outlook
+{
+	OUTLOOK_UNKNOWN = 0,
+	OUTLOOK_GAINS = 1,
+	OUTLOOK_NO_GAIN = 2
+} Outlook;
+
+/* How a member catches up, as the leader measures it (reports/pace.c) */
+typedef struct CatchUpReport
+{
+	uint64		term;			/* of that leader; 0: it does not catch up */
+	bool		by_snapshot;
+	uint64		bytes_left;
+	uint64		rate;			/* bytes that it takes in a second */
+	uint64		write_rate;		/* bytes by which the log grows meanwhile */
+	Outlook		outlook;
+	uint64		seconds_left;	/* if it gains */
+	Bottleneck	bottleneck;
+} CatchUpReport;
+
 /* What a member says of its health (reports/reports.c) */
 typedef struct MemberReport
 {
@@ -175,6 +218,8 @@ typedef struct MemberReport
 	uint32		clients;		/* sessions, without those of members */
 	uint32		room;			/* for so many of them; 0: not known */
 	DamageReport damage;
+	Effort		effort;
+	CatchUpReport catch_up;
 	uint64		lag;			/* entries of the leader that it lacks */
 	uint64		lag_term;		/* of that leader; 0: the lag is not known */
 	Standing	standing;		/* not its own word: see reports/standing.c */

@@ -271,6 +271,10 @@ typedef struct Worker
 	/* reports/ */
 	struct AgeKeeper *ages;		/* NULL while no time limits the history */
 	struct Tenures *tenures;
+	struct EffortMeter *effort; /* NULL before the first turn */
+	struct Backlogs *backlogs;	/* NULL unless this member leads */
+	CatchUpReport catch_up;		/* what a leader has last said of this one, */
+	ClockTime	catch_up_at;	/* and when (reports.c) */
 
 	/* lineage/ */
 	struct Search *search;

@@ -18,9 +18,12 @@
 #include "member/trust/certificates.h"
 #include "member/lineage/search.h"
 #include "member/links/peers.h"
+#include "member/reports/backlog.h"
+#include "member/reports/effort.h"
 #include "member/reports/reach.h"
 #include "member/reports/reports.h"
 #include "member/reports/time_of_day.h"
+#include "member/membership/catchup.h"
 #include "member/membership/cluster_version.h"
 #include "member/membership/membership.h"
 #include "member/membership/takeover.h"
@@ -337,6 +340,9 @@ publish_status(void)
 	MemberShared *s = member_shared;
 	MemberStatus status;
 
+	effort_note_turn(now, flush_is_slow());
+	backlog_note_turn(now, catchup_progress);
+
 	memset(&status, 0, sizeof(status));
 	status.cluster_id = worker->meta.cluster_id;
 	status.cluster_uid = worker->cluster_uid;
@@ -377,8 +383,14 @@ publish_status(void)
 	}
 
 	if (flush_hangs() && status.reason[0] == '\0')
+	{
 		strlcpy(status.reason, "A flush of the WAL takes too long.",
 				sizeof(status.reason));
+		/* until then it can only delay clients */
+		if (!worker->locked_out &&
+			effort_flush_waits() < setting_request_timeout)
+			name_trouble(&status, TROUBLE_SLOW_DISK);
+	}
 	if (worker->locked_out)
 	{
 		if (status.reason[0] == '\0')

@@ -106,6 +106,23 @@ await test('Cluster has the diagnosis, the members and the leaders', async () =>
   await page.locator('.lanes rect').first().waitFor({ state: 'attached' });
 });
 
+// t/networks/slow_findings.pl has real narrow links and slow disks.
+await test('Cluster shows who catches up, and whose disk is slow', async () => {
+  const diagnosis = await diagnose(0);
+  const figures = { by: 'snapshot', bytes_left: 48 << 20, rate: 1 << 20, write_rate: 0 };
+  Object.assign(diagnosis.members[1], {
+    catch_up: { ...figures, gains: true, seconds_left: 48, limit: 'link' },
+  });
+  Object.assign(diagnosis.members[2], {
+    catch_up: { ...figures, by: 'log', gains: false, seconds_left: null, limit: 'disk' },
+    slow_disk: true,
+  });
+  await page.route('**/pg_quorum/diagnose', route => route.fulfill({ json: diagnosis }));
+  await see(/48 s left.*48 MB of snapshot, at 1 MB\/s.*limit: link/, '.members table');
+  await see(/does not gain.*48 MB of log.*limit: disk.*slow/, '.members table');
+  await page.unroute('**/pg_quorum/diagnose');
+});
+
 await test('each member names the cluster, and has its colour', async () => {
   const { cluster } = await diagnose(0);
   const colours = new Set();
