@@ -29,7 +29,9 @@ my $jobs = $ENV{PGQ_SLOW_JOBS} // 2;
 my $subject = $ENV{PGQ_SUBJECT} // 'pg_quorum';
 my $until = time() + ($ENV{PGQ_FAULT_SECONDS} // 0);
 
-my @waiting = map { { seed => $_, subject => $subject } } $ENV{PGQ_FAULT_SEED} // (21);
+# In the default round, all flushes take 300 ms longer.
+my @seeds = $ENV{PGQ_FAULT_SEED} // (35);
+my @waiting = map { { seed => $_, subject => $subject } } @seeds;
 my $last_seed = $waiting[-1]{seed};
 my %running;
 
