@@ -232,14 +232,37 @@ sub may_end
 	return $plan->{returning} || $plan->{minority}{fault} =~ /^(?:down|narrow_link)$/;
 }
 
+# Has the gateway of the lease's first member waited for a page behind a stalled disk?
+sub has_met_hanging_gateway
+{
+	my ($self, $lease) = @_;
+	my $minority = $self->{plan}{minority} // return 0;
+	my ($number) = $lease->{key} =~ /-n(\d)/;
+	return 0 if $minority->{fault} ne 'stalled_disk';
+	return 0 if grep { $_ == $number - 1 } @{ $self->{majority} };
+	return $self->{record}->was_silent($number - 1, @{$lease}{qw(renewed gone)});
+}
+
+sub lost_leases
+{
+	my ($self) = @_;
+	my @kept = grep { !$self->may_end($_) } @{ $self->{held} };
+	return grep { $_->{gone} } map { $self->{record}->lease($_) } @kept;
+}
+
+sub losses_to_hanging_gateway
+{
+	my ($self) = @_;
+	return scalar grep { $self->has_met_hanging_gateway($_) } $self->lost_leases;
+}
+
 sub check_held_leases
 {
 	my ($self) = @_;
 	return map {
 		sprintf('%s has ended after %.0f s, although its client sent renewals',
 			$_->{key}, $_->{gone} - $self->{since})
-	} grep { $_->{gone} }
-	  map { $self->{record}->lease($_) } grep { !$self->may_end($_) } @{ $self->{held} };
+	} grep { !$self->has_met_hanging_gateway($_) } $self->lost_leases;
 }
 
 # This concerns the passing faults too.

@@ -67,6 +67,7 @@ sub take_status
 	$self->{status}[$member] = \%status;
 	$self->{ids}[$member] //= $status{id};
 	push @{ $self->{revisions}[$member] }, [ $time, $status{revision} ] if @words;
+	push @{ $self->{silences}[$member] }, $time unless @words;
 
 	my ($leader, $term) = $self->agreed_leader;
 	return if ($term // 0) == ($self->{reigns}[-1]{term} // 0);
@@ -174,6 +175,13 @@ sub revision
 	my ($self, $member, $time) = @_;
 	my $sample = first { $_->[0] <= $time } reverse @{ $self->{revisions}[$member] };
 	return $sample ? $sample->[1] : 0;
+}
+
+# Has a member left a question for its status unanswered between these times?
+sub was_silent
+{
+	my ($self, $member, $from, $to) = @_;
+	return scalar grep { $_ > $from && $_ < $to } @{ $self->{silences}[$member] // [] };
 }
 
 # The { began, ended, error } of the writes through a member that began after this time

@@ -284,6 +284,8 @@ sub run
 	$complain->($self->await_follower($oracle, $victim)) if $self->{plan}{returning};
 	$self->go_on('inf', sub { $oracle->can_judge });
 	say_what('the leader has changed', $oracle->changes, 'times');
+	say_what('the gateway hung with the disk, and cost leases')
+	  if $oracle->losses_to_hanging_gateway;
 	$complain->($oracle->check_progress);
 
 	$self->mend;
