@@ -44,6 +44,7 @@ typedef struct Abandoned
 static List *holders;
 static List *abandoned;
 static SimProcess *abandoners[SIM_MAX_SERVERS];
+static bool stay;
 static bool over;
 
 /* ---------- leases that are renewed ---------- */
@@ -107,6 +108,12 @@ holders_add(SimServer *server)
 	connect_to(holder, server);
 }
 
+void
+holders_stay(void)
+{
+	stay = true;
+}
+
 /* As leader_is_out_of_reach() of the gateway, which is not simulated */
 static bool
 sends_clients_away(SimServer *server)
@@ -127,6 +134,8 @@ look_at_holder(Holder *holder)
 	sim_check(holder->lease->ended == 0,
 			  "lease " INT64_FORMAT " has ended, although it is renewed through %s",
 			  holder->lease->id, server->name);
+	if (stay)
+		return;
 	if (server->up && server->starts == holder->starts &&
 		!(holder->waits && sends_clients_away(server)))
 		return;

@@ -18,6 +18,9 @@
 /* In the operator: get a lease that is renewed through this server */
 extern void holders_add(SimServer *server);
 
+/* From now on the holders know no other server than their own */
+extern void holders_stay(void);
+
 /* Start the client of a server that abandons its leases */
 extern void holders_start(SimServer *server);
 

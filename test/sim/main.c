@@ -139,6 +139,7 @@ simulate(PG_FUNCTION_ARGS)
 	const char *options = text_to_cstring(PG_GETARG_TEXT_PP(2));
 	bool		tracing = strstr(options, "--trace") != NULL;
 	bool		stop = strstr(options, "--stop") != NULL;
+	const char *story = strstr(options, "--slow=");
 	ClockTime	simulated = 0;
 	int			runs = 0;
 	int			passed = 0;
@@ -162,6 +163,8 @@ simulate(PG_FUNCTION_ARGS)
 		if (strstr(options, "--damage") != NULL && !HAS_DAMAGE(seed))
 			continue;
 		if (strstr(options, "--slow") != NULL && !IS_SLOW(seed))
+			continue;
+		if (story != NULL && SLOW_STORY(seed) != story[strlen("--slow=")] - '0')
 			continue;
 		ok = run_in_child(seed, tracing);
 		runs++;

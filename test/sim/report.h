@@ -39,7 +39,8 @@ extern Report *report;
 #define HAS_TAKEOVER(seed)		((seed) % 16 == 2)
 #define HAS_DAMAGE(seed)		((seed) % 16 == 10)
 #define IS_SLOW(seed)			((seed) % 8 == 6)
-#define SLOW_NUMBER(seed)		((seed) / 8)
+#define SLOW_STORIES			8
+#define SLOW_STORY(seed)		((int) ((seed) / 8 % SLOW_STORIES))
 
 /* One run, in a process of its own (run.c) */
 extern void sim_run(uint64 seed, bool tracing);

@@ -12,6 +12,7 @@
 #   --takeovers only the seeds that take etcd over
 #   --damage    only the seeds with bad pages
 #   --slow      only the seeds that check the promises of progress
+#   --slow=N    only those of them with this story of README.md
 #
 # Must not run as root; installs nothing.  The last line is "N passed, N failed".
 #
@@ -30,7 +31,7 @@ bin=$("${PG_CONFIG:-pg_config}" --bindir) || exit 1
 library=${SIM_LIBRARY:-$top/build/sim/sim.so}
 data=${SIM_DATA:-$top/build/sim/data}-$("$bin/postgres" --version | awk '{print $3}')
 
-if ! [[ " $*" =~ ^((\ --(trace|counts|hashes|stop|administered|forks|takeovers|damage|slow))*)\ ([0-9]+)(-([0-9]+))?$ ]]; then
+if ! [[ " $*" =~ ^((\ --(trace|counts|hashes|stop|administered|forks|takeovers|damage|slow|slow=[0-7]))*)\ ([0-9]+)(-([0-9]+))?$ ]]; then
 	sed -n '2,/^# Copyright/{/Copyright/d;s/^# \{0,1\}//p}' "$0" >&2
 	exit 2
 fi

@@ -31,7 +31,7 @@ typedef struct Story
 	void		(*play) (void);
 } Story;
 
-static const Story stories[] = {
+static const Story stories[SLOW_STORIES] = {
 	{"slow: story of a minority", story_of_minority},
 	{"slow: story of a slow cluster", story_of_slow_cluster},
 	{"slow: story of catching up", story_of_catching_up},
@@ -208,7 +208,7 @@ heal(void)
 void
 slow_main(void *arg)
 {
-	const Story *story = &stories[SLOW_NUMBER(sim.seed) % lengthof(stories)];
+	const Story *story = &stories[SLOW_STORY(sim.seed)];
 
 	/* to found a cluster, a majority is not enough */
 	operator_await(founders(), operator_sees_voter, "no cluster is founded");

@@ -203,6 +203,7 @@ story_of_stall(void)
 	foreach_server(each, founders())
 		each->disk->flush_time = sim_spread(100, 2 * MS);
 	slow_begin_story();
+	holders_stay();
 	sim_sleep(sim_between(3 * SECOND, 5 * SECOND));
 	server = slow_choose(founders());
 	server->disk->writes_hang = sim_one_in(3);
