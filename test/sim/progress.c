@@ -101,11 +101,23 @@ check_rest(void)
 			  leader->name, new_leaders);
 }
 
+bool
+progress_stands_still(const SimServer *server)
+{
+	ClockTime	seen_at = (ClockTime) gauge_get(&server->shared->worker_seen) -
+		server->clock_offset;
+
+	return sim.now - seen_at > setting_heartbeat_interval * MS + LOOK_EVERY;
+}
+
 static void
 check_election(void)
 {
 	if (progress_leader() != NULL)
 	{
+		/* nobody can renew a lease then either */
+		if (progress_stands_still(progress_leader()))
+			leaderless += LOOK_EVERY;
 		led_at = sim.now;
 		return;
 	}

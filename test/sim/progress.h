@@ -39,7 +39,10 @@ extern void progress_end(void);
 /* The server that leads and has applied an entry of its term, or NULL */
 extern SimServer *progress_leader(void);
 
-/* The sum of the times without one, so far */
+/* Has the raft worker of a server that is up missed a tick? */
+extern bool progress_stands_still(const SimServer *server);
+
+/* The sum of the times without a leader, or with one that stands still */
 extern ClockTime progress_leaderless(void);
 
 /* The longest that a write may take under the present leader */

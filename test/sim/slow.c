@@ -106,14 +106,10 @@ static bool
 is_settled(SimServer *server)
 {
 	const SimServer *leader = progress_leader();
-	ClockTime	seen_at;
 
 	if (leader == NULL || !operator_sees_voter(server) || has_fault(server))
 		return false;
-	seen_at = (ClockTime) gauge_get(&server->shared->worker_seen) -
-		server->clock_offset;
-	if (seen_at < sim.now - setting_heartbeat_interval * MS ||
-		server->worker->disk != DISK_FINE ||
+	if (progress_stands_still(server) || server->worker->disk != DISK_FINE ||
 		server->worker->applied_term != leader->worker->meta.term ||
 		server->worker->applied + 3 < leader->worker->applied)
 		return false;

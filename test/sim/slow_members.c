@@ -141,6 +141,10 @@ slow_down_disks(void)
 
 	if (sim_one_in(4))
 	{
+		bool		writes_hang = sim_one_in(2);
+
+		foreach_server(server, founders())
+			server->disk->writes_hang = writes_hang;
 		slow_flicker(founders(), longest, sim_spread(50 * MS, 3 * SECOND));
 		return longest;
 	}
@@ -176,7 +180,9 @@ story_of_slow_cluster(void)
 	/* a write waits for the flush before its own, and so may its forwarding */
 	demands.pace += 3 * flush + 3 * round_trip;
 	demands.election += 12 * (flush + round_trip);
-	demands.new_leaders = 1;
+
+	/* workers that hang in writes send no heartbeats, and answer none */
+	demands.new_leaders = sim.servers[0].disk->writes_hang ? INT_MAX : 1;
 	progress_demand(demands);
 	sim_sleep(15 * SECOND + 8 * flush);
 
@@ -184,7 +190,7 @@ story_of_slow_cluster(void)
 	if (sim_one_in(2))
 		return;
 	afflict(leader, IS_DOWN, &demands);
-	demands.new_leaders = 2;
+	demands.new_leaders = Max(demands.new_leaders, 2);
 	progress_demand(demands);
 	(void) slow_await_leader();
 	sim_sleep(10 * SECOND + 4 * flush);
