@@ -72,8 +72,9 @@ sub begin_snapshot
 put_keys('large/', 50, 500_000);
 $cluster->current_sql(3, 'SELECT 1');
 
+# More appends than may be on their way
 $cluster->set_links('freeze', '1>3');
-put_keys('small/', 400, 1);
+put_keys('small/', 1000, 1);
 $cluster->heal;
 is($cluster->differences, '', 'a follower that has paused catches up');
 is(snapshots(), 0, 'from the log');
