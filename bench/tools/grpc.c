@@ -41,7 +41,8 @@ typedef enum CallKind
 {
 	UNARY,
 	UNCHECKED,					/* unary; answer and status are dropped */
-	STREAM						/* must not end */
+	STREAM,						/* must not end */
+	ENDING_STREAM				/* its end is an answer whose data is NULL */
 } CallKind;
 
 struct Call
@@ -66,6 +67,12 @@ static int	in_flight;
 /* The messages for the next call, and where the last of them begins */
 static Bytes request;
 static size_t request_start;
+
+static bool
+is_stream(CallKind kind)
+{
+	return kind == STREAM || kind == ENDING_STREAM;
+}
 
 static void
 begin_message(void)
@@ -125,7 +132,7 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
 
 	if (c->kind != UNCHECKED)
 		append(&c->in, data, len);
-	if (c->kind != STREAM)
+	if (!is_stream(c->kind))
 		return 0;
 	rest = (Slice) {c->in.data, c->in.len};
 	while (next_message(&rest, &message))
@@ -161,7 +168,7 @@ on_close(nghttp2_session *session, int32_t stream, uint32_t error, void *arg)
 	if (c->kind == STREAM ||
 		(c->kind == UNARY && !(c->is_ok && next_message(&rest, &answer))))
 		fail(c->method, c->error[0] != '\0' ? c->error : "the call has ended");
-	in_flight--;
+	in_flight -= !is_stream(c->kind);
 	c->take(c->arg, answer);
 	free(c->out.data);
 	free(c->in.data);
@@ -180,7 +187,7 @@ on_read(nghttp2_session *session, int32_t stream, uint8_t *to, size_t size,
 		return NGHTTP2_ERR_DEFERRED;
 	memcpy(to, c->out.data + c->sent, n);
 	c->sent += n;
-	if (c->sent == c->out.len && c->kind != STREAM)
+	if (c->sent == c->out.len && !is_stream(c->kind))
 		*flags |= NGHTTP2_DATA_FLAG_EOF;
 	return (ssize_t) n;
 }
@@ -215,7 +222,7 @@ start_call(Connection *connection, CallKind kind, const char *method,
 								   &body, c);
 	if (c->id < 0)
 		fail(method, "the call could not be started");
-	in_flight += kind != STREAM;
+	in_flight += !is_stream(kind);
 	return c;
 }
 
@@ -233,11 +240,19 @@ call_unchecked(Connection *connection, const char *method, TakeAnswer take,
 	start_call(connection, UNCHECKED, method, take, arg);
 }
 
-Call *
+void
 open_stream(Connection *connection, const char *method, TakeAnswer take,
 			void *arg)
 {
-	return start_call(connection, STREAM, method, take, arg);
+	start_call(connection, STREAM, method, take, arg);
+}
+
+/* The result is valid until "take" gets an answer whose data is NULL. */
+Call *
+open_ending_stream(Connection *connection, const char *method, TakeAnswer take,
+				   void *arg)
+{
+	return start_call(connection, ENDING_STREAM, method, take, arg);
 }
 
 void

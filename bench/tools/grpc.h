@@ -43,8 +43,10 @@ extern void call(Connection *connection, const char *method, TakeAnswer take,
 				 void *arg);
 extern void call_unchecked(Connection *connection, const char *method,
 						   TakeAnswer take, void *arg);
-extern Call *open_stream(Connection *connection, const char *method,
-						 TakeAnswer take, void *arg);
+extern void open_stream(Connection *connection, const char *method,
+						TakeAnswer take, void *arg);
+extern Call *open_ending_stream(Connection *connection, const char *method,
+								TakeAnswer take, void *arg);
 extern void send_on_stream(Call *stream);
 
 extern int	calls_in_flight(void);

@@ -5,7 +5,9 @@
  *
  * Each lease is renewed three times in its TTL from its grant on, whether or
  * not its last renewal is answered.  An operation is a renewal that finds its
- * lease.  The measured time begins when all leases are granted.
+ * lease.  The measured time begins when all leases are granted.  If the server
+ * ends the stream, the next one takes over, as in etcd's client; the output
+ * counts these "ends".
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -14,6 +16,8 @@
  *
  *-------------------------------------------------------------------------
  */
+#include <stdio.h>
+
 #include "grpc.h"
 
 #define TTL				10
@@ -32,6 +36,8 @@ typedef struct Lease
 static Lease *leases;
 static int	requested;
 static int	granted;
+static Call *stream;
+static int	ends;
 
 static int64_t
 time_of_renewal(const Lease *lease, int number)
@@ -62,12 +68,29 @@ send_grants(Connection *connection)
 	}
 }
 
+/* The last renewal of each lease is repeated, unless it was answered. */
+static void
+take_end_of_stream(void)
+{
+	stream = NULL;
+	ends++;
+	for (Lease *lease = &leases[1]; lease <= &leases[requested]; lease++)
+		if (lease->answered < lease->sent)
+			lease->answered = --lease->sent;
+}
+
 static void
 take_renewal(void *arg, Slice answer)
 {
-	uint64_t	id = number_of(answer, 2);
+	uint64_t	id;
 	Lease	   *lease;
 
+	if (answer.data == NULL)
+	{
+		take_end_of_stream();
+		return;
+	}
+	id = number_of(answer, 2);
 	if (id == 0 || id > (uint64_t) options.clients)
 		fail("renewal", "the answer is for an unknown lease");
 	lease = &leases[id];
@@ -79,7 +102,6 @@ take_renewal(void *arg, Slice answer)
 static void
 send_renewals(Connection *connection)
 {
-	static Call *stream;
 	int64_t		now = now_us();
 
 	for (int id = 1; id <= requested; id++)
@@ -92,8 +114,8 @@ send_renewals(Connection *connection)
 		lease->sent++;
 		add_number(new_request(), 1, id);
 		if (stream == NULL)
-			stream = open_stream(connection, LEASE_KEEPALIVE, take_renewal,
-								 NULL);
+			stream = open_ending_stream(connection, LEASE_KEEPALIVE,
+										take_renewal, NULL);
 		else
 			send_on_stream(stream);
 	}
@@ -116,4 +138,5 @@ run_renewals(void)
 		}
 		pump(TICK_MS / 10);
 	}
+	printf("ends %d\n", ends);
 }

@@ -92,6 +92,7 @@ sub far_leases
 	$table->row("leases lost in $seconds s", 'd', sub { $option{leases} - $result{ $_[0] }{left} });
 	$table->row('answered renewals a second',
 		'.0f', sub { $result{ $_[0] }{operations} / $seconds });
+	$table->row('streams that the member has ended', 'd', sub { $result{ $_[0] }{ends} });
 	$table->row('renewal: 99th percentile, ms', '.0f', sub { $result{ $_[0] }{p99} / 1000 });
 	return;
 }
