@@ -7,7 +7,8 @@
  * not its last renewal is answered.  An operation is a renewal that finds its
  * lease.  The measured time begins when all leases are granted.  If the server
  * ends the stream, the next one takes over, as in etcd's client; the output
- * counts these "ends".
+ * counts these "ends", and the leases that are "lost": those for which no
+ * renewal was confirmed for a whole TTL.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -31,6 +32,8 @@ typedef struct Lease
 	int64_t		granted_at;		/* 0 before */
 	int			sent;			/* renewals */
 	int			answered;
+	int64_t		confirmed_at;
+	bool		is_lost;
 } Lease;
 
 static Lease *leases;
@@ -45,10 +48,18 @@ time_of_renewal(const Lease *lease, int number)
 	return lease->granted_at + number * PERIOD;
 }
 
-static void
-take_grant(void *lease, Slice answer)
+static bool
+is_overdue(const Lease *lease)
 {
-	((Lease *) lease)->granted_at = now_us();
+	return now_us() > lease->confirmed_at + TTL * SECOND;
+}
+
+static void
+take_grant(void *arg, Slice answer)
+{
+	Lease	   *lease = arg;
+
+	lease->granted_at = lease->confirmed_at = now_us();
 	if (++granted == options.clients)
 		start_measuring(0);
 }
@@ -95,8 +106,21 @@ take_renewal(void *arg, Slice answer)
 		fail("renewal", "the answer is for an unknown lease");
 	lease = &leases[id];
 	lease->answered++;
-	if ((int64_t) number_of(answer, 3) > 0)
-		count_operation(time_of_renewal(lease, lease->answered), now_us());
+	if ((int64_t) number_of(answer, 3) <= 0)
+		return;
+	lease->is_lost |= is_overdue(lease);
+	lease->confirmed_at = now_us();
+	count_operation(time_of_renewal(lease, lease->answered), now_us());
+}
+
+static int
+count_lost(void)
+{
+	int			lost = 0;
+
+	for (int id = 1; id <= granted; id++)
+		lost += leases[id].is_lost || is_overdue(&leases[id]);
+	return lost;
 }
 
 static void
@@ -138,5 +162,5 @@ run_renewals(void)
 		}
 		pump(TICK_MS / 10);
 	}
-	printf("ends %d\n", ends);
+	printf("ends %d lost %d\n", ends, count_lost());
 }

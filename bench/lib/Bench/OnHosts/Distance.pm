@@ -89,7 +89,9 @@ sub far_leases
 	my $table =
 	  Bench::OnHosts::Table->new("$option{leases} leases through a follower 100 ms away", @$sides);
 	$table->row('measured round trip, ms', '.1f', sub { $result{ $_[0] }{trip} });
-	$table->row("leases lost in $seconds s", 'd', sub { $option{leases} - $result{ $_[0] }{left} });
+	$table->row("leases lost in $seconds s", 'd', sub { $result{ $_[0] }{lost} });
+	$table->row('leases that the leader has removed',
+		'd', sub { $option{leases} - $result{ $_[0] }{left} });
 	$table->row('answered renewals a second',
 		'.0f', sub { $result{ $_[0] }{operations} / $seconds });
 	$table->row('streams that the member has ended', 'd', sub { $result{ $_[0] }{ends} });
