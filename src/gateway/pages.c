@@ -31,6 +31,7 @@
 #include "gateway/services/version.h"
 #include "gateway/vars.h"
 #include "member/member.h"
+#include "member/upkeep/watchdog.h"
 #include "settings/settings.h"
 #include "store/read/meta.h"
 #include "store/read/range.h"
@@ -293,15 +294,17 @@ try_read(bool is_running)
 /*
  * The same for a liveness probe, whose failure causes a restart.  That does not
  * help a member that waits for its data or for disk space, nor one whose raft
- * worker is only late, as on a busy disk.
+ * worker waits for the disk, as those of all members may at the same time.
  */
 static const char *
 check_liveness(void)
 {
-	long		hangs = member_worker_hangs();
-	bool		is_running = hangs > 0 ? hangs < setting_stall_timeout * 1000L :
-		health_is_serving();
+	bool		is_running = health_is_serving();
 	MemberStatus status;
+
+	/* a read could wait for a page that the worker has locked */
+	if (member_worker_hangs() > 0)
+		return watchdog_raft_worker_is_overdue() ? error_timeout.text : NULL;
 
 	member_get_status(&status);
 	if (status.role == MEMBER_JOINING || status.cause == CAUSE_DISK_FULL ||

@@ -25,6 +25,7 @@
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
+#include "member/upkeep/disk_probe.h"
 #include "member/upkeep/stall.h"
 #include "settings/settings.h"
 
@@ -137,6 +138,14 @@ stall_examine(int procno, uint64 *ticks)
 	/* PostgreSQL does not record for whom a process waits */
 	if (log_is_blocked() ||
 		(wait_class(proc) != 0 && anybody_waits_for_disk()))
+		return STALL_NONE;
+
+	/*
+	 * Some calls have no wait event, such as PostgreSQL's flushes for a new
+	 * file of the WAL.  Without the state D, a wait in them looks like any
+	 * sleep.
+	 */
+	if (disk_probe_is_late())
 		return STALL_NONE;
 	return wait_class(proc) == PG_WAIT_LWLOCK ? STALL_LWLOCK : STALL_SLEEPS;
 }

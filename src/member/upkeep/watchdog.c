@@ -66,6 +66,15 @@ watchdog_may_restart(void)
 	return setting_restart_after_stall == STALL_RESTART_ON;
 }
 
+bool
+watchdog_raft_worker_is_overdue(void)
+{
+	int			procno = member_shared->worker_procno;
+
+	return procno >= 0 && stall_is_evident(&all_progress[procno]) &&
+		all_progress[procno].stalled_for >= setting_stall_timeout;
+}
+
 /* Writing to the log can take long, so this is asked again before a signal */
 static bool
 stands_still(const Progress *worker, int pid)

@@ -22,6 +22,9 @@ extern void watchdog_watch(void);
 /* Would it restart the server for a worker that does not end? */
 extern bool watchdog_may_restart(void);
 
+/* Has the raft worker made no progress for too long, and without an excuse? */
+extern bool watchdog_raft_worker_is_overdue(void);
+
 PGDLLEXPORT extern void watchdog_main(Datum arg);
 
 #endif							/* PGQ_MEMBER_WATCHDOG_H */
