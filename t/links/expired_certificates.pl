@@ -143,6 +143,9 @@ for my $case ([qw(follower server)], [qw(follower client)], [qw(leader server)],
 	my ($role, @uses) = @$case;
 	next if $role eq 'follower' && !$ENV{PGQ_SOAK};
 	my $when = "$role, " . join(' and ', @uses);
+
+	# A member that was sick within the last minute is no successor.
+	$cluster->advance_clock(61) if $ENV{FAULT_POINTS};
 	await_links();
 	my ($sick) = $role eq 'leader' ? $cluster->leader : $cluster->followers;
 	my @others = grep { $_ != $sick } @all;
@@ -187,6 +190,42 @@ for my $whom (qw(servers clients))
 	trust($sick, $whom, qw(expired ca));
 	$cluster->node($sick)->reload if $whom eq 'clients';
 	work_on("$when, a valid one beside it", $sick);
+}
+
+sub handovers { return scalar(() = join('', $cluster->server_logs) =~ /handing leadership over/g) }
+
+# No successor would be better.  The first minute lets each member hear of the others.
+SKIP:
+{
+	skip 'needs a build with fault points', 21 unless $ENV{FAULT_POINTS};
+	await_links();
+	issue($_, -60, 'server') for @all;
+	$cluster->node($_)->reload for @all;
+	health_is($_, qr/^200 .*has expired/, "all certificates: n$_ warns") for @all;
+	my @handovers;
+	for my $minute (0 .. 3)
+	{
+		$cluster->advance_clock(61);
+		$cluster->wait_until("a write on n$_", sub { $cluster->try_sql($_, "SELECT quorum.put('all', '$minute')") }) for @all;
+		push @handovers, handovers();
+	}
+	is($handovers[-1], $handovers[0], 'all certificates: leadership comes to rest');
+	issue($_, 86400, 'server') for @all;
+	$cluster->node($_)->reload for @all;
+	work_on('all certificates, replaced', @all);
+
+	$cluster->advance_clock(61);
+	for my $round (1 .. 5)
+	{
+		my $sick = $cluster->leader;
+		for my $case ([ -60, qr/has expired/ ], [ 86400, qr/"reason":""/ ])
+		{
+			issue($sick, $case->[0], 'server');
+			$cluster->node($sick)->reload;
+			health_is($sick, $case->[1], "certificates in turn, round $round");
+		}
+	}
+	cmp_ok(handovers() - $handovers[-1], '<=', 3, 'certificates in turn: leadership comes to rest');
 }
 is($cluster->differences(@all), '', 'all members are equal');
 $cluster->stop;

@@ -248,6 +248,7 @@ put_with_disk_state(Link *link, Quorum__PeerBatch *batch)
 {
 	batch->disk = worker->disk;
 	batch->longest_flush_ms = worker->longest_flush_ms;
+	batch->recent_trouble = worker->recent_trouble;
 	batch->most_disks_low = worker->role == MEMBER_LEADER &&
 		gauge_get(&member_shared->most_disks_low) != 0;
 	link_put_to(link, link->peer->id, batch);

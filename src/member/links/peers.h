@@ -124,6 +124,7 @@ typedef struct Peer
 
 	DiskRoom	disk;			/* as the peer last said */
 	uint32		longest_flush_ms;	/* likewise; see Worker */
+	uint32		recent_trouble; /* likewise */
 
 	/* how far its time of day is ahead of ours, in us (time_of_day.c) */
 	int64		time_ahead;

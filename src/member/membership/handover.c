@@ -11,7 +11,9 @@
  * until the successor is lost.  Then the next one begins.
  *
  * Writes wait during an attempt.  So a leader that could go on hands over only
- * to a member that is up to date, and pauses between its attempts.
+ * to a member that is up to date, and pauses between its attempts.  That member
+ * must also have been better off for a while, so that leadership comes to rest
+ * when all have the same trouble, or have it in turn.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -40,8 +42,8 @@
 
 typedef struct Handover
 {
-	HandoverReason reason;
-	ClockTime	not_before;		/* of the next attempt for this reason */
+	ClockTime	attempted_at;
+	ClockTime	trouble_at[HANDOVER_DAMAGE + 1];	/* when it last had each */
 } Handover;
 
 static const char *const details[] = {
@@ -69,16 +71,17 @@ is_voluntary(HandoverReason reason)
 	return reason < HANDOVER_DISK_FULL;
 }
 
-/* The least time between two attempts */
-static int
-pause_ms(HandoverReason reason)
+/* Remember a reason, also on a follower, and what the others are to be told */
+static void
+note_trouble(Handover *handover, HandoverReason reason, ClockTime now)
 {
-	/* the successor's certificate may be no better, and it would hand back */
-	if (reason == HANDOVER_CERTIFICATE)
-		return YIELD_EVERY_MS;
-	if (is_voluntary(reason))
-		return ELECTION_OVER_MS;
-	return 0;
+	if (reason <= HANDOVER_DAMAGE)
+		handover->trouble_at[reason] = now;
+	worker->recent_trouble = HANDOVER_DAMAGE;
+	while (worker->recent_trouble > HANDOVER_NONE &&
+		   clock_exceeds(handover->trouble_at[worker->recent_trouble], now,
+						 YIELD_EVERY_MS))
+		worker->recent_trouble--;
 }
 
 /* How badly a member is damaged: 0 if it is sound, more with each handicap */
@@ -95,22 +98,45 @@ peer_damage_level(const Peer *peer)
 						peer->report.damage.handicap);
 }
 
-/* Is the cluster better off with this peer as its leader, and soon? */
 static bool
-is_improvement(const Peer *peer, const struct raft_peer_status *progress,
-			   HandoverReason reason, raft_index last_index)
+is_much_faster(uint32 flush_ms, uint32 other_flush_ms)
+{
+	return flush_ms <= other_flush_ms / FASTER_DISK_FACTOR;
+}
+
+/* Would this peer, as the leader, hand back because of its flushes? */
+static bool
+has_hanging_disk(const Peer *peer)
+{
+	return peer->longest_flush_ms >= (uint32) HAND_OVER_AFTER_MS &&
+		is_much_faster(worker->longest_flush_ms, peer->longest_flush_ms);
+}
+
+/*
+ * Is the cluster better off with this peer as its leader?  No member hands over
+ * to one with a graver trouble, so two troubles make no circle either.  Release
+ * 1.2 tells only of its present damage and disk space.
+ */
+static bool
+is_improvement(const Peer *peer, HandoverReason reason)
 {
 	int			own_damage = damage_level(damage_is_noted(), worker->handicap);
 
 	if (peer_damage_level(peer) > own_damage)
 		return false;
-	if (reason == HANDOVER_DAMAGE && peer_damage_level(peer) == own_damage)
-		return false;
+	if (reason == HANDOVER_DISK_HANGS)
+		return is_much_faster(peer->longest_flush_ms, worker->longest_flush_ms);
+	if (reason == HANDOVER_DAMAGE)
+		return peer_damage_level(peer) < own_damage &&
+			(peer->recent_trouble < reason || worker->handicap != HANDICAP_NONE);
 	if (reason == HANDOVER_DISK_LOW && peer->disk != DISK_FINE)
 		return false;
-	if (reason == HANDOVER_DISK_HANGS &&
-		peer->longest_flush_ms > worker->longest_flush_ms / FASTER_DISK_FACTOR)
-		return false;
+	return peer->recent_trouble < reason && !has_hanging_disk(peer);
+}
+
+static bool
+is_up_to_date(const struct raft_peer_status *progress, raft_index last_index)
+{
 	return progress->state == RAFT_REPLICATE &&
 		progress->match + MAX_LAG >= last_index;
 }
@@ -131,7 +157,7 @@ may_be_successor(const struct raft_peer_status *progress, HandoverReason reason,
 	if (!judge_may_lead(true, standing) && standing != STANDING_DAMAGED)
 		return false;
 	return !is_voluntary(reason) ||
-		is_improvement(peer, progress, reason, last_index);
+		(is_improvement(peer, reason) && is_up_to_date(progress, last_index));
 }
 
 /* Is a the better one of two possible successors? */
@@ -180,14 +206,11 @@ bool
 hand_over(HandoverReason reason)
 {
 	Handover   *handover = worker->handover;
+	ClockTime	now = clock_now();
 	struct raft_status status;
 	uint64		successor;
 
-	if (reason != handover->reason)
-	{
-		handover->reason = reason;
-		handover->not_before = 0;
-	}
+	note_trouble(handover, reason, now);
 	if (reason == HANDOVER_NONE)
 		return false;
 	raft_status(worker->raft, &status);
@@ -195,10 +218,11 @@ hand_over(HandoverReason reason)
 		return false;
 	successor = handover_successor(reason);
 	if (successor == 0 || successor == status.transferee ||
-		clock_now() < handover->not_before)
+		(is_voluntary(reason) &&
+		 !clock_exceeds(handover->attempted_at, now, ELECTION_OVER_MS)))
 		return status.transferee != 0;
 
-	handover->not_before = clock_plus_ms(clock_now(), pause_ms(reason));
+	handover->attempted_at = now;
 	ereport(LOG,
 			(errmsg("handing leadership over to member \"%s\"",
 					peers_find(successor)->name),

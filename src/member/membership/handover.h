@@ -17,7 +17,7 @@ typedef enum HandoverReason
 {
 	HANDOVER_NONE,
 
-	/* the leader could go on */
+	/* the leader could go on; the numbers of the first three go to the peers */
 	HANDOVER_DISK_LOW,
 	HANDOVER_CERTIFICATE,
 	HANDOVER_DAMAGE,
@@ -40,7 +40,7 @@ extern uint64 handover_successor(HandoverReason reason);
 /*
  * If this member leads, begin a transfer of its leadership, unless one is under
  * way or it is too early for another.  Returns whether one is under way then.
- * Call it for as long as the reason lasts, and then with HANDOVER_NONE.
+ * Call it in each turn, in any role, with the gravest reason or HANDOVER_NONE.
  */
 extern bool hand_over(HandoverReason reason);
 

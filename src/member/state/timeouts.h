@@ -56,7 +56,7 @@
 #define HAND_OVER_AFTER_MS		(setting_election_timeout / 2)
 #define ELECTION_OVER_MS		(setting_election_timeout * 2)
 
-/* A leader tries so often to hand over for a fault that the others may share */
+/* A successor must have been free for so long of a fault that all may share */
 #define YIELD_EVERY_MS			60000
 
 /* ---------- the worker ---------- */

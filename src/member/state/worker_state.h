@@ -151,6 +151,8 @@ typedef struct Worker
 								 * relations; 0: they are free */
 	bool		locked_out;		/* for so long that others must lead */
 	DiskRoom	disk;			/* on this member */
+	uint32		recent_trouble; /* its gravest HandoverReason of the last
+								 * minute, up to HANDOVER_DAMAGE */
 	Handicap	handicap;		/* because of damage, since the start */
 	bool		store_lost;		/* its meta or members cannot be read */
 	bool		log_lost;		/* likewise its meta, with the identity */

@@ -23,6 +23,10 @@
  * make room.  So it also continues once the leader's store is small enough, and
  * may use another quarter of the reserve to catch up.
  *
+ * The whole reserve is asked for only while the others can do without this
+ * member.  If they have no majority, half of it is enough.  Else files that fill
+ * all disks for a moment would stop the cluster for good.
+ *
  * A cluster's only voter is not suspended, because nobody could serve its
  * clients in its place.  It refuses commands that make the store grow.
  *
@@ -45,6 +49,9 @@
 /* An attempt to catch up may cost the leader a snapshot */
 #define TRY_EVERY_MS			60000
 
+/* The same while the cluster has no majority without this member */
+#define HELP_EVERY_MS			10000
+
 typedef struct Suspension
 {
 	ClockTime	leaving_since;	/* 0: the member is not about to be suspended */
@@ -54,6 +61,7 @@ typedef struct Suspension
 	uint64		leader_size;	/* bytes of its store; 0: not known */
 	bool		catches_up;		/* it has continued without the reserve, */
 	ClockTime	tried_at;		/* and when it last did */
+	ClockTime	helped_at;		/* it has continued to make a majority */
 	char		reason[MEMBER_REASON_LEN];
 } Suspension;
 
@@ -111,6 +119,36 @@ catching_up_helps(void)
 	tree_stat(worker->tree_rel, &stat);
 	return free_space() + (uint64) (stat.pages - stat.free_pages) * BLCKSZ >=
 		reserve() + theirs;
+}
+
+/* Is this member a voter, and are the others that take part no majority? */
+static bool
+vote_is_needed(void)
+{
+	struct raft_conf conf;
+	bool		votes = false;
+	int			others = 0;
+
+	raft_current_conf(worker->raft, &conf);
+	for (int i = 0; i < conf.n_voters; i++)
+	{
+		Peer	   *peer = peers_find(conf.voters[i]);
+
+		if (conf.voters[i] == worker->meta.member_id)
+			votes = true;
+		else if (peer != NULL && peers_connected(peer) &&
+				 peer->disk != DISK_FULL)
+			others++;
+	}
+	return votes && others <= conf.n_voters / 2;
+}
+
+static bool
+can_make_majority(ClockTime now)
+{
+	return free_space() >= reserve() / 2 && peers_any_connected() &&
+		clock_exceeds(worker->suspension->helped_at, now, HELP_EVERY_MS) &&
+		vote_is_needed();
 }
 
 static void
@@ -252,16 +290,37 @@ resume(ClockTime now, DiskRoom room)
 {
 	phase_enter(worker->last_phase);
 	worker->suspension->reason[0] = '\0';
-	worker->suspension->catches_up = room != DISK_FINE;
+	worker->suspension->catches_up = false;
 	worker->disk = room;
 	tell_all(now);
-	if (room == DISK_FINE)
-		ereport(LOG, (errmsg("disk has room again: member takes part")));
-	else
+}
+
+/* Let a suspended member continue if there is a reason to */
+static void
+try_to_resume(ClockTime now)
+{
+	Suspension *suspension = worker->suspension;
+
+	if (free_space() >= reserve())
 	{
-		worker->suspension->tried_at = now;
+		resume(now, DISK_FINE);
+		ereport(LOG, (errmsg("disk has room again: member takes part")));
+	}
+	else if (clock_exceeds(suspension->tried_at, now, TRY_EVERY_MS) &&
+			 catching_up_helps())
+	{
+		resume(now, DISK_LOW);
+		suspension->catches_up = true;
+		suspension->tried_at = now;
 		ereport(LOG,
 				(errmsg("member takes part again to get the leader's smaller store")));
+	}
+	else if (can_make_majority(now))
+	{
+		resume(now, DISK_LOW);
+		suspension->helped_at = now;
+		ereport(LOG,
+				(errmsg("member takes part again because the others have no majority")));
 	}
 }
 
@@ -295,12 +354,9 @@ suspend_turn(void)
 
 	if (worker->phase == PHASE_SUSPENDED)
 	{
-		if (free_space() >= reserve())
-			resume(now, DISK_FINE);
-		else if (clock_exceeds(worker->suspension->tried_at, now,
-							   TRY_EVERY_MS) && catching_up_helps())
-			resume(now, DISK_LOW);
-		else if (clock_exceeds(worker->suspension->told_at, now, RETRY_MS))
+		try_to_resume(now);
+		if (worker->phase == PHASE_SUSPENDED &&
+			clock_exceeds(worker->suspension->told_at, now, RETRY_MS))
 		{
 			describe();
 			tell_all(now);
@@ -334,6 +390,7 @@ suspend_receive(uint64 from, const Quorum__PeerBatch *batch)
 		return;
 	peer->disk = Min(batch->disk, DISK_FULL);
 	peer->longest_flush_ms = batch->longest_flush_ms;
+	peer->recent_trouble = batch->recent_trouble;
 
 	/* a suspended core hears nothing, but only a leader knows its own lag */
 	if (batch->n_reports > 0 && batch->reports[0]->has_lag)
