@@ -340,11 +340,17 @@ my $short_lease = $cluster->sql(1, "SELECT quorum.lease_grant('2min')");
 for my $round (1, 2)
 {
 	$before = times_logged($HANDOVER);
+	$leader = $cluster->leader;
 	my @sessions = map { $cluster->session($_) } @all;
 	$cluster->send_to($_, 'BEGIN; LOCK quorum.mvcc;') for @sessions;
 	await_status(qr/locked/, @all);
 	let_time_pass(3, 60);
-	$cluster->send_to($_, 'COMMIT;') for @sessions;
+
+	# The leader's lock ends last, since it would go on with the times of its leases.
+	my @others = grep { $_ != $leader } @all;
+	$cluster->send_to($sessions[ $_ - 1 ], 'COMMIT;') for @others;
+	$cluster->leader(among => \@others);
+	$cluster->send_to($sessions[ $leader - 1 ], 'COMMIT;');
 	all_serve("after locks on all, round $round");
 	cmp_ok(times_logged($HANDOVER) - $before, '<=', 2, 'leadership has not circled');
 	ok( $cluster->try_sql(1, "SELECT quorum.lease_keepalive($short_lease)"),
