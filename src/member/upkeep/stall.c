@@ -25,8 +25,8 @@
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
-#include "member/upkeep/disk_probe.h"
 #include "member/upkeep/stall.h"
+#include "member/volume/disk_probe.h"
 #include "settings/settings.h"
 
 /* Numbers of fields in /proc/PID/stat; see proc(5) */

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/disk_probe.h
+ *	  src/member/volume/disk_probe.h
  *
  *-------------------------------------------------------------------------
  */

@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/disk_probe.c
+ *	  src/member/volume/disk_probe.c
  *
  *-------------------------------------------------------------------------
  */
@@ -20,7 +20,7 @@
 
 #include "access/xlog_internal.h"
 
-#include "member/upkeep/disk_probe.h"
+#include "member/volume/disk_probe.h"
 #include "util/clock.h"
 #include "util/thread.h"
 
