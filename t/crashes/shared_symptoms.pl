@@ -346,7 +346,7 @@ for my $round (1, 2)
 	await_status(qr/locked/, @all);
 	let_time_pass(3, 60);
 
-	# The leader's lock ends last, since it would go on with the times of its leases.
+	# The leader's lock ends last: it does not take the test's clock for a time that it stood still.
 	my @others = grep { $_ != $leader } @all;
 	$cluster->send_to($sessions[ $_ - 1 ], 'COMMIT;') for @others;
 	$cluster->leader(among => \@others);
