@@ -115,7 +115,8 @@ my $figures = member_in(diagnose($other), $slow)->{catch_up};
 is("@$figures{qw(by limit write_rate)}", 'log link 0', 'programs get the same');
 doctor_says(qr/\AThe cluster works.*advice: Member "n3" catches up/s, 0, 'that is no warning');
 
-my $writes = keep_writing(8);
+$slow->limit_bandwidth(2);
+my $writes = keep_writing(16);
 causes('cannot-keep-up',
 	saying($_, qr/"n3" .* does not gain on the writes.* Its link .* more bandwidth/))
   for @hosts;
