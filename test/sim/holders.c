@@ -176,8 +176,12 @@ abandoner_step(void *arg)
 		(void) sim_wait(sim_between(MS, lease->ttl * SECOND));
 		answer = leases_renew(lease);
 	}
-	if (answer > 0)
-		abandon(lease);
+	if (answer <= 0)
+		return true;
+	abandon(lease);
+
+	/* later changes of leader would hide that the next one counts too little */
+	(void) sim_spawn(sim_any_server(), "holder", ask_time_left, lease);
 	return true;
 }
 

@@ -48,7 +48,7 @@ lock_leader_out(SimServer *leader)
 
 	sim_count("slow: leaders that all refuse");
 	network_firewall(leader, founders(), true, sim_spread(100 * MS, SECOND));
-	sim_after(sim_spread(MS, 3 * heartbeat), hurry, leader);
+	sim_after(sim_between(MS, 2 * heartbeat), hurry, leader);
 }
 
 /* No leader lasts as long as a lease */
