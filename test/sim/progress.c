@@ -102,12 +102,13 @@ check_rest(void)
 }
 
 bool
-progress_stands_still(const SimServer *server)
+progress_stands_still(SimServer *server)
 {
-	ClockTime	seen_at = (ClockTime) gauge_get(&server->shared->worker_seen) -
-		server->clock_offset;
+	SimServer  *old = sim_enter(server);
+	ClockTime	silence = clock_now() - gauge_get(&member_shared->worker_seen);
 
-	return sim.now - seen_at > setting_heartbeat_interval * MS + LOOK_EVERY;
+	sim_enter(old);
+	return silence > setting_heartbeat_interval * MS + LOOK_EVERY;
 }
 
 static void

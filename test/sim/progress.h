@@ -40,7 +40,7 @@ extern void progress_end(void);
 extern SimServer *progress_leader(void);
 
 /* Has the raft worker of a server that is up missed a tick? */
-extern bool progress_stands_still(const SimServer *server);
+extern bool progress_stands_still(SimServer *server);
 
 /* The sum of the times without a leader, or with one that stands still */
 extern ClockTime progress_leaderless(void);

@@ -147,10 +147,15 @@ story_of_firewalls(void)
 	Demands		demands = progress_default_demands();
 	SimServer  *leader;
 	ServerSet	minority;
+	bool		drops_single = sim_one_in(2);
 
-	slow_begin_story();
+	slow_settle(founders());
 	leader = slow_await_leader();
 	minority = slow_choose_minority(~set_of(leader));
+
+	/* a member that still hears the leader does not send its clients away */
+	foreach_server(server, drops_single ? founders() & ~minority : founders())
+		holders_add(server);
 	demands.serving = set_of(leader);
 	demands.pace += ELECTION_TIMEOUT / 2;	/* for connecting again */
 	progress_demand(demands);
@@ -161,7 +166,7 @@ story_of_firewalls(void)
 		if (choice == 1)
 			break_one(leader, founders() & ~minority & ~set_of(leader), false);
 		else if (choice == 2)
-			break_one(leader, minority, sim_one_in(2));
+			break_one(leader, minority, drops_single);
 		else
 		{
 			sim_trace("a firewall %s servers %x",
