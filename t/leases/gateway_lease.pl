@@ -73,7 +73,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 	put("l/$_", 1234) for qw(b a);
 	my $time = ttl(1234, keys => $true);
-	my $added = $cluster->current_sql(1, 'SELECT term FROM quorum.status') == $term ? 0 : 1;    # by a new leader
+	my $added = lease_term($cluster, 1) == $term ? 0 : 1;    # by a new leader
 	ok($time->{TTL} >= 599 - (time() - $from) && $time->{TTL} < 600 + $added, 'the time that is left, in whole seconds');
 	is($time->{grantedTTL}, 600, 'the time that was granted');
 	is(join(' ', map { unb64($_) } @{ $time->{keys} }), 'l/a l/b', 'its keys');
