@@ -112,6 +112,7 @@ add_page(PageLog *log, Buffer buffer, bool owned, bool whole)
 	log->buffers[i] = buffer;
 	log->owned[i] = owned;
 	log->whole[i] = whole;
+	log->locked[i] = true;
 	log->npages++;
 	return images[i].data;
 }
@@ -244,6 +245,23 @@ pagelog_ring_page(PageLog *log, Relation rel, BlockNumber block,
 	page = add_page(log, buffer, true, true);
 	PageInit(page, BLCKSZ, special_size);
 	return page;
+}
+
+/*
+ * Unlock the record's pages until pagelog_finish(), before something that may
+ * wait for the disk.  They are unchanged so far, and nobody else changes them.
+ * A page whose old contents are not needed may be zeroed, and stays locked.
+ */
+void
+pagelog_admit_readers(PageLog *log)
+{
+	for (int i = 0; i < log->npages; i++)
+	{
+		if (!log->locked[i] || log->whole[i])
+			continue;
+		LockBuffer(log->buffers[i], BUFFER_LOCK_UNLOCK);
+		log->locked[i] = false;
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -389,7 +407,8 @@ release(PageLog *log)
 {
 	for (int i = 0; i < log->npages; i++)
 	{
-		LockBuffer(log->buffers[i], BUFFER_LOCK_UNLOCK);
+		if (log->locked[i])
+			LockBuffer(log->buffers[i], BUFFER_LOCK_UNLOCK);
 		if (log->owned[i])
 			ReleaseBuffer(log->buffers[i]);
 	}
@@ -409,6 +428,12 @@ pagelog_finish(PageLog *log)
 
 	/* some jobs change pages for minutes, such as the purge after a crash */
 	progress_note();
+	for (int i = 0; i < log->npages; i++)
+	{
+		if (!log->locked[i])
+			LockBuffer(log->buffers[i], BUFFER_LOCK_EXCLUSIVE);
+		log->locked[i] = true;
+	}
 	if (log->logged)
 	{
 		for (int i = 0; i < log->npages; i++)

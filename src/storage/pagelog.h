@@ -38,6 +38,7 @@ typedef struct PageLog
 	/* log the whole page, not only the differences */
 	bool		whole[PAGELOG_MAX_PAGES];
 	bool		owned[PAGELOG_MAX_PAGES];	/* we release the pin */
+	bool		locked[PAGELOG_MAX_PAGES];	/* see pagelog_admit_readers() */
 } PageLog;
 
 extern void pagelog_begin(PageLog *log, Relation rel);
@@ -51,6 +52,7 @@ extern Page pagelog_new_page(PageLog *log, Relation rel, BlockNumber block,
 							 Size special_size);
 extern Page pagelog_ring_page(PageLog *log, Relation rel, BlockNumber block,
 							  Size special_size, BufferAccessStrategy ring);
+extern void pagelog_admit_readers(PageLog *log);
 extern XLogRecPtr pagelog_finish(PageLog *log);
 extern void pagelog_abort(PageLog *log);
 

@@ -27,6 +27,7 @@
 #include "disk.h"
 #include "storage/extend.h"
 #include "storage/open.h"
+#include "storage/pagelog.h"
 #include "storage/recent.h"
 #include "storage/tree/tree.h"
 #include "store/copy/export_lock.h"
@@ -47,6 +48,9 @@ static int	nused;
 
 /* Content locks.  A process that holds one is not interrupted. */
 static int	locks_held;
+
+/* Nor is one with unlocked pages in its record: all share the working copies */
+static bool record_is_open;
 
 int			NLocBuffer = MAX_BUFFERS;
 Block	   *LocalBufferBlockPointers = pages;
@@ -135,6 +139,7 @@ void
 buffers_unlock_all(void)
 {
 	locks_held = 0;
+	record_is_open = false;
 }
 
 /* ---------- time ---------- */
@@ -142,8 +147,8 @@ buffers_unlock_all(void)
 static void
 take_time(void)
 {
-	if (sim.process == NULL || locks_held != 0 || sim.checking ||
-		InterruptHoldoffCount != 0)
+	if (sim.process == NULL || locks_held != 0 || record_is_open ||
+		sim.checking || InterruptHoldoffCount != 0)
 		return;
 	sim_work(sim.server->work_time);
 
@@ -155,6 +160,10 @@ take_time(void)
 /* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
 extern bool __real_tree_next(TreeScan *scan, TreeItem *item);
 extern bool __wrap_tree_next(TreeScan *scan, TreeItem *item);
+extern void __real_pagelog_admit_readers(PageLog *log);
+extern void __wrap_pagelog_admit_readers(PageLog *log);
+extern XLogRecPtr __real_pagelog_finish(PageLog *log);
+extern XLogRecPtr __wrap_pagelog_finish(PageLog *log);
 
 /* NOLINTEND(bugprone-reserved-identifier) */
 
@@ -163,6 +172,20 @@ __wrap_tree_next(TreeScan *scan, TreeItem *item)
 {
 	take_time();
 	return __real_tree_next(scan, item);
+}
+
+void
+__wrap_pagelog_admit_readers(PageLog *log)
+{
+	record_is_open = true;
+	__real_pagelog_admit_readers(log);
+}
+
+XLogRecPtr
+__wrap_pagelog_finish(PageLog *log)
+{
+	record_is_open = false;
+	return __real_pagelog_finish(log);
 }
 
 /* ---------- what src/storage calls ---------- */

@@ -48,4 +48,5 @@ SIM_REPLACED_SYMBOLS += ExceptionalCondition MyProc MyProcNumber before_shmem_ex
 
 # Functions of ours that run as they are.  Before a call from another file, the
 # simulator's __wrap_NAME() makes a check or lets time pass.
-SIM_OBSERVED = publish_revision raft_persisted store_apply tree_next
+SIM_OBSERVED = pagelog_admit_readers pagelog_finish publish_revision raft_persisted store_apply \
+	tree_next

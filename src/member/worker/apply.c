@@ -31,6 +31,7 @@
 #include "util/fault.h"
 #include "member/worker/apply.h"
 #include "member/worker/entries.h"
+#include "member/worker/flush.h"
 #include "member/leases/keywait.h"
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
@@ -279,6 +280,14 @@ run_step(ClockTime ends)
 		announce_batch(worker->apply);
 }
 
+/* Are there committed entries to apply, and has the WAL room for that? */
+bool
+apply_can_go_on(void)
+{
+	return worker->applied < worker->apply_to && throttle_may_write() &&
+		(worker->applying || !flush_delays_apply());
+}
+
 /*
  * apply_run() -- begin or continue a batch of committed entries.  In a turn.
  *
@@ -291,7 +300,7 @@ apply_run(void)
 	uint64		first;
 	uint64		last;
 
-	if (worker->applied < worker->apply_to && throttle_may_write())
+	if (apply_can_go_on())
 		run_step(clock_now() + STEP_USEC);
 	if (lessor_wants_entries(&first, &last))
 	{

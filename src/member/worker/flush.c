@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
 #include "executor/instrument.h"
 
 #include "member/worker/flush.h"
@@ -232,6 +233,24 @@ flush_write_back(void)
 	worker->flush->pages_written = written;
 	gauge_add(&member_shared->writeback_asked, 1);
 	wake_procno(member_shared->flusher_procno);
+}
+
+/*
+ * Must the apply wait for a flush?  It goes ahead of the durable log only while
+ * the WAL buffers have room.  When they are full, the worker waits for the disk
+ * with pages of the store locked, and so stops the readers too.
+ */
+bool
+flush_delays_apply(void)
+{
+	uint64		room = (uint64) XLOGbuffers * XLOG_BLCKSZ / 2;
+	struct raft_status status;
+
+	if (worker->flush->since == 0)
+		return false;
+	raft_status(worker->raft, &status);
+	return worker->applied >= status.durable &&
+		world_wal_end() > world_flushed() + room;
 }
 
 /* Is something written that nobody has begun to flush? */

@@ -18,6 +18,7 @@ extern struct Flush *flush_create(void);
 /* Make all that is written durable, here or by the flusher.  In a turn */
 extern void flush_run(void);
 extern bool flush_is_due(void);
+extern bool flush_delays_apply(void);
 extern void flush_write_back(void);
 
 /* For the status */

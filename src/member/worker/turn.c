@@ -214,9 +214,7 @@ run_core(ClockTime began)
 			lessor_run(began);
 		reads_start_round();
 		requests_wake_clients();
-		more = raft_has_ready(worker->raft) ||
-			(!waits && worker->applied < worker->apply_to &&
-			 throttle_may_write());
+		more = raft_has_ready(worker->raft) || (!waits && apply_can_go_on());
 		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
 			FAULT_WANTED("one_round"))
 			break;

@@ -159,6 +159,8 @@ tree_allocate(TreeWriter *w, PageLog *log, uint16 flags, uint16 level,
 	BlockNumber *first = choose_list(meta, &count);
 	PageRef		ref;
 
+	/* growing the file or evicting a page can meet a stalled disk */
+	pagelog_admit_readers(log);
 	if (first != NULL)
 	{
 		ref.block = take_free(w, log, first, page);
