@@ -259,6 +259,21 @@ name_damage(MemberStatus *status)
 	}
 }
 
+#define REASON_FLUSH_HANGS		"A flush of the WAL takes too long."
+
+/*
+ * Does a hanging flush keep this member from serving?  A mere delay must not
+ * fail its health checks, which would then fail on all members at once.
+ */
+static bool
+flush_impairs(void)
+{
+	if (!flush_hangs())
+		return false;
+	return flush_delays_apply() ||
+		effort_flush_waits() >= setting_request_timeout;
+}
+
 /*
  * This member works.  Say what is wrong all the same.
  */
@@ -276,6 +291,8 @@ add_notice(MemberStatus *status)
 	name_trouble(status, TROUBLE_DISKS);
 	if (status->reason[0] == '\0' && flush_is_slow())
 		strlcpy(status->reason, "The disk is slow.", sizeof(status->reason));
+	if (status->reason[0] == '\0' && flush_hangs())
+		strlcpy(status->reason, REASON_FLUSH_HANGS, sizeof(status->reason));
 	name_trouble(status, TROUBLE_SLOW_DISK);
 	if (status->reason[0] == '\0')
 		time_of_day_check(status->reason, sizeof(status->reason));
@@ -382,10 +399,9 @@ publish_status(void)
 		status.compacted_revision = meta->compacted_revision;
 	}
 
-	if (flush_hangs() && status.reason[0] == '\0')
+	if (flush_impairs() && status.reason[0] == '\0')
 	{
-		strlcpy(status.reason, "A flush of the WAL takes too long.",
-				sizeof(status.reason));
+		strlcpy(status.reason, REASON_FLUSH_HANGS, sizeof(status.reason));
 		/* until then it can only delay clients */
 		if (!worker->locked_out &&
 			effort_flush_waits() < setting_request_timeout)
