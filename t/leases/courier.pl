@@ -25,6 +25,7 @@ use constant TTL => $ENV{FAULT_POINTS} ? 600 : 30;
 my $cluster = QuorumCluster->new(
 	'courier',
 	gateway => 1,
+	proxies => 1,
 	plain => [3],
 	conf => "pg_quorum.request_timeout = '1h'\npg_quorum.stall_timeout = 0")->start;
 my %worker = map { ($_ => $cluster->worker_pid($_, 'pg_quorum raft')) } $cluster->members;
@@ -138,6 +139,21 @@ for my $round (1, 2)
 		'>', 0, 'the time in which nobody could renew a lease does not count against it');
 	$cluster->close_session($waiter);
 }
+
+# A follower hears the leader, but is not heard
+my $unheard = ($cluster->followers)[0];
+$cluster->set_links('freeze', "$unheard>" . $cluster->leader);
+my $unanswered = $console->open($cluster->endpoint($unheard), 'Lease/LeaseKeepAlive');
+ok( $cluster->wait_until(
+		'the end of the stream',
+		sub {
+			$unanswered->send({ ID => $lease });
+			$console->listen(0.5);
+			return $unanswered->{end};
+		}),
+	'a member whose renewals reach no leader ends their stream');
+is($unanswered->{end}{code}, 14, '... as unavailable');
+$cluster->heal;
 
 $cluster->stop;
 done_testing();

@@ -70,10 +70,21 @@ has_courier(const Call *call)
 	return call->method->renews_leases && courier_works();
 }
 
+/*
+ * A member can hear a leader that does not hear it.  Then it cannot prove that
+ * its state is recent, which tells this from a leader that is merely slow.
+ */
 bool
-leader_is_out_of_reach(void)
+leader_is_out_of_reach(ClockTime unanswered_since)
 {
-	return member_lacks_leader(setting_election_timeout) && !courier_works();
+	int64		limit_ms = 2 * (int64) setting_election_timeout;
+
+	if (courier_works())
+		return false;
+	if (member_lacks_leader(setting_election_timeout))
+		return true;
+	return clock_exceeds(unanswered_since, gateway_now, limit_ms) &&
+		member_staleness() / 1000 >= limit_ms;
 }
 
 bool

@@ -20,8 +20,11 @@
 /* Is a leader known now? */
 extern bool leader_is_known(void);
 
-/* Have renewals had no way to a leader for longer than an election takes? */
-extern bool leader_is_out_of_reach(void);
+/*
+ * Have renewals had no way to a leader for longer than an election takes?  None
+ * has been answered since that time.
+ */
+extern bool leader_is_out_of_reach(ClockTime unanswered_since);
 
 /*
  * Does a call require a leader, and may one still be found?  Then its first

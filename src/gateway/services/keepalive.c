@@ -83,6 +83,7 @@ static dlist_head waiting = DLIST_STATIC_INIT(waiting);	/* of streams */
 static dlist_head streams = DLIST_STATIC_INIT(streams);
 static Timer look_timer;
 static int	nquestions;
+static ClockTime unanswered_since;	/* while there are questions */
 static Timer question_pause;
 
 static void ask(void);
@@ -197,6 +198,7 @@ answered(MemberCallOutcome outcome, Quorum__Result *result,
 	}
 	pfree(asked);
 	nquestions--;
+	unanswered_since = gateway_now;
 	timer_clear(&question_pause);
 	ask();
 }
@@ -210,7 +212,7 @@ look_for_leader(Timer *timer)
 {
 	dlist_mutable_iter iter;
 
-	if (leader_is_out_of_reach())
+	if (leader_is_out_of_reach(unanswered_since))
 	{
 		dlist_foreach_modify(iter, &streams)
 		{
@@ -259,6 +261,8 @@ ask(void)
 					   dlist_container(Renewal, node, node)->id);
 		dlist_push_tail(&asked->renewals, node);
 	}
+	if (nquestions == 0)
+		unanswered_since = gateway_now;
 	nquestions++;
 	timer_set(&question_pause, clock_plus_ms(gateway_now, pause_ms),
 			  ask_after_pause);
