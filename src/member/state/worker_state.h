@@ -177,7 +177,6 @@ typedef struct Worker
 	raft_seq	seq_durable;
 	XLogRecPtr	lsn_written;
 	uint64		flush_usec;		/* how long the last flush took */
-	uint32		longest_flush_ms;	/* of the last minute or two */
 
 	/* apply */
 	uint64		apply_to;		/* committed entries up to here may be
@@ -186,6 +185,9 @@ typedef struct Worker
 	uint64		applied;
 	uint64		applied_term;
 	bool		applying;		/* a batch is half applied; see worker/apply.c */
+
+	/* of the last minute or two (worker/flush.c) */
+	uint32		longest_flush_ms;
 
 	/* from the secret of the cluster (trust/proof.c); 0: not known yet */
 	uint64		cluster_uid;

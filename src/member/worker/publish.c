@@ -56,7 +56,8 @@ publish_peers(bool leading)
 		peers[i].id = worker->peers[i].id;
 		strlcpy(peers[i].name, worker->peers[i].name, MEMBER_NAME_LEN);
 		if (strlen(worker->peers[i].conninfo) < MEMBER_CONNINFO_LEN)
-			strcpy(peers[i].address, worker->peers[i].conninfo);
+			strlcpy(peers[i].address, worker->peers[i].conninfo,
+					MEMBER_CONNINFO_LEN);
 		peers[i].last_heard = worker->peers[i].last_heard;
 		peers[i].contact = search_contact(&worker->peers[i]);
 		peers[i].older = worker->peers[i].version != 0 &&
