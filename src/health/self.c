@@ -15,6 +15,7 @@
 #include "access/xlog.h"
 
 #include "health/diagnosis.h"
+#include "member/upkeep/stall.h"
 
 #define REJOIN_SQL		"SELECT quorum.rejoin()"
 #define REJOIN_ETCD		"pg_quorum psql -c '" REJOIN_SQL "'"
@@ -116,6 +117,9 @@ examine_reason(Diagnosis *d, bool stalls)
 						  status->impaired || member_most_disks_low() ?
 						  SEVERITY_CRITICAL : SEVERITY_WARNING,
 						  "%s", status->reason);
+	if (strcmp(id, "worker-hangs") == 0 && stall_raft_worker_waits_for_disk())
+		finding->text = psprintf("%s  It waits for the disk.  Check the storage; a restart would wait too.",
+								 finding->text);
 	if (strcmp(id, "disk") == 0)
 		finding->text = psprintf("%s  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
 								 finding->text);

@@ -205,6 +205,25 @@ report_catch_up(Diagnosis *d, const char *name, const CatchUpReport *report,
 					limit);
 }
 
+/* A voter that catches up counts as working, but confirms no new write yet */
+static void
+report_needed_voters(Diagnosis *d)
+{
+	int			working = 0;
+
+	for (const Known *m = d->members; m < d->members + d->nmembers; m++)
+		working += is_working_voter(m);
+	if (d->leader == NULL || working != roll_majority(&d->roll))
+		return;
+	for (const Known *m = d->members; m < d->members + d->nmembers; m++)
+	{
+		if (is_working_voter(m) && m->report.catch_up.term != 0)
+			finding_add(d, "catching-up", SEVERITY_WARNING,
+						"Writes wait until member \"%s\" has caught up, because the majority needs it.",
+						m->record->name);
+	}
+}
+
 void
 examine_slowness(Diagnosis *d)
 {
@@ -224,4 +243,5 @@ examine_slowness(Diagnosis *d)
 	for (const Known *m = d->members; m < d->members + d->nmembers; m++)
 		if (!m->is_self)
 			report_catch_up(d, m->record->name, &m->report.catch_up, &slow);
+	report_needed_voters(d);
 }

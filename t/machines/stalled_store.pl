@@ -44,6 +44,10 @@ $bed->wait_until('the raft worker to stop',
 like(post('kv/range', '{"key":"c21hbGw=","serializable":true}'),
 	qr/"count":"1"/, 'the gateway answers a read');
 like(post('lease/keepalive', qq({"ID":"$lease"})), qr/"TTL":"3600"/, 'and a renewal');
+like(
+	$stalled->sql('SELECT quorum.diagnose()'),
+	qr/It waits for the disk/,
+	'the diagnosis names the disk');
 
 $stalled->resume_disk;
 $stalled->delay_flushes(0);

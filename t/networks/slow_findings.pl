@@ -114,6 +114,9 @@ causes('catching-up',
 my $figures = member_in(diagnose($other), $slow)->{catch_up};
 is("@$figures{qw(by limit write_rate)}", 'log link 0', 'programs get the same');
 doctor_says(qr/\AThe cluster works.*advice: Member "n3" catches up/s, 0, 'that is no warning');
+pg_ctl($other, 'stop');
+causes('catching-up', saying($leader, qr/^Writes wait until member "n3" has caught up/));
+pg_ctl($other, 'start');
 
 $slow->limit_bandwidth(2);
 my $writes = keep_writing(16);

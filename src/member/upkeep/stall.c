@@ -25,6 +25,7 @@
 #include "storage/proc.h"
 #include "utils/wait_event.h"
 
+#include "member/shmem/shared.h"
 #include "member/upkeep/stall.h"
 #include "member/volume/disk_probe.h"
 #include "settings/settings.h"
@@ -148,6 +149,20 @@ stall_examine(int procno, uint64 *ticks)
 	if (disk_probe_is_late())
 		return STALL_NONE;
 	return wait_class(proc) == PG_WAIT_LWLOCK ? STALL_LWLOCK : STALL_SLEEPS;
+}
+
+bool
+stall_raft_worker_waits_for_disk(void)
+{
+	int			procno = member_shared->worker_procno;
+	const PGPROC *proc;
+
+	if (procno < 0)
+		return false;
+	proc = &ProcGlobal->allProcs[procno];
+	if (waits_for_disk(proc, read_task(proc->pid)))
+		return true;
+	return wait_class(proc) == PG_WAIT_LWLOCK && anybody_waits_for_disk();
 }
 
 bool

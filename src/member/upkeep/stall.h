@@ -21,6 +21,9 @@
  */
 extern Stall stall_examine(int procno, uint64 *ticks);
 
+/* Does the raft worker wait for the disk at this moment? */
+extern bool stall_raft_worker_waits_for_disk(void);
+
 /* As a sentence */
 extern const char *stall_describe(Stall stall);
 
