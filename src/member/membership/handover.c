@@ -33,13 +33,6 @@
 /* A member that lacks at most so many entries is up to date */
 #define MAX_LAG					1000
 
-/*
- * A successor's longest recent flush must be so many times shorter than that of
- * a leader whose disk hangs.  So leadership stays where it is if all disks are
- * slow, or hang in turn.
- */
-#define FASTER_DISK_FACTOR		4
-
 typedef struct Handover
 {
 	ClockTime	attempted_at;
@@ -98,10 +91,15 @@ peer_damage_level(const Peer *peer)
 						peer->report.damage.handicap);
 }
 
+/*
+ * Have a member's recent flushes all been short?  Only such a member can win its
+ * election before the transfer is given up.  And leadership stays where it is if
+ * all disks are slow, or hang in turn.
+ */
 static bool
-is_much_faster(uint32 flush_ms, uint32 other_flush_ms)
+is_fast_disk(uint32 longest_flush_ms)
 {
-	return flush_ms <= other_flush_ms / FASTER_DISK_FACTOR;
+	return longest_flush_ms <= (uint32) SUCCESSOR_FLUSH_MS;
 }
 
 /* Would this peer, as the leader, hand back because of its flushes? */
@@ -109,7 +107,7 @@ static bool
 has_hanging_disk(const Peer *peer)
 {
 	return peer->longest_flush_ms >= (uint32) HAND_OVER_AFTER_MS &&
-		is_much_faster(worker->longest_flush_ms, peer->longest_flush_ms);
+		is_fast_disk(worker->longest_flush_ms);
 }
 
 /*
@@ -125,7 +123,7 @@ is_improvement(const Peer *peer, HandoverReason reason)
 	if (peer_damage_level(peer) > own_damage)
 		return false;
 	if (reason == HANDOVER_DISK_HANGS)
-		return is_much_faster(peer->longest_flush_ms, worker->longest_flush_ms);
+		return is_fast_disk(peer->longest_flush_ms);
 	if (reason == HANDOVER_DAMAGE)
 		return peer_damage_level(peer) < own_damage &&
 			(peer->recent_trouble < reason || worker->handicap != HANDICAP_NONE);

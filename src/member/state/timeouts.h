@@ -56,6 +56,9 @@
 #define HAND_OVER_AFTER_MS		(setting_election_timeout / 2)
 #define ELECTION_OVER_MS		(setting_election_timeout * 2)
 
+/* A leader whose disk hangs wants a successor without a longer flush */
+#define SUCCESSOR_FLUSH_MS		(HAND_OVER_AFTER_MS / 2)
+
 /* A successor must have been free for so long of a fault that all may share */
 #define YIELD_EVERY_MS			60000
 
