@@ -105,15 +105,17 @@ sub while_stopped
 			for (1 .. 300)
 			{
 				$client->open_stream($stream += 2, $path);
-				$client->frame(DATA, 0, $stream, message("\x08\x09") x 100);
+				$client->frame(DATA, 0, $stream, message("\x08\x09") x 200);
 			}
-			$rounds->(100);
+			$rounds->(200);
 			$client->call($late = $stream += 2, $path, "\x08\x07");
 			$rounds->(2);
 		});
 	defined $client->await(DATA, $late, 120) or die 'no renewal';
 	$before += () = unpack('(x N/a)*', $client->data(2 * $_ + 1)) for 0 .. 299;
-	cmp_ok($before, '<', 10_000, 'a renewal does not wait for all of other streams');
+
+	# eight questions of 4,096 can be under way, and its own is the next
+	cmp_ok($before, '<', 40_000, 'a renewal does not wait for all of other streams');
 }
 
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.user_add('alice', 'secret')");
