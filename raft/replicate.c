@@ -29,9 +29,9 @@
  */
 #include "raft_int.h"
 
+/* last is the last entry that the message may have */
 static bool
-send_append(struct raft *r, struct raft_peer *p, bool if_empty,
-			bool with_entries)
+send_append(struct raft *r, struct raft_peer *p, bool if_empty, raft_index last)
 {
 	struct raft_msg m = {0};
 	bool		full = p->state == RAFT_REPLICATE &&
@@ -47,9 +47,9 @@ send_append(struct raft *r, struct raft_peer *p, bool if_empty,
 	m.index = p->next - 1;
 	if (!raft_trail_term(&r->trail, m.index, &m.log_term))
 		return raft_send_snapshot(r, p);
-	if (with_entries && !full && p->next <= r->trail.last)
+	if (!full && p->next <= last)
 	{
-		raft_index	hi = raft_trail_limit(&r->trail, p->next, r->trail.last,
+		raft_index	hi = raft_trail_limit(&r->trail, p->next, last,
 										  r->cfg.max_msg_bytes);
 
 		m.n_entries = (uint32_t) Min(hi - p->next + 1, UINT32_MAX);
@@ -72,14 +72,23 @@ send_append(struct raft *r, struct raft_peer *p, bool if_empty,
 bool
 raft_send_append(struct raft *r, struct raft_peer *p, bool if_empty)
 {
-	return send_append(r, p, if_empty, true);
+	return send_append(r, p, if_empty, r->trail.last);
 }
 
-/* Probe without entries.  They follow when the peer has answered. */
+/*
+ * Probe without the entries, which follow when the peer has answered.  The
+ * empty one that opens a term goes along: by its term, a peer finds out that it
+ * has committed entries which we lack (append.c).
+ */
 static void
 repeat_probe(struct raft *r, struct raft_peer *p)
 {
-	if (send_append(r, p, true, false) && p->state == RAFT_PROBE)
+	raft_index	last = p->next - 1;
+
+	if (p->next > r->trail.base && p->next <= r->trail.last &&
+		raft_trail_bytes(&r->trail, p->next, p->next) == 0)
+		last = p->next;
+	if (send_append(r, p, true, last) && p->state == RAFT_PROBE)
 		p->app_paused = true;
 }
 

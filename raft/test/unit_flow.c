@@ -140,14 +140,37 @@ repeated_probe_has_no_entries(void)
 	}
 	CHECK_EQ(host_count(h, RAFT_MSG_APP, 2), 5);
 	for (i = 0; i < h->n_out; i++)
-		CHECK_EQ(h->out[i].m.n_entries, 0);
+	{
+		/* only the entry that opens the term */
+		CHECK_EQ(h->out[i].m.n_entries, 1);
+		CHECK_EQ(h->out[i].m.bytes, 0);
+	}
 
-	/* the first probe was lost, and the entries follow an empty one */
+	/* the first probe was lost, and the entries follow a repeated one */
 	host_clear(h);
-	(void) host_ack(h, 2, 1);
+	(void) host_ack(h, 2, 2);
 	CHECK_EQ(host_peer(h, 2).state, RAFT_REPLICATE);
 	CHECK_EQ(host_count(h, RAFT_MSG_APP, 2), 1);
-	CHECK_EQ(host_sent(h, RAFT_MSG_APP, 2)->n_entries, 6);
+	CHECK_EQ(host_sent(h, RAFT_MSG_APP, 2)->n_entries, 5);
+}
+
+/* A follower has committed entries that the new leader lacks. */
+static void
+repeated_probe_shows_lost_entries(void)
+{
+	struct host *leader = host_new(1, 3);
+	struct host *follower = host_new(2, 3);
+	struct raft_msg hb = {.type = RAFT_MSG_HEARTBEAT_RESP,.from = 2,.term = 3};
+	const struct raft_msg *probe;
+
+	(void) host_append(follower, 3, 2, 1, 1, 4, "222");
+	(void) host_heartbeat(leader, 3, 2, 1);
+	host_elect(leader);
+	host_clear(leader);
+	(void) host_msg(leader, &hb);
+	probe = host_sent(leader, RAFT_MSG_APP, 2);
+	CHECK_EQ(host_append(follower, 1, 3, probe->index, probe->log_term, 1,
+						 probe->n_entries > 0 ? "3" : ""), RAFT_DIVERGED);
 }
 
 static void
@@ -612,6 +635,8 @@ const struct unit_test unit_flow[] = {
 	{"flow/probed_peer_gets_one_append_at_a_time",
 		probed_peer_gets_one_append_at_a_time},
 	{"flow/repeated_probe_has_no_entries", repeated_probe_has_no_entries},
+	{"flow/repeated_probe_shows_lost_entries",
+		repeated_probe_shows_lost_entries},
 	{"flow/lost_window_is_recovered_by_heartbeats",
 		lost_window_is_recovered_by_heartbeats},
 	{"flow/unreachable_peer_that_has_everything_recovers",
