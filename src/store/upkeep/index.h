@@ -40,8 +40,8 @@ struct IndexWork
 	bool		archive_behind;
 	bool		count_behind;
 	int64		spared;			/* see store_index_spare() */
-	int64		passed_over;	/* the first revision that the archive has left
-								 * for later because of that; 0: none */
+	int64		passed_over;	/* the first revision that the archive has
+								 * left for later because of that; 0: none */
 	List	   *visits[TALLY_LEVELS];	/* see balance.c */
 };
 
