@@ -3,8 +3,8 @@
  * detour.c
  *	  The courier's process, and its way to the others (member/courier/detour.h).
  *
- * The courier's errands are the real ones.  A backend of another member gets its
- * renewals if both routes between the two are open.
+ * The courier's errands are the real ones.  A backend of another member gets
+ * its renewals if both routes between the two are open.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

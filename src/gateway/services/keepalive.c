@@ -68,7 +68,7 @@ typedef struct Renewal
 	dlist_node	stream_node;
 	KeepAlive  *stream;			/* NULL if the stream has ended */
 	int64		id;
-	bool		has_ttl;		/* it only waits for earlier ones of its stream */
+	bool		has_ttl;		/* answered, but waits for earlier ones */
 	int64		ttl;
 } Renewal;
 

@@ -92,9 +92,9 @@ peer_damage_level(const Peer *peer)
 }
 
 /*
- * Have a member's recent flushes all been short?  Only such a member can win its
- * election before the transfer is given up.  And leadership stays where it is if
- * all disks are slow, or hang in turn.
+ * Have a member's recent flushes all been short?  Only such a member can win
+ * its election before the transfer is given up.  And leadership stays where it
+ * is if all disks are slow, or hang in turn.
  */
 static bool
 is_fast_disk(uint32 longest_flush_ms)

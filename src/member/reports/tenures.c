@@ -7,8 +7,8 @@
  * every lease its whole TTL, none would end while leadership keeps changing.
  *
  * A "tenure" is the time in which one leader takes renewals.  It logs the first
- * one of each lease.  So a lease that was last changed before a tenure began has
- * had no renewal since, and all time from then on counts against it.
+ * one of each lease.  So a lease that was last changed before a tenure began
+ * has had no renewal since, and all time from then on counts against it.
  *
  * The list of tenures has the first log index of each, and its beginning on a
  * clock that runs only during tenures.  The leader alone changes the list, and

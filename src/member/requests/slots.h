@@ -57,9 +57,9 @@
  * so the worker must not even read them.
  *
  * TAKING and FILLING last microseconds; an owner that wants the slot back waits
- * until they are over.  The courier also uses FILLING, for questions (borrow.c).
- * Nothing can fail in FILLING.  A worker that fails in TAKING resolves the slot
- * before it exits (requests_worker_leaves()).
+ * until they are over.  The courier also uses FILLING, for questions
+ * (borrow.c).  Nothing can fail in FILLING.  A worker that fails in TAKING
+ * resolves the slot before it exits (requests_worker_leaves()).
  */
 typedef enum SlotState
 {

@@ -59,7 +59,7 @@
 /* A leader whose disk hangs wants a successor without a longer flush */
 #define SUCCESSOR_FLUSH_MS		(HAND_OVER_AFTER_MS / 2)
 
-/* A successor must have been free for so long of a fault that all may share */
+/* A member that has had a trouble is no successor for so long */
 #define YIELD_EVERY_MS			60000
 
 /* ---------- the worker ---------- */
@@ -109,9 +109,9 @@
 #define REVOKE_EVERY_MS			90
 
 /*
- * The courier takes renewals over from a raft worker that is so late, which the
- * watchdog looks for at this interval.  It waits so long for each step of another
- * member, since that one may have to elect a leader first.
+ * The courier starts when the raft worker is late by COURIER_AFTER_MS, for
+ * which the watchdog looks every COURIER_LOOK_MS.  It waits COURIER_STEP_MS for
+ * each answer of another member, which may have to elect a leader first.
  */
 #define COURIER_AFTER_MS		(setting_heartbeat_interval + HAND_OVER_AFTER_MS)
 #define COURIER_LOOK_MS			Max(setting_election_timeout / 4, POLL_MS)

@@ -24,8 +24,8 @@
  * may use another quarter of the reserve to catch up.
  *
  * The whole reserve is asked for only while the others can do without this
- * member.  If they have no majority, half of it is enough.  Else files that fill
- * all disks for a moment would stop the cluster for good.
+ * member.  If they have no majority, half of it is enough.  Else files that
+ * fill all disks for a moment would stop the cluster for good.
  *
  * A cluster's only voter is not suspended, because nobody could serve its
  * clients in its place.  It refuses commands that make the store grow.
