@@ -33,6 +33,9 @@ sub post
 $others[0]->sql("SELECT quorum.delete(repeat('x', 2500)) FROM generate_series(1, 1000)");
 $stalled->delay_flushes(600);
 $others[0]->sql("SELECT quorum.put('small', '')");
+
+# This read waits until the member has applied the key, which it could not do after the stall.
+$stalled->sql("SELECT quorum.get('small')");
 $bed->wait_until('a slow flush',
 	sub { $stalled->sql('SELECT fsync_time > 600 FROM quorum.pg_stat_quorum') eq 't' });
 $stalled->stall_disk;
