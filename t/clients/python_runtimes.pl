@@ -21,11 +21,13 @@ my $cluster = QuorumCluster->new(
 	'runtimes',
 	members => 1,
 	conf => "pg_quorum.request_timeout = '60s'\nmax_connections = 50\nlog_statement = none")->start;
-$cluster->sql(1, 'CREATE ROLE app LOGIN IN ROLE quorum_admin');
+$cluster->sql(1,
+	'CREATE ROLE app LOGIN IN ROLE quorum_admin; GRANT SET ON PARAMETER quorum.prefix TO app');
 {
 	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE PGGSSENCMODE)} =
 	  ('127.0.0.1', $cluster->port(1), qw(app postgres disable disable));
-	run_program('Python', [ "$built/package/bin/python", "$built/runtimes.py" ]);
+	run_program("Python, $_", [ "$built/package/bin/python", "$built/$_.py" ])
+	  for qw(runtimes drivers);
 }
 
 $cluster->stop;

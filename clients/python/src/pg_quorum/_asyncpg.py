@@ -4,6 +4,7 @@ All of this runs in the application's event loop.
 """
 
 import asyncio
+import copy
 import os
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
@@ -15,14 +16,17 @@ import asyncpg
 
 from ._conninfo import to_asyncpg_url
 from ._driver import POOL_TIMEOUT, Address, SessionListener, Source, pair_addresses, source_per_host
-from ._errors import QuorumError
-from ._loop import Loop
+from ._errors import QuorumError, log
+from ._loop import Callback, Loop
 from ._statement import POLL_SQL, Row, Statement
 from ._wire import NOTIFICATION_CHANNEL, POLL_NOW
 
 # Durations, in seconds
 DELAY_AFTER_CANCELLATION = 0.25
 POOL_RELEASE_TIMEOUT = 5
+
+# asyncpg has no public way to the login and the hooks of a pool.  pyproject.toml names the versions that have these.
+POOL_MEMBERS = ("_connect_args", "_connect_kwargs", "_get_new_connection", "_setup", "is_closing")
 
 
 class Session:
@@ -37,7 +41,9 @@ class Session:
         listener: SessionListener,
         connect: Callable[[], Awaitable[Any]],
         pool: "Pool | None" = None,
+        check_usable: Callback = lambda: None,
     ) -> None:
+        self.check_usable = check_usable  # raises if the session must not log in or send
         self.listener = listener
         self.pool = pool
         self.connection: Any = None
@@ -89,12 +95,14 @@ class Session:
             on_result(task.result())
 
     async def _log_in(self, connect: Callable[[], Awaitable[Any]]) -> int:
+        self.check_usable()
         self.connection = await connect()
         if self.pool is None:
             self.connection.add_termination_listener(self._on_termination)
         return int(self.connection.get_server_pid())
 
     async def _execute(self, statement: Statement) -> Row:
+        self.check_usable()
         connection = self.connection
         self.is_sent = not connection.is_closed()
         if statement.uses_fallback:
@@ -183,17 +191,55 @@ class Pool:
                     return await pool.acquire()
             # If the server is full too, wait for the pool.
             with suppress(OSError, asyncpg.PostgresError):
-                return await self._open_overflow()
+                return await self._connect_spare()
         return await pool.acquire()
 
-    async def _open_overflow(self) -> Any:
+    def spares(self) -> tuple[Source, ...]:
+        """Return the pool's spares, or none with a version of asyncpg that hides its settings elsewhere."""
+        if not all(hasattr(self.pool, name) for name in POOL_MEMBERS):
+            log.warning(
+                "with asyncpg %s, the client cannot connect beside the pool", asyncpg.__version__
+            )
+            return ()
+        return tuple(source_per_host(self._open_spare, self._addresses()))
+
+    def _addresses(self) -> list[Address]:
+        """Return the addresses in the pool's present settings, or none if only asyncpg knows them."""
+        options = self.pool._connect_kwargs
+        url = next(iter(self.pool._connect_args), None) or ""
+        hosts = options.get("host")
+        ports = options.get("port")
+        if hosts:
+            ports = ports or os.environ.get("PGPORT", "").split(",")
+            return pair_addresses(_as_texts(hosts), _as_texts(ports))
+        if ports or options.get("service") or not isinstance(url, str):
+            return []
+        try:
+            return _addresses_of(url, url)
+        except ValueError:
+            return []
+
+    def _check_open(self) -> None:
+        if self.pool.is_closing():
+            raise asyncpg.InterfaceError("pool is closed")
+
+    def _open_spare(self, loop: Loop, listener: SessionListener, **address: Any) -> Session:
+        return Session(
+            listener, partial(self._connect_spare, **address), check_usable=self._check_open
+        )
+
+    async def _connect_spare(self, host: str | None = None, port: int | None = None) -> Any:
         """Open and return a connection that is set up like those of the pool, but does not count against its size.
 
-        The application's hooks `init` and `setup` run on it, because they may set the role or the prefix.  asyncpg
-        offers no public way to these or to the pool's login, so this uses private attributes.  Raises what the login
-        or a hook raises.
+        The application's hooks `init` and `setup` run on it, because they may set the role or the prefix.  Raises
+        what the login or a hook raises.
         """
-        connection = await self.pool._get_new_connection()
+        template = self.pool
+        if (host, port) in self._addresses():  # set_connect_args() may have replaced them
+            template = copy.copy(self.pool)
+            options = self.pool._connect_kwargs | {"host": host, "port": port}
+            template.set_connect_args(*self.pool._connect_args, **options)
+        connection = await template._get_new_connection()
         try:
             if self.pool._setup:
                 await self.pool._setup(connection)
@@ -212,6 +258,12 @@ class Pool:
         # shielded from cancellation.
         with suppress(Exception):
             await self.pool.release(connection, timeout=POOL_RELEASE_TIMEOUT)
+
+
+def _as_texts(option: object) -> list[str]:
+    """Return the entries of asyncpg's option `host` or `port`, which is one value or several."""
+    entries = option if isinstance(option, list | tuple) else [option]
+    return [str(entry) for entry in entries]
 
 
 def _refuse_fork() -> Source:
@@ -257,7 +309,8 @@ def sources_of(database: object) -> Sequence[Source]:
     Raises TypeError for an argument of another kind, and ValueError for a malformed connection string.
     """
     if isinstance(database, asyncpg.Pool):
-        return [Source(Pool(database).open_session, replace_after_fork=_refuse_fork)]
+        pool = Pool(database)
+        return [Source(pool.open_session, replace_after_fork=_refuse_fork, spares=pool.spares())]
     if isinstance(database, str):
         return _member_sources(database)
     if isinstance(database, Sequence):

@@ -64,6 +64,9 @@ class Source:
     address: Address | None = None
     # Only a pool has it.  It returns what a child process uses instead, or raises QuorumError.
     replace_after_fork: "Callable[[], Source] | None" = None
+    # Only a pool has them: sources of direct connections with its settings and hooks.  There is one for each host,
+    # a single one if the hosts cannot be told apart, and none if the pool hides its settings.
+    spares: "tuple[Source, ...]" = ()
 
     @property
     def is_pool(self) -> bool:

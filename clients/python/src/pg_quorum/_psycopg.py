@@ -6,11 +6,13 @@ close() can end a wait, and a wait yields to other greenlets however late gevent
 """
 
 import os
+import re
 import selectors
 import socket
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from contextvars import ContextVar
 from functools import cache, partial
 from typing import Any
 
@@ -24,6 +26,7 @@ from ._driver import (
     BAD_MEMBER,
     MAX_LOGIN_TIMEOUT,
     POOL_TIMEOUT,
+    Address,
     SessionListener,
     Source,
     pair_addresses,
@@ -31,7 +34,7 @@ from ._driver import (
     to_conninfo,
 )
 from ._errors import QuorumError
-from ._loop import Loop, halt_if_forked, start_thread
+from ._loop import Callback, Loop, halt_if_forked, start_thread
 from ._statement import POLL_SQL, Row, Statement
 from ._wire import NOTIFICATION_CHANNEL
 
@@ -40,6 +43,12 @@ Connection = psycopg.Connection[Any]
 Borrow = Callable[[], AbstractContextManager[Connection]]
 
 POOL_CHECK_INTERVAL = POOL_TIMEOUT / 20
+
+# From this version on, a listener of SQLAlchemy's event do_connect gets a copy of the options, and may change it.
+SQLALCHEMY_COPIES_OPTIONS = (2, 0, 48)
+
+# The host and port of the spare that this thread is opening through SQLAlchemy
+_spare_address: ContextVar[Mapping[str, Any]] = ContextVar("spare_address")
 
 
 class Session:
@@ -50,12 +59,18 @@ class Session:
     """
 
     def __init__(
-        self, loop: Loop, listener: SessionListener, borrow: Borrow, is_pool: bool
+        self,
+        loop: Loop,
+        listener: SessionListener,
+        borrow: Borrow,
+        is_pool: bool,
+        check_usable: Callback = lambda: None,
     ) -> None:
         self.loop = loop
         self.listener = listener
         self.borrow = borrow
         self.is_pool = is_pool
+        self.check_usable = check_usable  # raises if the session must not log in or send
         self.pid = os.getpid()
         self.pgconn: PGconn | None = None
         self.next_statement: Statement | None = None  # until the thread takes it
@@ -99,6 +114,7 @@ class Session:
         cause = None
         try:
             halt_if_forked(self.pid)
+            self.check_usable()
             with self.borrow() as connection:
                 halt_if_forked(self.pid)
                 self.pgconn = connection.pgconn
@@ -129,6 +145,7 @@ class Session:
 
             statement = self.next_statement
             self.next_statement = None
+            self.check_usable()
             row = self._execute(connection, statement)
             if self.is_pool:
                 return row
@@ -211,6 +228,17 @@ def _open_member(
     return Session(loop, listener, lambda: closing(connect(**options)), is_pool=False)
 
 
+def _addresses_of(options: Mapping[str, Any]) -> list[Address]:
+    """Return the addresses that libpq's options or environment variables name, or none if only libpq knows them."""
+
+    def setting(name: str) -> str:
+        return str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
+
+    if setting("hostaddr") or setting("service"):
+        return []
+    return pair_addresses(setting("host").split(","), setting("port").split(","))
+
+
 def _member_sources(member: str) -> list[Source]:
     """Return a source for each host of a member.  An empty text stands for libpq's environment variables."""
     conninfo = to_conninfo(member) if member else ""
@@ -219,14 +247,6 @@ def _member_sources(member: str) -> list[Source]:
     except psycopg.ProgrammingError:
         raise ValueError(BAD_MEMBER) from None  # the message of libpq can quote the password
 
-    def setting(name: str) -> str:
-        return str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
-
-    if setting("hostaddr") or setting("service"):
-        addresses = []  # only libpq knows where these lead
-    else:
-        addresses = pair_addresses(setting("host").split(","), setting("port").split(","))
-
     default_name = options.get("fallback_application_name", APPLICATION_NAME)
     connect = partial(
         psycopg.connect,
@@ -234,22 +254,26 @@ def _member_sources(member: str) -> list[Source]:
         connect_timeout=MAX_LOGIN_TIMEOUT,
         fallback_application_name=default_name,
     )
-    return source_per_host(partial(_open_member, connect), addresses)
+    return source_per_host(partial(_open_member, connect), _addresses_of(options))
 
 
-def _pool_source(borrow: Borrow, replace_after_fork: Callable[[], Source]) -> Source:
+def _pool_source(
+    borrow: Borrow, replace_after_fork: Callable[[], Source], spares: Sequence[Source] = ()
+) -> Source:
     """Return the source for a pool.
 
     A child process needs a replacement: the pool's connections are still those of the parent, and its threads are gone.
     """
     return Source(
-        partial(Session, borrow=borrow, is_pool=True), replace_after_fork=replace_after_fork
+        partial(Session, borrow=borrow, is_pool=True),
+        replace_after_fork=replace_after_fork,
+        spares=tuple(spares),
     )
 
 
 def _psycopg_pool_source(pool: Any) -> Source:
     """Return the source for a ConnectionPool of psycopg_pool.  A child process connects with the pool's settings."""
-    from psycopg_pool import PoolTimeout, TooManyRequests
+    from psycopg_pool import PoolClosed, PoolTimeout, TooManyRequests
 
     def connect(**address: Any) -> Connection:
         """Open a connection as the pool would, but outside of it."""
@@ -258,9 +282,26 @@ def _psycopg_pool_source(pool: Any) -> Source:
         options = {"connect_timeout": MAX_LOGIN_TIMEOUT, **(pool_options or {}), **address}
         connection: Connection = pool.connection_class.connect(conninfo or "", **options)
         # The application's hook `configure` may set the role or the prefix.  The pool has no public name for it.
-        if pool._configure:
-            pool._configure(connection)
+        try:
+            if pool._configure:
+                pool._configure(connection)
+        except BaseException:
+            connection.close()
+            raise
         return connection
+
+    def check_open() -> None:
+        if pool.closed:
+            raise PoolClosed(f"the pool {pool.name!r} is closed")
+
+    def open_spare(loop: Loop, listener: SessionListener, **address: Any) -> Session:
+        return Session(
+            loop,
+            listener,
+            lambda: closing(connect(**address)),
+            is_pool=False,
+            check_usable=check_open,
+        )
 
     @contextmanager
     def borrow() -> Iterator[Connection]:
@@ -278,7 +319,12 @@ def _psycopg_pool_source(pool: Any) -> Source:
     def replace_after_fork() -> Source:
         return Source(partial(_open_member, connect))
 
-    return _pool_source(borrow, replace_after_fork)
+    addresses = []
+    # A callable can block, and can name other hosts each time.
+    if not callable(pool.conninfo) and not callable(pool.kwargs):
+        with suppress(psycopg.ProgrammingError):  # the login will tell what is wrong
+            addresses = _addresses_of(conninfo_to_dict(pool.conninfo or "") | (pool.kwargs or {}))
+    return _pool_source(borrow, replace_after_fork, source_per_host(open_spare, addresses))
 
 
 def _wrapped_pool_source(pool: Any) -> Source:
@@ -324,7 +370,44 @@ def _sqlalchemy_source(engine: Any, get_pool: Callable[[], Any]) -> Source:
     def replace_after_fork() -> Source:
         return _sqlalchemy_source(engine, cache(engine.pool.recreate))
 
-    return _pool_source(borrow, replace_after_fork)
+    return _pool_source(borrow, replace_after_fork, _sqlalchemy_spares(engine))
+
+
+def _sqlalchemy_spares(engine: Any) -> list[Source]:
+    """Return the spares of an Engine.  If its URL has several hosts, this adds a listener that chooses among them."""
+    import sqlalchemy
+
+    @contextmanager
+    def connect(address: Mapping[str, Any]) -> Iterator[Connection]:
+        _spare_address.set(address)  # the thread ends with the session
+        # recreate() makes an empty pool with the same settings and hooks.
+        borrowed = engine.pool.recreate().connect()
+        try:
+            yield borrowed.driver_connection
+        finally:
+            borrowed.invalidate()  # close it, instead of keeping it in that pool
+
+    def open_spare(loop: Loop, listener: SessionListener, **address: Any) -> Session:
+        return Session(loop, listener, partial(connect, address), is_pool=False)
+
+    _, options = engine.dialect.create_connect_args(engine.url)
+    addresses = _addresses_of(options)
+    release = re.fullmatch(r"(\d+)\.(\d+)\.(\d+)", sqlalchemy.__version__)
+    version = () if release is None else tuple(map(int, release.groups()))
+    if len(addresses) < 2 or version < SQLALCHEMY_COPIES_OPTIONS:
+        return [Source(open_spare)]
+    if not sqlalchemy.event.contains(engine, "do_connect", _choose_spare_host):
+        sqlalchemy.event.listen(engine, "do_connect", _choose_spare_host)
+    return source_per_host(open_spare, addresses)
+
+
+def _choose_spare_host(
+    dialect: object, record: object, arguments: object, options: dict[str, Any]
+) -> None:
+    """Narrow the options of a spare's login to its host, unless the application has replaced the hosts of the URL."""
+    address = _spare_address.get(None)
+    if address and (address["host"], address["port"]) in _addresses_of(options):
+        options.update(address)
 
 
 def _is_exhausted(pool: Any) -> bool:
