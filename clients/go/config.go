@@ -8,6 +8,7 @@ package pgquorum
 import (
 	"context"
 	"maps"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -24,7 +25,9 @@ type Snapshot struct {
 }
 
 // A Config follows the keys below a prefix.  It is safe for concurrent use.
-type Config struct {
+type Config struct{ *configState }
+
+type configState struct {
 	watcher
 
 	// These need stateMutex.
@@ -41,7 +44,7 @@ type Config struct {
 // Config reads the keys below a prefix, and follows them until Close.  ctx limits only the first read, whose
 // failure is an [*Error].  Later failures are logged.
 func (c *Client) Config(ctx context.Context, prefix string, opts ...Option) (*Config, error) {
-	cfg := &Config{}
+	cfg := &configState{}
 	if topic := applyOptions(opts).topic; topic != "" {
 		cfg.confirmation = newLeasedKey(topic+"/"+c.Name, "", confirmationTTL, renewAutomatically)
 	}
@@ -49,14 +52,19 @@ func (c *Client) Config(ctx context.Context, prefix string, opts ...Option) (*Co
 	if err := cfg.start(ctx, c, what, cfg.applyAnswer, cfg.item.retryLater); err != nil {
 		return nil, err
 	}
-	// The confirmation starts only now, when the first snapshot has given it a value.
-	if cfg.confirmation != nil {
-		if err := c.startItem(ctx, cfg.confirmation, c.Timeout); err != nil {
-			cfg.stop("configuration")
-			return nil, err
-		}
+	handle := &Config{cfg}
+	if cfg.confirmation == nil {
+		stopWhenDropped(handle, &cfg.watcher)
+		return handle, nil
 	}
-	return cfg, nil
+
+	// The confirmation starts only now, when the first snapshot has given it a value.  Others see it, so it goes on
+	// even if the application drops the handle.
+	if err := c.startItem(ctx, cfg.confirmation, c.Timeout); err != nil {
+		cfg.stop("configuration")
+		return nil, err
+	}
+	return handle, nil
 }
 
 // Get returns the value of a key, or "" if there is none.
@@ -89,6 +97,7 @@ func (cfg *Config) Revision() int64 {
 // Changed waits until the keys or values differ from those of a snapshot, and returns the new one.  It fails with
 // the cause of ctx, or with [ErrClosed].
 func (cfg *Config) Changed(ctx context.Context, seen *Snapshot) (*Snapshot, error) {
+	defer runtime.KeepAlive(cfg)
 	var current *Snapshot
 	err := cfg.waitUntil(ctx, func() bool {
 		current = cfg.Snapshot()
@@ -103,6 +112,7 @@ func (cfg *Config) Changed(ctx context.Context, seen *Snapshot) (*Snapshot, erro
 // ChangedSince waits until [Config.Revision] differs from this one, and returns it.  Unlike Changed, it
 // costs the same for any number of keys.  It fails as Changed does.
 func (cfg *Config) ChangedSince(ctx context.Context, seen int64) (revision int64, err error) {
+	defer runtime.KeepAlive(cfg)
 	err = cfg.waitUntil(ctx, func() bool {
 		revision = cfg.Revision()
 		return revision != seen
@@ -120,7 +130,7 @@ func (cfg *Config) Close() {
 
 // applyAnswer collects a page, and publishes a new state after the last one.  It is called with the client's mutex
 // and stateMutex.
-func (cfg *Config) applyAnswer(a *answer) (changed bool) {
+func (cfg *configState) applyAnswer(a *answer) (changed bool) {
 	if a.Reset {
 		cfg.reloaded = map[string]string{}
 		cfg.pendingEvents = nil
@@ -141,7 +151,7 @@ func (cfg *Config) applyAnswer(a *answer) (changed bool) {
 }
 
 // publish makes the collected pages the current state, and confirms its revision.
-func (cfg *Config) publish(revision int64) {
+func (cfg *configState) publish(revision int64) {
 	if cfg.reloaded != nil {
 		cfg.values = cfg.reloaded
 	}
@@ -160,7 +170,7 @@ func (cfg *Config) publish(revision int64) {
 }
 
 // applyEvents changes a map, whose keys lack the prefix.  A key or value that is not UTF-8 counts as absent.
-func (cfg *Config) applyEvents(values map[string]string, events []wireEvent) {
+func (cfg *configState) applyEvents(values map[string]string, events []wireEvent) {
 	prefixLength := len(cfg.item.Watch.Key)
 	for _, event := range events {
 		name := string(event.KV.Key[prefixLength:])

@@ -51,6 +51,7 @@ type connection struct {
 	*pgx.Conn
 	member     *member
 	openedAt   time.Time
+	isPrepared bool
 	subscribed bool // the server sends notifications on it
 	// stopReading takes an idle connection from its goroutine, and returns whether it still works.  It waits for
 	// that goroutine, which needs the source's mutex and the client's.
@@ -84,12 +85,16 @@ func (s *memberSource) borrow(ctx context.Context, r *request, timeout time.Dura
 	if r.subscribe || !r.hasItemList() {
 		r.PID = conn.PgConn().PID()
 	}
+	var isPrepared *bool
+	if conn.subscribed {
+		isPrepared = &conn.isPrepared
+	}
 	return borrowedConn{
-		member:  m,
-		conn:    conn.Conn,
-		direct:  conn.subscribed,
-		release: func(resp *response) { s.release(conn, resp) },
-		discard: func() { s.discard(conn) },
+		member:     m,
+		conn:       conn.Conn,
+		isPrepared: isPrepared,
+		release:    func(resp *response) { s.release(conn, resp) },
+		discard:    func() { s.discard(conn) },
 	}, nil
 }
 
@@ -161,7 +166,7 @@ func (s *memberSource) open(ctx context.Context, m *member, timeout time.Duratio
 // login connects to a member.  ctx limits the whole login, and a part of the response timeout limits TCP's handshake.
 func (s *memberSource) login(ctx context.Context, m *member, timeout time.Duration) (*pgx.Conn, error) {
 	config := *m.config
-	config.StatementCacheCapacity = 1 // for the only statement that the client sends
+	config.StatementCacheCapacity = 0
 	config.DescriptionCacheCapacity = 0
 	config.OnNotification = s.handleNotification
 

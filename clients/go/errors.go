@@ -67,6 +67,7 @@ const (
 	classOperatorIntervention = "57"
 	classInternalError        = "XX"
 
+	featureNotSupported          = "0A000"
 	invalidParameterValue        = "22023"
 	readOnlySQLTransaction       = "25006"
 	noActiveSQLTransaction       = "25P01"

@@ -73,6 +73,7 @@ func (c *Client) borrowAndSend(
 		return nil, &Error{Err: context.Canceled}
 	}
 
+	r.Members = r.Members && c.LearnMembers
 	c.keyspace.bind(&r, borrowed.member)
 	resp, failure := sendWithTimeout(ctx, borrowed, r, timeout)
 	switch {
@@ -121,7 +122,7 @@ func sendWithTimeout(ctx context.Context, borrowed borrowedConn, r request, time
 		defer retransmitTimer.Stop()
 	}
 
-	row, err := runStatement(ctx, borrowed, string(requestJSON), r.prefix, r.Txn != nil)
+	row, err := runStatement(ctx, borrowed, string(requestJSON), r.prefix, r.hasTxn())
 	inTime := timeoutTimer.Stop()
 	if !inTime {
 		waited := time.Since(resp.sentAt).Round(time.Millisecond)
@@ -132,6 +133,9 @@ func sendWithTimeout(ctx context.Context, borrowed borrowedConn, r request, time
 	}
 	if err == nil {
 		err = json.Unmarshal(row.responseJSON, resp)
+	}
+	if err == nil {
+		err = resp.checkAnswers(&r)
 	}
 	if err != nil {
 		return nil, statementFailure(err, &r, borrowed.member)
@@ -164,7 +168,7 @@ func statementFailure(err error, r *request, m *member) *Error {
 	case isExtensionMissing(state):
 		failure.Err = fmt.Errorf("the database needs version 1.2 of the extension pg_quorum: %w", err)
 		failure.refusedBy = m
-	case isOtherPrefix(err):
+	case isOtherPrefix(err), r.Write != nil && state == featureNotSupported:
 		failure.refusedBy = m
 	case r.hasItemList() && !isTransient(state):
 		// An item's error comes in its answer, so the failure of a whole poll is the member's.

@@ -25,25 +25,18 @@ func (c *Client) Get(ctx context.Context, key string) (*KeyValue, error) {
 
 // Put writes a key, and returns the revision.  It fails as [Client.Txn] does.
 func (c *Client) Put(ctx context.Context, key, value string) (int64, error) {
-	result, err := c.Txn(ctx, nil, []Op{OpPut(key, value)}, nil)
-	return result.Revision, err
+	return c.With().Put(ctx, key, value)
 }
 
 // Delete returns the number of keys that it has deleted.  It fails as [Client.Txn] does.
 func (c *Client) Delete(ctx context.Context, key string, opts ...Option) (int64, error) {
-	result, err := c.Txn(ctx, nil, []Op{OpDelete(key, opts...)}, nil)
-	if err != nil {
-		return 0, err
-	}
-	return result.Responses[0].Deleted, nil
+	return c.With().Delete(ctx, key, opts...)
 }
 
 // CAS writes a key if it has this ModRevision, and returns whether it did.  0 stands for a missing key.
 // It fails as [Client.Txn] does.
 func (c *Client) CAS(ctx context.Context, key string, modRevision int64, value string) (bool, error) {
-	unchanged := IfModRevision(key, "=", modRevision)
-	result, err := c.Txn(ctx, []Compare{unchanged}, []Op{OpPut(key, value)}, nil)
-	return result.Succeeded, err
+	return c.With().CAS(ctx, key, modRevision, value)
 }
 
 // Once returns true to one caller, and false to all others until the time of [Keep] is over.  After an [*Error]

@@ -215,6 +215,12 @@ func (h *Held) end(reason string) {
 	h.endLifetime(h.lostError(reason))
 }
 
+// tokenWasRefused tells the work to stop because a server has found the lock lost, and returns the error for that.
+func (h *Held) tokenWasRefused() error {
+	h.end("its token was refused")
+	return h.Check()
+}
+
 // Check returns [ErrLost] if the lock may be lost.  It reads the clock, and uses no network.
 func (h *Held) Check() error {
 	if h.timeLeft() <= 0 {
@@ -228,8 +234,7 @@ func (h *Held) Check() error {
 func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
 	_, err := tx.Exec(ctx, fenceSQL, pgx.QueryExecModeExec, []byte(h.name), h.Token)
 	if isStaleToken(err) {
-		h.end("its token was refused")
-		return h.Check()
+		return h.tokenWasRefused()
 	}
 	if err != nil {
 		// A loss ends the context of the work, which may be why the statement has failed.

@@ -2,7 +2,10 @@
 
 package pgquorum
 
-import "context"
+import (
+	"context"
+	"runtime"
+)
 
 // A Leader is the holder of a leadership.  Do not change it.
 type Leader struct {
@@ -11,7 +14,9 @@ type Leader struct {
 }
 
 // An Observer follows who leads.  It can skip leaders, but does not go back.  It is safe for concurrent use.
-type Observer struct {
+type Observer struct{ *observerState }
+
+type observerState struct {
 	watcher
 	leader *Leader // needs stateMutex
 }
@@ -19,12 +24,14 @@ type Observer struct {
 // Observe reads who leads, and follows that until Close.  ctx limits only the first read, whose failure is an
 // [*Error].  Later failures are logged.
 func (c *Client) Observe(ctx context.Context, name string) (*Observer, error) {
-	o := &Observer{}
+	o := &observerState{}
 	what := itemRequest{Leader: []byte(name)}
 	if err := o.start(ctx, c, what, o.applyAnswer, o.item.retryLater); err != nil {
 		return nil, err
 	}
-	return o, nil
+	handle := &Observer{o}
+	stopWhenDropped(handle, &o.watcher)
+	return handle, nil
 }
 
 // Current returns the leader, or nil if there is none.
@@ -37,6 +44,7 @@ func (o *Observer) Current() *Leader {
 // Changed waits until the leader differs from this one, and returns it.  It fails with the cause of ctx, or with
 // [ErrClosed].
 func (o *Observer) Changed(ctx context.Context, seen *Leader) (current *Leader, err error) {
+	defer runtime.KeepAlive(o)
 	err = o.waitUntil(ctx, func() bool {
 		current = o.Current()
 		return !sameLeader(current, seen)
@@ -48,7 +56,7 @@ func (o *Observer) Changed(ctx context.Context, seen *Leader) (current *Leader, 
 func (o *Observer) Close() { o.stop("observer") }
 
 // applyAnswer is called with the client's mutex and stateMutex.
-func (o *Observer) applyAnswer(a *answer) (changed bool) {
+func (o *observerState) applyAnswer(a *answer) (changed bool) {
 	previous := o.leader
 	o.leader = nil
 	if a.Token != 0 {

@@ -29,10 +29,17 @@ type options struct {
 	prefix  bool
 	since   *int64
 	healthy func(context.Context) error
+	held    *Held
+
+	hasTTL, hasHeld bool // the option was given
 }
 
 // TTL is for how long a lock or a registration outlasts a process that has died: 15 seconds by default.
-func TTL(d time.Duration) Option { return func(o *options) { o.ttl = d } }
+// For [Client.With], it is the time after which the keys that a write puts are deleted: never by default.
+func TTL(d time.Duration) Option { return func(o *options) { o.ttl, o.hasTTL = d, true } }
+
+// IfHeld gives the writes of [Client.With] the condition that this lock is still held.
+func IfHeld(held *Held) Option { return func(o *options) { o.held, o.hasHeld = held, true } }
 
 // Wait limits for how long Lock, Semaphore and Leader wait for other holders.  With 0 they do not wait.
 func Wait(d time.Duration) Option { return func(o *options) { o.wait = d } }

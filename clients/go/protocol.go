@@ -13,7 +13,7 @@ import (
 // pollChannel is the channel of the server's notifications.
 const pollChannel = "quorum_poll"
 
-// A request is a PollRequest: either a poll with Items, or a call with Txn or Once.
+// A request is a PollRequest: either a poll with Items, or a call with Txn, Write or Once.
 type request struct {
 	Items   []itemRequest `json:"items,omitempty"`
 	Seen    int64         `json:"seen,omitempty"`    // the last revision that the client has received
@@ -22,6 +22,7 @@ type request struct {
 	Members bool          `json:"members,omitempty"` // asks for the list of members
 	Cluster string        `json:"cluster,omitempty"` // a server of another cluster refuses the request
 	Txn     jsonObject    `json:"txn,omitempty"`
+	Write   *writeRequest `json:"write,omitempty"`
 	Once    *itemRequest  `json:"once,omitempty"`
 
 	ChecksPrefix bool `json:"checks_prefix"` // the statement compares quorum.prefix, so the server need not
@@ -39,7 +40,18 @@ type request struct {
 // It is false for a call, and for a poll that only ends a subscription.
 func (r *request) hasItemList() bool { return r.Items != nil }
 
+// hasTxn reports whether the request is a call with a transaction.
+func (r *request) hasTxn() bool { return r.Txn != nil || r.Write != nil }
+
 type jsonObject = map[string]any
+
+// A writeRequest is a PollWrite: a transaction with the condition that a lock is held, or with a TTL for its puts.
+type writeRequest struct {
+	Txn   jsonObject `json:"txn"`
+	Lock  []byte     `json:"lock,omitempty"`
+	Token int64      `json:"token,omitempty"`
+	TTL   int64      `json:"ttl_ms,omitempty"`
+}
 
 // An itemRequest is a PollItem.  One of Lock, Key, Leader and Watch is set, and gives its kind.
 type itemRequest struct {
@@ -82,11 +94,22 @@ type response struct {
 	Poll       bool            `json:"poll"`       // in a notification: no more will come until the next poll
 	Fallback   bool            `json:"fallback"`   // the fallback script has computed the response
 	First      bool            `json:"first"`      // the result of Once
-	Txn        txnResponse     `json:"txn"`
+	Txn        *txnResponse    `json:"txn"`
+	LockLost   bool            `json:"lock_lost"` // in place of Txn: the lock of a write is not held, so nothing was done
 
 	from   *member
 	prefix string    // the session's quorum.prefix, in hexadecimal
 	sentAt time.Time // read from the clock before the request was sent
+}
+
+// checkAnswers returns an error if the server has ignored the request's transaction, as release 1.2 does with a
+// writeRequest.  The error looks as if the server had raised it.
+func (r *response) checkAnswers(to *request) error {
+	if !to.hasTxn() || r.Txn != nil || r.LockLost {
+		return nil
+	}
+	const message = "a write with a lock or a TTL needs release 1.3 of pg_quorum on the server"
+	return &pgconn.PgError{Severity: "ERROR", Code: featureNotSupported, Message: message}
 }
 
 // pollDelay returns how long the server wants the client to wait before the next poll.

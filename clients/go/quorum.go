@@ -41,6 +41,8 @@ type Client struct {
 	Timeout time.Duration
 	// Logger gets the errors that the client handles itself.
 	Logger *slog.Logger
+	// LearnMembers lets the client use members that it was not given, but has heard of: true by default.
+	LearnMembers bool
 
 	source   source
 	keyspace keyspace
@@ -65,6 +67,7 @@ func newClient() *Client {
 		Name:           fmt.Sprintf("%s:%d", host, os.Getpid()),
 		Timeout:        defaultRetryTimeout,
 		Logger:         slog.Default(),
+		LearnMembers:   true,
 		statementSlots: make(chan struct{}, memberStatementSlots),
 	}
 	c.lifetime, c.endLifetime = context.WithCancelCause(context.Background())

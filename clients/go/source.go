@@ -35,8 +35,9 @@ type source interface {
 type borrowedConn struct {
 	member *member
 	conn   *pgx.Conn
-	// direct is true if the session is known to be the client's own, so that it can keep a prepared statement.
-	direct bool
+	// isPrepared says whether the session has pollSQL as a prepared statement.  It is nil unless the session is known
+	// to be the client's own, so that it can keep one.
+	isPrepared *bool
 	// release gives back a connection that works.  It gets the response, or an empty one if there was none.
 	release func(*response)
 	// discard closes a connection that must not be used again.

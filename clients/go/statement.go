@@ -23,6 +23,8 @@ const (
 	// requestSQL is the request $1, or an empty one if the session's prefix is not $2.  NULL accepts any prefix.
 	requestSQL = "CASE WHEN prefix <> $2::pg_catalog.text THEN '{}' ELSE $1::pg_catalog.text END"
 	pollSQL    = "SELECT quorum.poll(" + requestSQL + "), prefix FROM " + prefixSQL
+
+	pollStatementName = "pg_quorum_poll"
 )
 
 // A resultRow is the only row of pollSQL or of the fallback script.
@@ -55,19 +57,59 @@ func runStatement(
 	return runFallback(ctx, borrowed.conn, requestJSON, prefix)
 }
 
-// runPoll runs pollSQL.
+// runPoll runs pollSQL in one round trip.
 func runPoll(ctx context.Context, borrowed borrowedConn, requestJSON string, prefix *string) (resultRow, error) {
-	mode := pgx.QueryExecModeExec
-	if borrowed.direct {
-		mode = pgx.QueryExecModeCacheStatement
+	if borrowed.isPrepared != nil {
+		return runPreparedPoll(ctx, borrowed.conn.PgConn(), borrowed.isPrepared, requestJSON, prefix)
 	}
-	rows, _ := borrowed.conn.Query(ctx, pollSQL, mode, requestJSON, prefix) // rows.Err() repeats the error
+	rows, _ := borrowed.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, requestJSON, prefix) // rows.Err() has the error
 	var row resultRow
 	for rows.Next() {
 		// Raw values bypass the codecs that the application may have registered.
 		row = newResultRow(rows.RawValues())
 	}
 	return row, rows.Err()
+}
+
+// runPreparedPoll runs pollSQL as a prepared statement.  The first time, it prepares that in the same round trip, for
+// which the statement cache of pgx would take another.
+func runPreparedPoll(
+	ctx context.Context, conn *pgconn.PgConn, isPrepared *bool, requestJSON string, prefix *string,
+) (resultRow, error) {
+	parameters := [][]byte{[]byte(requestJSON), nil}
+	if prefix != nil {
+		parameters[1] = []byte(*prefix)
+	}
+	pipeline := conn.StartPipeline(ctx)
+	if !*isPrepared {
+		pipeline.SendPrepare(pollStatementName, pollSQL, nil)
+	}
+	pipeline.SendQueryPrepared(pollStatementName, parameters, nil, nil)
+	defer pipeline.Close() // reads up to the end, and closes the connection if that fails
+	if err := pipeline.Sync(); err != nil {
+		return resultRow{}, err
+	}
+
+	if !*isPrepared {
+		if _, err := pipeline.GetResults(); err != nil {
+			return resultRow{}, err
+		}
+		*isPrepared = true
+	}
+	result, err := pipeline.GetResults()
+	if err != nil {
+		return resultRow{}, err
+	}
+	reader := result.(*pgconn.ResultReader)
+	var row resultRow
+	for reader.NextRow() {
+		row = newResultRow(reader.Values())
+	}
+	if _, err := reader.Close(); err != nil {
+		return resultRow{}, err
+	}
+	// The statement's transaction commits only at the end of the pipeline.
+	return row, pipeline.Close()
 }
 
 // checkPrefix returns an error if the session has another prefix than the client, and so has not executed the

@@ -23,18 +23,16 @@ type OpResult struct {
 // Txn runs success if all comparisons are true, and otherwise failure, at one revision.  Like Put, Delete and
 // CAS it writes at most once.  It fails with an [*Error]; see [Error.MaybeExecuted].
 func (c *Client) Txn(ctx context.Context, compare []Compare, success, failure []Op) (TxnResult, error) {
+	return c.With().Txn(ctx, compare, success, failure)
+}
+
+// encodeTxn fails if an operator is unknown.
+func encodeTxn(compare []Compare, success, failure []Op) (jsonObject, error) {
 	comparisons, err := encodeComparisons(compare)
 	if err != nil {
-		return TxnResult{}, err
+		return nil, err
 	}
-	txn := jsonObject{"compare": comparisons, "success": encodeOps(success), "failure": encodeOps(failure)}
-	kind := max(effectOf(success), effectOf(failure))
-
-	resp, err := c.call(ctx, request{Txn: txn}, kind)
-	if err != nil {
-		return TxnResult{}, err
-	}
-	return decodeTxnResult(resp), nil
+	return jsonObject{"compare": comparisons, "success": encodeOps(success), "failure": encodeOps(failure)}, nil
 }
 
 // encodeComparisons fails if an operator is unknown.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 )
 
 // While so much is unread, a watch is paused, and further events wait in the store.
@@ -31,7 +32,9 @@ type Event struct {
 }
 
 // A Watch yields each change once and in order.  It is safe for concurrent use.
-type Watch struct {
+type Watch struct{ *watchState }
+
+type watchState struct {
 	watcher
 
 	// These need stateMutex.
@@ -45,16 +48,19 @@ type Watch struct {
 // It fails with an [*Error], which is also [ErrHistoryLost] if the revision of [Since] was compacted.
 func (c *Client) Watch(ctx context.Context, key string, opts ...Option) (*Watch, error) {
 	o := applyOptions(opts)
-	w := &Watch{}
+	w := &watchState{}
 	what := itemRequest{Watch: &watchRequest{Key: []byte(key), Prefix: o.prefix, Since: o.since}}
 	if err := w.start(ctx, c, what, w.applyAnswer, w.onError); err != nil {
 		return nil, wrapHistoryLost(err)
 	}
-	return w, nil
+	handle := &Watch{w}
+	stopWhenDropped(handle, &w.watcher)
+	return handle, nil
 }
 
 // Next waits for an event.  None is lost if ctx ends.  Any other error is final, such as [ErrHistoryLost].
 func (w *Watch) Next(ctx context.Context) (event Event, err error) {
+	defer runtime.KeepAlive(w)
 	mustResume := false
 	waitErr := w.waitUntil(ctx, func() bool {
 		w.stateMutex.Lock()
@@ -92,12 +98,12 @@ func (w *Watch) Revision() int64 {
 func (w *Watch) Close() { w.stop("watch") }
 
 // isFull needs stateMutex.
-func (w *Watch) isFull() bool {
+func (w *watchState) isFull() bool {
 	return len(w.unread) >= maxUnreadEvents || w.unreadBytes >= maxUnreadBytes
 }
 
 // takeEvent removes the oldest unread event, of which there must be one.  It needs stateMutex.
-func (w *Watch) takeEvent() Event {
+func (w *watchState) takeEvent() Event {
 	event := w.unread[0]
 	w.unread[0] = Event{} // or the slice's array would keep its strings in memory
 	w.unread = w.unread[1:]
@@ -107,7 +113,7 @@ func (w *Watch) takeEvent() Event {
 }
 
 // applyAnswer is called with the client's mutex and stateMutex.
-func (w *Watch) applyAnswer(a *answer) (changed bool) {
+func (w *watchState) applyAnswer(a *answer) (changed bool) {
 	for _, received := range a.Events {
 		event := Event{
 			Type:     cmp.Or(received.Type, EventPut),
@@ -125,7 +131,7 @@ func (w *Watch) applyAnswer(a *answer) (changed bool) {
 }
 
 // onError ends the watch, which must not go on with a gap.  It is called with the client's mutex.
-func (w *Watch) onError(err error) {
+func (w *watchState) onError(err error) {
 	w.item.end()
 	w.stateMutex.Lock()
 	defer w.stateMutex.Unlock()

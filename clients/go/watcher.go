@@ -1,11 +1,15 @@
-// Watchers: items that only read.  Config, Watch and Observer each embed one.  It passes the poller's answers to
-// them, and lets the application's goroutines wait for a change.
+// Watchers: items that only read.  The states of Config, Watch and Observer each embed one.  It passes the poller's
+// answers to them, and lets the application's goroutines wait for a change.
+//
+// The client refers only to those states, and not to the handles that the application has.  So the garbage collector
+// finds a handle that was dropped without Close, and its watcher is then stopped.
 
 package pgquorum
 
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -56,6 +60,13 @@ func (w *watcher) start(
 		w.endLifetime(err)
 	}
 	return err
+}
+
+// stopWhenDropped stops a watcher when its handle is unreachable.  A method of the handle that waits must therefore
+// keep the handle alive until it returns.
+func stopWhenDropped[Handle any](handle *Handle, w *watcher) {
+	// A cleanup must not block, and stop waits for the client's mutex.
+	runtime.AddCleanup(handle, func(w *watcher) { go w.stop("watcher") }, w)
 }
 
 // wakeReaders makes all who are in waitUntil test their conditions again.  It needs stateMutex, locked for writing.

@@ -40,6 +40,12 @@ func (j *job) run(ctx context.Context, command string, args []string) error {
 	case "put":
 		revision, err := quorum.Put(ctx, args[0], args[1])
 		return j.sayResult(err, revision)
+	case "putif":
+		revision, err := quorum.With(pgquorum.IfHeld(j.other.held.Load())).Put(ctx, args[1], args[2])
+		return j.sayResult(err, revision)
+	case "putttl":
+		revision, err := quorum.With(pgquorum.TTL(seconds(args[2]))).Put(ctx, args[0], args[1])
+		return j.sayResult(err, revision)
 	case "delete":
 		count, err := quorum.Delete(ctx, args[0])
 		return j.sayResult(err, count)

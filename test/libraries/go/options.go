@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -68,6 +69,8 @@ func listOptions(mode string) {
 	}
 	if mode == "pool" {
 		lines = append(lines, "cancel_requests", "codecs", "late_password", "no_ping")
+	} else {
+		lines = append(lines, "nolearn")
 	}
 	fmt.Println(strings.Join(lines, "\n"))
 }
@@ -96,7 +99,11 @@ func newClient(mode string, givenURLs []string) (*pgquorum.Client, error) {
 		urls = append(urls, withParameters(url, chosen))
 	}
 	if mode != "pool" {
-		return pgquorum.Open(urls...)
+		client, err := pgquorum.Open(urls...)
+		if err == nil && slices.Contains(chosen, "nolearn") {
+			client.LearnMembers = false
+		}
+		return client, err
 	}
 
 	config, err := pgxpool.ParseConfig(urls[0])

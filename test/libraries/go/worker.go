@@ -30,7 +30,7 @@ var (
 // A job is one command, which runs in a goroutine of its own.
 type job struct {
 	name string
-	// other is the job that the first argument names, for the commands "fence" and "age".
+	// other is the job that the first argument names, for the commands "fence", "putif" and "age".
 	other *job
 
 	// The commands "end", "cancel" and "toggle" use these.

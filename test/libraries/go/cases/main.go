@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -109,6 +110,108 @@ func testKeys(q *Client) {
 		isDataException := errors.As(err, &failure) && strings.HasPrefix(failure.SQLState, "22")
 		is(isDataException && !failure.MaybeExecuted, true, fmt.Sprint("refused: ", err))
 	}
+}
+
+// keyWriter has the released signatures, as an application may have them in an interface.
+type keyWriter interface {
+	Put(ctx context.Context, key, value string) (int64, error)
+	Delete(ctx context.Context, key string, opts ...Option) (int64, error)
+	CAS(ctx context.Context, key string, modRevision int64, value string) (bool, error)
+	Txn(ctx context.Context, compare []Compare, success, failure []Op) (TxnResult, error)
+}
+
+var _ = []keyWriter{&Client{}, Writer{}}
+
+func testWritesWithLock(q *Client) {
+	const key = "go/guarded"
+	writes := map[string]func(keyWriter) error{
+		"Put":    func(w keyWriter) error { _, err := w.Put(ctx, key, "late"); return err },
+		"Delete": func(w keyWriter) error { _, err := w.Delete(ctx, key); return err },
+		"CAS":    func(w keyWriter) error { _, err := w.CAS(ctx, key+"/new", 0, "late"); return err },
+		"Txn": func(w keyWriter) error {
+			_, err := w.Txn(ctx, []Compare{IfAbsent(key)}, nil, []Op{OpPut(key, "late")})
+			return err
+		},
+	}
+	for name, write := range writes {
+		_ = q.Lock(ctx, "go/guard", func(workCtx context.Context, held *Held) error {
+			writer := q.With(IfHeld(held))
+			revision := must(writer.Put(ctx, key, "held"))
+			must(q.Delete(ctx, "go/guard/", Prefix()))
+
+			err := write(writer)
+			var failure *Error
+			isLost := errors.Is(err, ErrLost) && errors.As(err, &failure) && !failure.MaybeExecuted
+			kvs := must(q.Txn(ctx, nil, []Op{OpGet(key, Prefix())}, nil)).Responses[0].KVs
+			is(isLost && len(kvs) == 1 && kvs[0].ModRevision == revision, true, name+" writes nothing after a revocation")
+			<-workCtx.Done()
+			return nil
+		}, longTTL)
+	}
+
+	_, nilErr := q.With(IfHeld(nil)).Put(ctx, key, "")
+	_, ttlErr := q.With(TTL(0)).Put(ctx, key, "")
+	is([]bool{nilErr != nil, ttlErr != nil}, []bool{true, true}, "a write does not ignore an invalid option")
+}
+
+func testWritesWithTTL(q *Client) {
+	must(q.With(longTTL).Put(ctx, "go/ttl/long", ""))
+	is(must(q.Get(ctx, "go/ttl/long")).Lease != 0, true, "a put with a TTL has a lease")
+	must(q.With(TTL(2*time.Second)).Txn(ctx, nil, []Op{OpPut("go/ttl/a", ""), OpPut("go/ttl/b", "")}, nil))
+	eventuallyHasKeys("go/ttl/", 1, "the keys of a transaction expire")
+}
+
+// testWaitsEnd has each kind of wait in the work of a lock that is revoked.
+func testWaitsEnd(q *Client) {
+	watch := must(q.Watch(ctx, "go/none"))
+	config := must(q.Config(ctx, "go/none/"))
+	observer := must(q.Observe(ctx, "go/none"))
+	waits := []func(context.Context) error{
+		func(ctx context.Context) error { _, err := watch.Next(ctx); return err },
+		func(ctx context.Context) error { _, err := config.Changed(ctx, config.Snapshot()); return err },
+		func(ctx context.Context) error { _, err := config.ChangedSince(ctx, config.Revision()); return err },
+		func(ctx context.Context) error { _, err := observer.Changed(ctx, nil); return err },
+		func(ctx context.Context) error { return q.Lock(ctx, "go/busy", noWork) },
+	}
+	countEndings := func(ctx context.Context, cause error) (count int) {
+		errs := make(chan error)
+		for _, wait := range waits {
+			go func() { errs <- wait(ctx) }()
+		}
+		for range waits {
+			if errors.Is(<-errs, cause) {
+				count++
+			}
+		}
+		return count
+	}
+
+	check(q.Lock(ctx, "go/busy", func(context.Context, *Held) error {
+		briefCtx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		is(countEndings(briefCtx, context.DeadlineExceeded), len(waits), "each wait ends at a timeout")
+		_ = q.Lock(ctx, "go/revoked", func(workCtx context.Context, _ *Held) error {
+			must(q.Delete(ctx, "go/revoked/", Prefix()))
+			is(countEndings(workCtx, ErrLost), len(waits), "and at the loss of a lock")
+			return nil
+		}, TTL(5*time.Second))
+		return nil
+	}, longTTL))
+}
+
+// testWaitKeepsWatch collects garbage while a call of Next has the only reference to its watch.
+func testWaitKeepsWatch(q *Client) {
+	result := make(chan error)
+	go func(watch *Watch) {
+		_, err := watch.Next(ctx)
+		result <- err
+	}(must(q.Watch(ctx, "go/kept")))
+	for range 3 {
+		time.Sleep(20 * time.Millisecond)
+		runtime.GC()
+	}
+	must(q.Put(ctx, "go/kept", ""))
+	is(<-result, nil, "a watch is not collected during a wait")
 }
 
 func testManyWaiters(q *Client) {
@@ -226,7 +329,7 @@ func testSpreadOverMembers() {
 	for range count {
 		q := must(Open("application_name=spread"))
 		defer q.Close()
-		must(q.Observe(ctx, "go/none"))
+		defer must(q.Observe(ctx, "go/none")).Close()
 	}
 	areSpread := func() any {
 		onFirst := countSessions(firstMember, "spread")
@@ -236,12 +339,24 @@ func testSpreadOverMembers() {
 	eventuallyIs(areSpread, true, "clients that know one member spread over both, with one connection each")
 }
 
+func testNoLearning() {
+	const count = 12
+	for range count {
+		q := must(Open("application_name=given"))
+		q.LearnMembers = false
+		defer q.Close()
+		defer must(q.Observe(ctx, "go/none")).Close()
+	}
+	time.Sleep(3 * time.Second) // more than one poll
+	is(countSessions(secondMember, "given"), 0, "clients that do not learn stay with the given member")
+}
+
 func testConnectionString() {
 	check(os.Unsetenv("PGAPPNAME"))
 	members := os.ExpandEnv("host=$PGHOST,$PGHOST port=$PGPORT,") + os.Args[1]
 	q := must(Open(members + " connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"))
 	defer q.Close()
-	must(q.Observe(ctx, "go/none"))
+	defer must(q.Observe(ctx, "go/none")).Close()
 	eventuallyIs(func() any { return countAllSessions("pg-quorum-go") }, 1,
 		"a connection string can have the options of libpq, and needs no name")
 }
@@ -263,16 +378,30 @@ func main() {
 	unused := must(Open("application_name=unused"))
 	must(unused.Config(ctx, "go/none/")).Close()
 
-	for _, test := range []func(*Client){testManyWaiters, testKeys, testCancellations, testClose, testPages} {
+	// So does that of this one, whose watchers are dropped without Close.
+	careless := must(Open("application_name=careless"))
+	defer careless.Close()
+	must(careless.Watch(ctx, "go/none"))
+	must(careless.Config(ctx, "go/none/"))
+	must(careless.Observe(ctx, "go/none"))
+	runtime.GC()
+
+	tests := []func(*Client){
+		testManyWaiters, testKeys, testCancellations, testClose, testPages,
+		testWaitsEnd, testWaitKeepsWatch,
+	}
+	for _, test := range tests {
 		q := must(Open("application_name=cases"))
 		test(q)
 		q.Close()
 	}
 	testExhaustedPool()
 	testSpreadOverMembers()
+	testNoLearning()
 	testConnectionString()
 	testNoPool()
 
 	eventuallyIs(func() any { return countAllSessions("unused") }, 0, "an idle connection is closed")
+	eventuallyIs(func() any { return countAllSessions("careless") }, 0, "dropped watchers are not polled")
 	fmt.Printf("1..%d\n", testCount)
 }
