@@ -26,6 +26,7 @@ var urlParameters = map[string]string{
 	"no_cache":        "statement_cache_capacity=0&description_cache_capacity=0",
 	"pool_of_1":       "pool_max_conns=1",
 	"pool_of_2":       "pool_max_conns=2",
+	"filled":          "pool_max_conns=10",
 	"short_lives":     "pool_max_conn_lifetime=2s",
 	"latin1":          "client_encoding=LATIN1",
 	"connect_timeout": "connect_timeout=10",
@@ -62,15 +63,14 @@ func listOptions(mode string) {
 	lines := []string{
 		"cache_describe describe_exec simple_protocol",
 		"no_cache",
-		"pool_of_1 pool_of_2",
 		"short_lives",
 		"latin1",
 		"connect_timeout",
 	}
 	if mode == "pool" {
-		lines = append(lines, "cancel_requests", "codecs", "late_password", "no_ping")
+		lines = append(lines, "pool_of_1 pool_of_2 filled", "cancel_requests", "codecs", "late_password", "no_ping")
 	} else {
-		lines = append(lines, "nolearn")
+		lines = append(lines, "pool_of_1 pool_of_2", "nolearn")
 	}
 	fmt.Println(strings.Join(lines, "\n"))
 }
@@ -119,5 +119,20 @@ func newClient(mode string, givenURLs []string) (*pgquorum.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if slices.Contains(chosen, "filled") {
+		fill(pool)
+	}
 	return pgquorum.New(pool), nil
+}
+
+// fill opens all connections of a pool.  On a proxy, each then has a connection to a member.
+func fill(pool *pgxpool.Pool) {
+	for range pool.Config().MaxConns {
+		conn, err := pool.Acquire(context.Background())
+		if err != nil {
+			return
+		}
+		defer conn.Release()
+		_, _ = conn.Exec(context.Background(), "SELECT quorum.revision()")
+	}
 }
