@@ -361,6 +361,14 @@ extern void sql_arg_txn(FunctionCallInfo fcinfo, int first_argno,
 						Etcdserverpb__TxnRequest *request);
 
 /* ----------------------------------------------------------------
+ *	Leases (leases.c)
+ * ----------------------------------------------------------------
+ */
+
+/* Grant a lease of ttl seconds, and return its id; a random one if id is 0 */
+extern int64 sql_grant_lease(int64 id, int64 ttl);
+
+/* ----------------------------------------------------------------
  *	quorum.raft_log (raft_log.c)
  * ----------------------------------------------------------------
  */

@@ -70,24 +70,13 @@ seconds_datum(int64 seconds)
  * ----------------------------------------------------------------
  */
 
-static Datum
-lease_grant(FunctionCallInfo fcinfo, int64 ttl)
+int64
+sql_grant_lease(int64 id, int64 ttl)
 {
 	Etcdserverpb__LeaseGrantRequest grant =
 		ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
 
-	if (ttl <= 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("ttl must be positive")));
-	grant.id = sql_arg_count(fcinfo, 1, "id");
-	if (grant.id != 0 && prefix_is_set())
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot choose the id of a lease while \"%s\" is set",
-						PREFIX_SETTING),
-				 errdetail("All prefixes share the ids of leases."),
-				 errhint("Leave id out, and use the id that is returned.")));
+	grant.id = id;
 
 	/* 63 random bits: two leases practically never get the same id */
 	while (grant.id == 0)
@@ -100,7 +89,27 @@ lease_grant(FunctionCallInfo fcinfo, int64 ttl)
 	}
 	grant.ttl = Max(ttl, member_min_lease_ttl());
 
-	PG_RETURN_INT64(sql_execute(sql_command(&grant.base))->lease_grant->id);
+	return sql_execute(sql_command(&grant.base))->lease_grant->id;
+}
+
+static Datum
+lease_grant(FunctionCallInfo fcinfo, int64 ttl)
+{
+	int64		id;
+
+	if (ttl <= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("ttl must be positive")));
+	id = sql_arg_count(fcinfo, 1, "id");
+	if (id != 0 && prefix_is_set())
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot choose the id of a lease while \"%s\" is set",
+						PREFIX_SETTING),
+				 errdetail("All prefixes share the ids of leases."),
+				 errhint("Leave id out, and use the id that is returned.")));
+	PG_RETURN_INT64(sql_grant_lease(id, ttl));
 }
 
 SQL_FUNCTION(quorum_lease_grant_interval)

@@ -192,6 +192,28 @@ leased_capacity(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
 	return Max(strtoi64(found + strlen(BEFORE_CAPACITY), NULL, 10), 0);
 }
 
+TokenState
+leased_check_token(ProtobufCBinaryData prefix, int64 token, int64 capacity,
+				   ProtobufCBinaryData *key)
+{
+	int64		permits = 1;
+	QueueScan	scan;
+	Mvccpb__KeyValue *kv = &scan.seen.own;
+
+	queue_read_place(&scan, prefix, token);
+	if (!scan.seen.present)
+		return TOKEN_STALE;
+	if (capacity == 0)
+		capacity = leased_capacity(prefix, kv);
+	if (capacity != 0)
+		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
+	scan.capacity = Max(capacity, 1);
+	if (queue_deletions_needed(&scan, permits) > 0)
+		return capacity == 0 ? TOKEN_NOT_FIRST : TOKEN_STALE;
+	*key = kv->key;
+	return TOKEN_HELD;
+}
+
 int64
 leased_put(ProtobufCBinaryData key, ProtobufCBinaryData value, int64 lease,
 		   int64 ttl, int64 expected)

@@ -49,6 +49,20 @@ extern bool leased_is_value(ProtobufCBinaryData value);
 extern int64 leased_capacity(ProtobufCBinaryData prefix,
 							 const Mvccpb__KeyValue *kv);
 
+typedef enum TokenState
+{
+	TOKEN_HELD,
+	TOKEN_STALE,				/* its key is gone, or waits for permits */
+	TOKEN_NOT_FIRST				/* others are ahead, and no capacity is known */
+} TokenState;
+
+/*
+ * Linearizable: is the key with this token admitted?  Sets *key if so.  With a
+ * capacity of 0, that in the key's value counts.
+ */
+extern TokenState leased_check_token(ProtobufCBinaryData prefix, int64 token,
+									 int64 capacity, ProtobufCBinaryData *key);
+
 /*
  * Put a key and grant or renew its lease; see LeasedPutRequest.  Returns the
  * create revision, or 0 if it is not the expected one.

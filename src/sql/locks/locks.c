@@ -117,10 +117,9 @@ PROXY_FUNCTION(static, check_token)
 {
 	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
 	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
-	int64		permits = 1;
 	int64		token;
-	QueueScan	scan;
-	Mvccpb__KeyValue *kv = &scan.seen.own;
+	ProtobufCBinaryData key;
+	TokenState	state;
 
 	sql_require_argument(fcinfo, 1, "token");
 	token = PG_GETARG_INT64(1);
@@ -129,22 +128,13 @@ PROXY_FUNCTION(static, check_token)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("capacity must be positive")));
 
-	queue_read_place(&scan, prefix, token);
-	if (!scan.seen.present)
+	state = leased_check_token(prefix, token, capacity, &key);
+	if (state == TOKEN_NOT_FIRST)
+		report_not_first(token);
+	if (state == TOKEN_STALE)
 		report_lost_token(token);
-	if (capacity == 0)
-		capacity = leased_capacity(prefix, kv);
-	if (capacity != 0)
-		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
-	scan.capacity = Max(capacity, 1);
-	if (queue_deletions_needed(&scan, permits) > 0)
-	{
-		if (capacity == 0)
-			report_not_first(token);
-		report_lost_token(token);
-	}
 	/* nobody else is admitted in its place as long as its key exists */
-	pending_require(kv->key, token);
+	pending_require(key, token);
 	PG_RETURN_INT64(token);
 }
 

@@ -39,6 +39,7 @@
 #include "sql/poll/interval.h"
 #include "sql/poll/keyspace.h"
 #include "sql/poll/serve.h"
+#include "sql/poll/write.h"
 #include "sql/request_limits.h"
 #include "store/command.h"
 #include "store/read/meta.h"
@@ -51,6 +52,7 @@
 
 #define CALL_TXN				QUORUM__POLL_REQUEST__CALL_TXN
 #define CALL_ONCE				QUORUM__POLL_REQUEST__CALL_ONCE
+#define CALL_WRITE				QUORUM__POLL_REQUEST__CALL_WRITE
 
 static void
 report_large_request(void)
@@ -77,6 +79,10 @@ parse_request(Datum argument)
 	if (pb_count(type, packed, &quorum__poll_item__descriptor) > MAX_ITEMS)
 		report_large_request();
 	request = sql_unpack_request(type, packed);
+	if (request->n_items > 0 && request->call_case == CALL_WRITE)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("items cannot be given together with write")));
 	if (request->n_items > 0 &&
 		request->call_case != QUORUM__POLL_REQUEST__CALL__NOT_SET)
 		ereport(ERROR,
@@ -188,13 +194,32 @@ check_item_privilege(Poll *poll, PollItem *item)
 	}
 }
 
-/* Is the request a once, or a txn that writes? */
+/* Is the request a once, a write, or a txn that writes? */
 static bool
 is_writing_call(const Quorum__PollRequest *request)
 {
 	if (request->call_case == CALL_TXN)
 		return !store_txn_is_read_only(request->txn);
-	return request->call_case == CALL_ONCE;
+	return request->call_case == CALL_ONCE || request->call_case == CALL_WRITE;
+}
+
+/* Require EXECUTE on the functions that do the same as the request's call. */
+static void
+check_call_privileges(const Quorum__PollRequest *request)
+{
+	if (request->call_case == CALL_ONCE)
+		require_function("once", true);
+	else if (is_writing_call(request))
+		require_function("txn", true);
+	else if (request->call_case == CALL_TXN)
+		require_function("range", false);
+
+	if (request->call_case != CALL_WRITE)
+		return;
+	if (request->write->optional_lock_case)
+		require_function("assert_token", false);
+	if (request->write->optional_ttl_case)
+		require_function("lease_grant", true);
 }
 
 /* Set up a zeroed Poll.  Items that the role may not use get their error. */
@@ -203,12 +228,7 @@ init_poll(Poll *poll, Quorum__PollRequest *request)
 {
 	List	   *items = NIL;
 
-	if (request->call_case == CALL_ONCE)
-		require_function("once", true);
-	else if (is_writing_call(request))
-		require_function("txn", true);
-	else if (request->call_case == CALL_TXN)
-		require_function("range", false);
+	check_call_privileges(request);
 	poll->request = request;
 	poll->nitems = (int) request->n_items;
 	poll->items = palloc0(poll->nitems * sizeof(PollItem));
@@ -386,6 +406,8 @@ serve_on_member(Poll *poll)
 		serve_txn(request->txn, &response);
 	else if (request->call_case == CALL_ONCE)
 		serve_once(request->once, &response);
+	else if (request->call_case == CALL_WRITE)
+		poll_serve_write(request->write, &response);
 	else
 		serve_items(poll, &response);
 
