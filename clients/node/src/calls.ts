@@ -45,7 +45,8 @@ export type Effect = 'read only' | 'idempotent write' | 'at most once write';
 
 /** A call, across its attempts */
 interface Call {
-    readonly fields: object;
+    /** Returns the fields for an attempt, or throws to end the call */
+    readonly fields: () => object;
     readonly effect: Effect;
     readonly giveUpAt: number;
     /** Is aborted when the call is cancelled or the client is closed */
@@ -117,7 +118,7 @@ export class Caller {
      * QuorumError when the failure is final or the client is closed. The statement of a cancelled
      * call runs on, because others need its connection afterwards.
      */
-    async call(fields: object, effect: Effect, cancel?: AbortSignal): Promise<PollResponse> {
+    async call(fields: () => object, effect: Effect, cancel?: AbortSignal): Promise<PollResponse> {
         const giveUpAt = performance.now() + this.retryTimeout;
         const controller = linkedController(this.closing.signal, cancel);
         const { signal } = controller;
@@ -193,8 +194,9 @@ export class Caller {
         const timeout = effect === 'read only' ? RESPONSE_TIMEOUT : WRITE_TIMEOUT;
         const build: RequestBuilder = ({ directFields }) => {
             if (signal.aborted) return undefined;
+            const fields = call.fields();
             call.possibleExecutions++;
-            return { ...call.fields, ...directFields };
+            return { ...fields, ...directFields };
         };
         for (let failures = 1; ; failures++) {
             const executionsBefore = call.possibleExecutions;
@@ -271,7 +273,7 @@ export class Caller {
         const fullTimeout = timeout * this.timeoutFactor * uploadFactor;
 
         const sentAt = performance.now();
-        const row = this.runStatement(client, requestJson, 'txn' in fields);
+        const row = this.runStatement(client, requestJson, 'txn' in fields || 'write' in fields);
         const [responseJson, sessionPrefix] = await withTimeout(row, fullTimeout, signal, client);
         checkPrefix(sessionPrefix, this.keyspace.prefix);
         const response = JSON.parse(responseJson) as PollResponse;

@@ -8,7 +8,14 @@ import { isUtf8 } from 'node:buffer';
 import { LeasedKey } from './leased-key';
 import type { Poller } from './poller';
 import { type Answer, decode, encode, type WireEvent } from './protocol';
-import { type CallOptions, type Closing, ignore, onAbort } from './waiting';
+import {
+    type CallOptions,
+    type Closing,
+    endOfWait,
+    ignore,
+    onAbort,
+    type WaitOptions,
+} from './waiting';
 import { Watcher } from './watcher';
 
 const CONFIRMATION_TTL = 30_000;
@@ -61,7 +68,7 @@ export class Config {
         private readonly prefix: string,
     ) {
         const fields = { watch: { key: encode('prefix', prefix), prefix: true, latest: true } };
-        this.watcher = new Watcher(poller, 'state', fields, (answer) => this.applyAnswer(answer));
+        this.watcher = new Watcher(poller, 'state', fields, this);
     }
 
     /**
@@ -117,10 +124,16 @@ export class Config {
      * Wait until the keys or values differ from those of a snapshot, and return the new one. Throws
      * a QuorumError if the configuration is closed first.
      */
-    async changed(seen: Snapshot, { signal }: CallOptions = {}): Promise<Snapshot> {
+    async changed(seen: Snapshot, options: WaitOptions = {}): Promise<Snapshot> {
+        const endsAt = endOfWait(options);
+        options.signal?.throwIfAborted();
         while (haveSameContent(seen, this.snapshot())) {
             const compared = this.cachedSnapshot;
-            await this.watcher.waitFor(() => this.cachedSnapshot !== compared, signal);
+            await this.watcher.waitFor(
+                () => this.cachedSnapshot !== compared,
+                options.signal,
+                endsAt,
+            );
         }
         return this.snapshot();
     }
@@ -129,8 +142,9 @@ export class Config {
      * Wait until the revision differs from this one, and return it. It throws as changed() does,
      * but copies no keys.
      */
-    async changedSince(seen: bigint, { signal }: CallOptions = {}): Promise<bigint> {
-        await this.watcher.waitFor(() => this.revision !== BigInt(seen), signal);
+    async changedSince(seen: bigint, options: WaitOptions = {}): Promise<bigint> {
+        const hasChanged = () => this.revision !== BigInt(seen);
+        await this.watcher.waitFor(hasChanged, options.signal, endOfWait(options));
         return this.revision;
     }
 
@@ -150,13 +164,14 @@ export class Config {
         const { name, closing } = poller.caller;
         const key = `${topic}/${name}`;
         this.confirmation = new LeasedKey(poller, key, CONFIRMATION_TTL, 'automatic');
+        // This also keeps the configuration alive, as writers count on its confirmation.
         this.stopListeningToClient = onAbort(closing.signal, () => void this.close());
         this.confirmation.put(String(this.currentRevision));
         await this.confirmation.waitUntilWritten(signal);
     }
 
-    /** Collects a page, and publishes a new state after the last one. */
-    private applyAnswer({ reset, more, revision, events = [] }: Answer): void {
+    /** @internal Collects a page, and publishes a new state after the last one. */
+    consume({ reset, more, revision, events = [] }: Answer): void {
         if (reset) this.pending = { replacesAll: true, values: new Map() };
         for (const event of events) this.collect(event);
         if (this.pending && !more) this.publish(this.pending, revision!);

@@ -2,6 +2,7 @@
 // and passes on their notifications. members.ts chooses the member for a new connection.
 
 import { Client, type Notification } from 'pg';
+import { backendPidOf, socketOf } from './driver';
 import { classifyFailure, isOtherCluster, QuorumError, SQLSTATE, sqlstate } from './errors';
 import { type Member, Members } from './members';
 import { POLL_CHANNEL, type PollResponse } from './protocol';
@@ -12,7 +13,6 @@ import {
     LOGIN_TIMEOUT,
     type Outcome,
     RESPONSE_TIMEOUT,
-    socketOf,
     type Source,
     withTimeout,
 } from './source';
@@ -29,8 +29,7 @@ const MEMBER_LIST_INTERVAL = 30_000;
 const HANG_UP_TIMEOUT = 5;
 
 interface Connection {
-    /** The driver has the backend's pid in a property that its types leave out. */
-    client: Client & { processID?: number };
+    client: Client;
     member: Member;
     state: 'opening' | 'busy' | 'idle';
     /** When a response on it last had the list of members */
@@ -57,7 +56,10 @@ export class MemberSource implements Source {
     private readonly waiters = { urgent: new Condition(), other: new Condition() };
 
     /** Throws what urlsOf() does for a member that cannot be parsed. */
-    constructor(given: readonly string[]) {
+    constructor(
+        given: readonly string[],
+        private readonly learnsMembers: boolean,
+    ) {
         this.members = new Members(given);
     }
 
@@ -75,7 +77,10 @@ export class MemberSource implements Source {
         const memberListIsStale = performance.now() > memberListAt + MEMBER_LIST_INTERVAL;
         return {
             client,
-            directFields: { pid: client.processID, members: memberListIsStale },
+            directFields: {
+                pid: backendPidOf(client),
+                members: this.learnsMembers && memberListIsStale,
+            },
             learnedCluster: member.learned ? this.learnedCluster : undefined,
             release: (outcome) => this.release(connection, outcome),
         };

@@ -8,6 +8,7 @@ export const SQLSTATE = {
     classConnectionException: '08',
     classOperatorIntervention: '57',
     classInternalError: 'XX',
+    featureNotSupported: '0A000',
     invalidParameterValue: '22023',
     readOnlySqlTransaction: '25006',
     noActiveSqlTransaction: '25P01',

@@ -28,9 +28,11 @@ import {
     opDelete,
     opGet,
     opPut,
+    type PutOptions,
     type RangeOptions,
     runTxn,
     type TxnResult,
+    type WriteOptions,
 } from './txn';
 import { type CallOptions, checkDuration, type Closing } from './waiting';
 import { Watch, type WatchOptions } from './watch';
@@ -51,8 +53,17 @@ export type { Config, ConfigOptions, Snapshot } from './config';
 export type { Held, LeaderOptions, LockOptions, Work } from './lock';
 export type { Leader, Observer } from './observer';
 export type { RegisterOptions, Registration } from './register';
-export type { Compare, KeyValue, Op, Operator, RangeOptions, TxnResult } from './txn';
-export type { CallOptions } from './waiting';
+export type {
+    Compare,
+    KeyValue,
+    Op,
+    Operator,
+    PutOptions,
+    RangeOptions,
+    TxnResult,
+    WriteOptions,
+} from './txn';
+export type { CallOptions, WaitOptions } from './waiting';
 export type { Watch, WatchEvent, WatchOptions } from './watch';
 
 const DEFAULT_RETRY_TIMEOUT = 30_000;
@@ -65,6 +76,8 @@ export interface QuorumOptions {
     timeoutMs?: number;
     /** Gets the errors that the client handles itself; by default they go to console.warn */
     onError?: (error: Error) => void;
+    /** With false, the client uses only the members that it is given. */
+    learnMembers?: boolean;
 }
 
 function logToConsole({ message, cause }: Error): void {
@@ -73,7 +86,7 @@ function logToConsole({ message, cause }: Error): void {
     console.warn(`pg-quorum: ${message}${detail}`);
 }
 
-function sourceOf(database: string | readonly string[] | Pool): Source {
+function sourceOf(database: string | readonly string[] | Pool, learnMembers: boolean): Source {
     // The application's Pool can come from another copy of the driver, so instanceof would not do.
     const isPool = typeof database !== 'string' && 'idleCount' in database;
     if (isPool) return new PoolSource(database);
@@ -82,7 +95,7 @@ function sourceOf(database: string | readonly string[] | Pool): Source {
     if (members.length === 0 || members.some((member) => typeof member !== 'string')) {
         throw new TypeError('expected a member, a list of members, or a Pool');
     }
-    return new MemberSource(members);
+    return new MemberSource(members, learnMembers);
 }
 
 /**
@@ -95,13 +108,14 @@ export class Quorum {
 
     /** @param database a member, a list of members, or a Pool; by default, PGHOST and so on */
     constructor(database: string | readonly string[] | Pool = '', options: QuorumOptions = {}) {
-        warnOfUnknown('Quorum', options, 'name', 'timeoutMs', 'onError');
+        warnOfUnknown('Quorum', options, 'name', 'timeoutMs', 'onError', 'learnMembers');
         const {
             name = `${hostname()}:${process.pid}`,
             timeoutMs = DEFAULT_RETRY_TIMEOUT,
             onError = logToConsole,
+            learnMembers = true,
         } = options;
-        const source = sourceOf(database);
+        const source = sourceOf(database, learnMembers);
         const retryTimeout = checkDuration('timeoutMs', timeoutMs);
         this.caller = new Caller(source, name, retryTimeout, onError);
         this.poller = new Poller(this.caller);
@@ -115,17 +129,17 @@ export class Quorum {
     }
 
     /** Write a key, and return the revision. */
-    async put(key: string, value: string, options?: CallOptions): Promise<bigint> {
-        refuseUnknown('put', options, 'signal');
+    async put(key: string, value: string, options?: PutOptions): Promise<bigint> {
+        refuseUnknown('put', options, 'lock', 'ttlMs', 'signal');
         const result = await this.txn([], [opPut(key, value)], [], options);
         return result.revision;
     }
 
     /** Delete a key, or all with a prefix, and return how many there were. */
-    async delete(key: string, options: RangeOptions & CallOptions = {}): Promise<number> {
-        refuseUnknown('delete', options, 'prefix', 'signal');
-        const { prefix, signal } = options;
-        const result = await this.txn([], [opDelete(key, { prefix })], [], { signal });
+    async delete(key: string, options: RangeOptions & WriteOptions = {}): Promise<number> {
+        refuseUnknown('delete', options, 'prefix', 'lock', 'signal');
+        const { prefix, lock, signal } = options;
+        const result = await this.txn([], [opDelete(key, { prefix })], [], { lock, signal });
         return result.responses[0].deleted;
     }
 
@@ -137,9 +151,9 @@ export class Quorum {
         key: string,
         modRevision: bigint | number,
         value: string,
-        options?: CallOptions,
+        options?: PutOptions,
     ): Promise<boolean> {
-        refuseUnknown('cas', options, 'signal');
+        refuseUnknown('cas', options, 'lock', 'ttlMs', 'signal');
         const unchanged = ifModRevision(key, '=', modRevision);
         const result = await this.txn([unchanged], [opPut(key, value)], [], options);
         return result.succeeded;
@@ -153,10 +167,10 @@ export class Quorum {
         compare: readonly Compare[],
         success: readonly Op[],
         failure: readonly Op[] = [],
-        options: CallOptions = {},
+        options: PutOptions = {},
     ): Promise<TxnResult> {
-        refuseUnknown('txn', options, 'signal');
-        return await runTxn(this.caller, compare, success, failure, options.signal);
+        refuseUnknown('txn', options, 'lock', 'ttlMs', 'signal');
+        return await runTxn(this.caller, compare, success, failure, options);
     }
 
     /**
@@ -222,7 +236,7 @@ export class Quorum {
         // By the unique holder, the server recognizes a repetition, and gives it the same result.
         const holder = encode('name', this.caller.uniqueName());
         const once = { key: encode('key', key), holder, ttl_ms: checkDuration('keepMs', keepMs) };
-        const response = await this.caller.call({ once }, 'idempotent write', signal);
+        const response = await this.caller.call(() => ({ once }), 'idempotent write', signal);
         return response.first ?? false;
     }
 

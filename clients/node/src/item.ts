@@ -74,12 +74,17 @@ export abstract class Item {
         this.error ??= error;
     }
 
-    /** Waits until `isDone` returns true. Throws the item's error, or the reason of the signal. */
-    async waitFor(isDone: () => boolean, signal?: AbortSignal): Promise<void> {
+    /**
+     * Waits until `isDone` returns true. Throws the item's error, the reason of the signal, or a
+     * TimeoutError at the time `endsAt`.
+     */
+    async waitFor(isDone: () => boolean, signal?: AbortSignal, endsAt = Infinity): Promise<void> {
         signal?.throwIfAborted();
         while (!isDone()) {
             if (this.error) throw this.error;
-            await this.updated.wait(signal);
+            const timeLeft = endsAt - performance.now();
+            if (timeLeft <= 0) throw new DOMException('the wait has timed out', 'TimeoutError');
+            await this.updated.wait(signal, timeLeft);
         }
     }
 }

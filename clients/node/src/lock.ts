@@ -80,6 +80,16 @@ function noTransactionError(options?: ErrorOptions): QuorumError {
     return errorWithState(SQLSTATE.noActiveSqlTransaction, message, options);
 }
 
+/** The acquisition behind each Held. The interface lacks it, as applications have their own mocks. */
+const itemsOfHeld = new WeakMap<Held, LockItem>();
+
+/** Returns the acquisition behind the application's option `lock`, or throws a TypeError. */
+export function lockItemOf(held: Held): LockItem {
+    const item = itemsOfHeld.get(held);
+    if (!item) throw new TypeError('lock must be the argument that the work under a lock gets');
+    return item;
+}
+
 /** One acquisition of a lock, from the wait to the release */
 export class LockItem extends Item {
     private readonly ttl: number;
@@ -183,6 +193,19 @@ export class LockItem extends Item {
         if (this.isHolder) this.end(error.message);
     }
 
+    /** Returns the fields by which a write depends on the hold. Throws LockLost if that has ended. */
+    condition(): { lock: string; token?: string } {
+        this.checkDeadline();
+        this.ended.signal.throwIfAborted();
+        return { lock: this.encodedName, token: this.token };
+    }
+
+    /** Ends the hold, because a server has refused its token. Returns the error for that. */
+    refuse(options?: ErrorOptions): LockLost {
+        this.end('its token was refused');
+        return new LockLost(this.name, 'its token was refused', options);
+    }
+
     private get isHolder(): boolean {
         return this.itemClass === 'holding';
     }
@@ -254,7 +277,7 @@ export class LockItem extends Item {
         this.checkDeadline();
 
         const { signal } = linkedController(this.ended.signal, cancel);
-        return {
+        const held: Held = {
             token: BigInt(this.token!),
             signal,
             check: () => {
@@ -263,6 +286,8 @@ export class LockItem extends Item {
             },
             fence: (client) => this.fence(client),
         };
+        itemsOfHeld.set(held, this);
+        return held;
     }
 
     /** Ends the hold if the deadline has passed, or else sets a timer to check again then. */
@@ -302,8 +327,7 @@ export class LockItem extends Item {
                 throw noTransactionError({ cause });
             }
             if (!isStaleToken(cause)) throw cause;
-            this.end('its token was refused');
-            throw new LockLost(this.name, 'its token was refused', { cause });
+            throw this.refuse({ cause });
         }
     }
 

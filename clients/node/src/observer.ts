@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Poller } from './poller';
 import { type Answer, decode, encode } from './protocol';
-import type { CallOptions } from './waiting';
+import { endOfWait, type WaitOptions } from './waiting';
 import { Watcher } from './watcher';
 
 /** The holder of a leadership */
@@ -31,7 +31,7 @@ export class Observer {
 
     private constructor(poller: Poller, name: string) {
         const fields = { leader: encode('name', name) };
-        this.watcher = new Watcher(poller, 'state', fields, (answer) => this.applyAnswer(answer));
+        this.watcher = new Watcher(poller, 'state', fields, this);
     }
 
     /** @internal Returns an observer that has read the leader. Throws as Watcher.start() does. */
@@ -57,9 +57,10 @@ export class Observer {
      */
     async changed(
         seen: Leader | undefined,
-        { signal }: CallOptions = {},
+        options: WaitOptions = {},
     ): Promise<Leader | undefined> {
-        await this.watcher.waitFor(() => !isDeepStrictEqual(seen, this.leader), signal);
+        const hasChanged = () => !isDeepStrictEqual(seen, this.leader);
+        await this.watcher.waitFor(hasChanged, options.signal, endOfWait(options));
         return this.leader;
     }
 
@@ -68,7 +69,8 @@ export class Observer {
         this.watcher.close('observer');
     }
 
-    private applyAnswer(answer: Answer): void {
+    /** @internal Takes the leader from an answer. */
+    consume(answer: Answer): void {
         // While the leader stays, current() returns the same object.
         const leader = leaderOf(answer);
         if (!isDeepStrictEqual(leader, this.leader)) this.leader = leader;

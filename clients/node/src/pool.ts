@@ -2,6 +2,7 @@
 // connections, the poller gets an overflow connection, so that renewals go on.
 
 import { Pool, type PoolClient } from 'pg';
+import { socketOf } from './driver';
 import { classifyFailure, isOtherCluster, QuorumError } from './errors';
 import {
     type BorrowedConnection,
@@ -9,7 +10,6 @@ import {
     IDLE_TIMEOUT,
     LOGIN_TIMEOUT,
     type Outcome,
-    socketOf,
     type Source,
     withTimeout,
 } from './source';

@@ -93,6 +93,8 @@ export interface PollResponse {
     /** The result of once() */
     first?: boolean;
     txn?: WireTxnResponse;
+    /** The lock that a write names is not held, so nothing was done. */
+    lock_lost?: boolean;
 }
 
 /**

@@ -1,8 +1,8 @@
 // Where a statement gets its connection, and for how long it waits. The two sources are in
 // connections.ts and pool.ts.
 
-import type { Socket } from 'node:net';
-import type { Client, ClientBase } from 'pg';
+import type { ClientBase } from 'pg';
+import { socketOf } from './driver';
 import { isOtherPrefix, QuorumError, ResponseTimeout } from './errors';
 import type { PollResponse } from './protocol';
 import { ignore, onAbort, timerAt } from './waiting';
@@ -59,11 +59,6 @@ export interface Source {
     switchMember?(): void;
     /** Closes the connections that no statement uses. Later statements open new ones. */
     closeIdle(): void;
-}
-
-/** Returns the socket of a connection, or undefined for a client of pg-native. */
-export function socketOf(client?: ClientBase): Socket | undefined {
-    return (client as Partial<Client> | undefined)?.connection?.stream as Socket | undefined;
 }
 
 /**

@@ -3,8 +3,11 @@
 // argument.
 
 import type { Caller } from './calls';
+import { errorWithState, SQLSTATE } from './errors';
+import { type Held, lockItemOf } from './lock';
 import { refuseUnknown } from './options';
 import { decode, encode, encodeInt64, type PollResponse, type WireKeyValue } from './protocol';
+import { type CallOptions, checkDuration } from './waiting';
 
 /** etcd's name for each operator */
 const COMPARE_RESULTS = { '=': 'EQUAL', '!=': 'NOT_EQUAL', '<': 'LESS', '>': 'GREATER' };
@@ -25,6 +28,16 @@ export type Op =
 export interface RangeOptions {
     /** All keys that begin with the given one */
     prefix?: boolean;
+}
+
+export interface WriteOptions extends CallOptions {
+    /** Write only if this lock is still held. Otherwise nothing is done, and LockLost is thrown. */
+    lock?: Held;
+}
+
+export interface PutOptions extends WriteOptions {
+    /** The keys that are put expire together after this time. */
+    ttlMs?: number;
 }
 
 /** A key as it is stored. In the strings, bytes that are not UTF-8 appear as U+FFFD. */
@@ -171,13 +184,16 @@ function copyList<T extends object>(
     return Array.from<T>(parts);
 }
 
-/** Runs a transaction. Throws a TypeError for a wrong list, and otherwise as Caller.call() does. */
+/**
+ * Runs a transaction. Throws a TypeError or RangeError for a wrong argument, LockLost if nothing was
+ * done because of the option `lock`, and otherwise as Caller.call() does.
+ */
 export async function runTxn(
     caller: Caller,
     compare: readonly Compare[],
     success: readonly Op[],
     failure: readonly Op[],
-    signal?: AbortSignal,
+    { lock, ttlMs, signal }: PutOptions,
 ): Promise<TxnResult> {
     const txn = {
         compare: copyList('compare', compare, isCompare, 'ifValue'),
@@ -186,6 +202,21 @@ export async function runTxn(
     };
     const onlyReads = [...success, ...failure].every((op) => 'request_range' in op);
     const effect = onlyReads ? 'read only' : 'at most once write';
-    const response = await caller.call({ txn }, effect, signal);
+    if (lock === undefined && ttlMs === undefined) {
+        return decodeResult(await caller.call(() => ({ txn }), effect, signal));
+    }
+
+    const holder = lock === undefined ? undefined : lockItemOf(lock);
+    const ttl = ttlMs === undefined ? undefined : checkDuration('ttlMs', ttlMs);
+    // A hold that has ended fails the call at once, and also before each further attempt.
+    holder?.condition();
+    const fields = () => ({ write: { txn, ...holder?.condition(), ttl_ms: ttl } });
+    const response = await caller.call(fields, effect, signal);
+    if (holder && response.lock_lost) throw holder.refuse();
+    if (!response.txn) {
+        // An older server ignores the field, and answers as if to an empty poll.
+        const message = 'a write with a lock or a TTL needs release 1.3 of pg_quorum on the server';
+        throw errorWithState(SQLSTATE.featureNotSupported, message);
+    }
     return decodeResult(response);
 }

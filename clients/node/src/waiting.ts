@@ -8,6 +8,11 @@ export interface CallOptions {
     signal?: AbortSignal;
 }
 
+export interface WaitOptions extends CallOptions {
+    /** Ends the wait with an error whose name is TimeoutError, as AbortSignal.timeout() does */
+    timeoutMs?: number;
+}
+
 /** The result of close(): a promise that is also void, the type that release 1.1 has declared */
 export type Closing = Promise<void> & void;
 
@@ -26,6 +31,12 @@ export function checkDuration(name: string, ms: number): number {
         throw new RangeError(`${name} must be a number of milliseconds`);
     }
     return Math.min(Math.ceil(ms), Number.MAX_SAFE_INTEGER);
+}
+
+/** Returns when a wait with these options ends. Throws as checkDuration() does. */
+export function endOfWait({ timeoutMs }: WaitOptions): number {
+    if (timeoutMs === undefined) return Infinity;
+    return performance.now() + checkDuration('timeoutMs', timeoutMs);
 }
 
 /** Returns a timer for a time. It can fire early, so an action that cares must read the clock. */

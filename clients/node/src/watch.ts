@@ -3,7 +3,7 @@
 import type { Poller } from './poller';
 import { type Answer, decode, encode, encodeInt64, type WireEvent } from './protocol';
 import type { RangeOptions } from './txn';
-import { type CallOptions, ignore, onAbort } from './waiting';
+import { endOfWait, type WaitOptions } from './waiting';
 import { Watcher } from './watcher';
 
 /** While so much is unread, a watch is paused, and further events wait in the store. */
@@ -53,7 +53,6 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
     /** All events up to this revision have arrived. */
     private receivedRevision = 0n;
     private isClosed = false;
-    private stopListeningToSignal = ignore;
 
     private constructor(
         poller: Poller,
@@ -62,14 +61,14 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
     ) {
         const since = options.since === undefined ? undefined : encodeInt64('since', options.since);
         const watch = { key: encode('key', key), prefix: Boolean(options.prefix), since };
-        this.watcher = new Watcher(poller, 'events', { watch }, (answer) => this.append(answer));
+        this.watcher = new Watcher(poller, 'events', { watch }, this);
     }
 
     /** @internal Returns a watch whose first event is fixed. Throws as Watcher.start() does. */
     static async start(poller: Poller, key: string, options: WatchOptions): Promise<Watch> {
         const watch = new Watch(poller, key, options);
         await watch.watcher.start(options.signal);
-        watch.stopListeningToSignal = onAbort(options.signal, () => watch.close());
+        watch.watcher.closeOn(options.signal);
         return watch;
     }
 
@@ -80,14 +79,16 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
     }
 
     /**
-     * Wait for the next event, or for close(). A read that its signal ends loses no event. After
+     * Wait for the next event, or for close(). A read that its options end loses no event. After
      * the last event that has arrived, it throws the watch's error, such as HistoryLost.
      */
-    async next({ signal }: CallOptions = {}): Promise<IteratorResult<WatchEvent, undefined>> {
-        const isReady = () => this.isClosed || this.unread.length > 0;
+    async next(options: WaitOptions = {}): Promise<IteratorResult<WatchEvent, undefined>> {
+        const endsAt = endOfWait(options);
+        const isReady = () =>
+            this.isClosed || this.unread.length > 0 || Boolean(this.options.signal?.aborted);
         // Another reader can take the event before this one goes on after the await.
         do {
-            await this.watcher.waitFor(isReady, signal);
+            await this.watcher.waitFor(isReady, options.signal, endsAt);
         } while (!isReady());
         this.options.signal?.throwIfAborted();
         if (this.isClosed) return { done: true, value: undefined };
@@ -111,11 +112,11 @@ export class Watch implements AsyncIterableIterator<WatchEvent> {
     /** End the iteration, also if events are unread. */
     close(): void {
         this.isClosed = true;
-        this.stopListeningToSignal();
         this.watcher.close('watch');
     }
 
-    private append({ events = [], revision = '0' }: Answer): void {
+    /** @internal Appends the events of an answer. */
+    consume({ events = [], revision = '0' }: Answer): void {
         for (const event of events) {
             this.unread.push(event);
             this.unreadBytes += sizeOf(event);

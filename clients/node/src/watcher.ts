@@ -1,14 +1,29 @@
 // Watchers: items that only read. Config, Watch and Observer each have one, which passes them the
 // answers in order. A watcher subscribes while it is up to date, and goes to the loader while more
 // pages are waiting.
+//
+// A watcher refers to its view only weakly, and ends when the application has dropped that. A call
+// that waits on the view keeps it alive.
 
 import { QuorumError } from './errors';
 import { Item } from './item';
 import type { Poller } from './poller';
 import type { Answer } from './protocol';
+import { ignore, onAbort } from './waiting';
 
 /** Milliseconds after which a watcher of a state tries again after an error */
 const RETRY_DELAY = 1000;
+
+/** The application's side of a watcher */
+export interface View {
+    /** Gets each answer */
+    consume(answer: Answer): void;
+}
+
+/** It holds the watchers weakly too. The stack trace of a watcher's error can refer to the view. */
+const droppedViews = new FinalizationRegistry<WeakRef<Watcher>>((watcher) => {
+    watcher.deref()?.close('view');
+});
 
 export class Watcher extends Item {
     /** The time before the last read that has left nothing out */
@@ -17,19 +32,22 @@ export class Watcher extends Item {
     private position?: string;
     private hasStarted = false;
     private isPaused = false;
+    private readonly view: WeakRef<View>;
+    private stopListeningToSignal = ignore;
 
     /**
      * @param kind a watcher of a state can catch up after any error; one of events must report it
      * @param fields the PollItem, without its id and position
-     * @param consume gets each answer
      */
     constructor(
         private readonly poller: Poller,
         private readonly kind: 'state' | 'events',
         private readonly fields: object,
-        private readonly consume: (answer: Answer) => void,
+        view: View,
     ) {
         super();
+        this.view = new WeakRef(view);
+        droppedViews.register(view, new WeakRef(this));
     }
 
     /**
@@ -47,9 +65,14 @@ export class Watcher extends Item {
         }
     }
 
+    /** Makes a signal end the item. waitFor() then throws its reason. */
+    closeOn(signal?: AbortSignal): void {
+        this.stopListeningToSignal = onAbort(signal, (reason) => this.end(reason));
+    }
+
     /** Ends the item. waitFor() then throws a QuorumError that names it by the description. */
     close(description: string): void {
-        this.poller.remove(this, new QuorumError(`the ${description} is closed`));
+        this.end(new QuorumError(`the ${description} is closed`));
     }
 
     /** A paused watcher is left out of polls, so further events wait in the store. */
@@ -81,7 +104,7 @@ export class Watcher extends Item {
         const { retryTimeout } = this.poller.caller;
         this.giveUpAt = this.hasStarted ? Infinity : performance.now() + retryTimeout;
         this.planNextPoll();
-        this.consume(answer);
+        this.view.deref()?.consume(answer);
     }
 
     /** A watcher of a state that has started only warns, and tries again. */
@@ -94,6 +117,11 @@ export class Watcher extends Item {
         this.itemClass = 'new';
         this.subscribes = false;
         this.dueAt = performance.now() + RETRY_DELAY;
+    }
+
+    private end(error: Error): void {
+        this.stopListeningToSignal();
+        this.poller.remove(this, error);
     }
 
     private planNextPoll(): void {

@@ -4,7 +4,7 @@
 const assert = require('node:assert/strict');
 const { execFile } = require('node:child_process');
 const { getEventListeners, once } = require('node:events');
-const { connect, createServer } = require('node:net');
+const { connect, createServer, Socket } = require('node:net');
 const { setImmediate: nextTurn, setTimeout: sleep } = require('node:timers/promises');
 const { promisify } = require('node:util');
 const { Client, Pool } = require('pg');
@@ -19,6 +19,7 @@ const {
     Quorum,
 } = require('pg-quorum');
 const { urlsOf } = require('pg-quorum/dist/conninfo');
+const { backendPidOf, isEnding, settingsOf, socketOf } = require('pg-quorum/dist/driver');
 const { Members } = require('pg-quorum/dist/members');
 
 const HOUR = 3_600_000;
@@ -41,6 +42,19 @@ async function sql(text, ...values) {
 
 function countKeys(prefix) {
     return sql('SELECT quorum.count($1::text, prefix => true)::int', prefix);
+}
+
+function revoke(lock) {
+    return sql('SELECT quorum.lease_revoke(holder) FROM quorum.locks WHERE name = $1', lock);
+}
+
+// Runs a program in a process of its own until that ends by itself, and returns its output.
+async function runProgram(program, ...flags) {
+    const { stdout } = await promisify(execFile)(process.execPath, [...flags, '-e', program], {
+        cwd: __dirname,
+        timeout: WAIT_TIMEOUT,
+    });
+    return stdout;
 }
 
 let seed = Number(process.env.PGQ_FAULT_SEED ?? 1);
@@ -219,6 +233,9 @@ const cases = {
             [quorum.txn([opPut('typed', '')], []), /^compare /],
             [quorum.txn([], opPut('typed', '')), /^success /],
             [quorum.put('typed', '', { ttl: 5 }), /"ttl"/],
+            [quorum.put('typed', '', { lock: 'name' }), /^lock /],
+            [quorum.put('typed', '', { ttlMs: '5' }), /^ttlMs /],
+            [quorum.delete('typed', { ttlMs: 5 }), /"ttlMs"/],
             [quorum.watch('typed', { from: 1 }), /"from"/],
             [quorum.delete('typed', true), /options of delete/],
         ];
@@ -440,6 +457,63 @@ const cases = {
         assert.equal(await sql("SELECT count(*)::int FROM quorum.leases WHERE granted = '2h'"), 0);
     },
 
+    async 'a wait ends at its timeout, or at the loss of a lock'(quorum) {
+        const watch = await quorum.watch('waits/', { prefix: true });
+        const config = await quorum.config('waits/');
+        const observer = await quorum.observe('waits');
+        const waits = [
+            (options) => watch.next(options),
+            (options) => config.changed(config.snapshot(), options),
+            (options) => config.changedSince(config.revision, options),
+            (options) => observer.changed(undefined, options),
+        ];
+        const waitInVain = async ({ signal }) => {
+            for (const wait of waits) {
+                await assert.rejects(wait({ signal, timeoutMs: 20 }), { name: 'TimeoutError' });
+            }
+            const ends = waits.map((wait) => assert.rejects(wait({ signal }), LockLost));
+            await revoke('waiting');
+            await Promise.all(ends);
+        };
+        const lostWithoutOtherError = (error) => error instanceof LockLost && !error.cause;
+        await assert.rejects(quorum.lock('waiting', waitInVain), lostWithoutOtherError);
+
+        await quorum.put('waits/later', 'x');
+        const { value: event } = await watch.next({ timeoutMs: WAIT_TIMEOUT });
+        assert.equal(event.key, 'waits/later');
+    },
+
+    async 'what was dropped is no longer polled, unless a call waits on it'() {
+        // The process ends only when the client has nothing left to poll.
+        const program = `const quorum = new (require('pg-quorum').Quorum)();
+            globalThis.lasting = new AbortController();
+            const { signal } = lasting;
+            setInterval(gc, 100).unref();
+            void quorum.watch('dropped', { signal });
+            void quorum.config('dropped/', { signal });
+            void quorum.observe('dropped', { signal });
+            quorum.watch('awaited').then(async watch => {
+                setTimeout(() => quorum.put('awaited', 'now'), 500);
+                console.log((await watch.next()).value.value);
+            })`;
+        assert.equal(await runProgram(program, '--expose-gc'), 'now\n');
+    },
+
+    async 'the driver has the members that its manual leaves out'() {
+        const pool = new Pool({ password: 'secret', max: 3 });
+        const client = await pool.connect();
+        const { rows } = await client.query('SELECT pg_backend_pid() AS pid');
+        assert.equal(backendPidOf(client), rows[0].pid);
+        assert.ok(socketOf(client) instanceof Socket);
+        client.release();
+
+        const settings = settingsOf(pool);
+        assert.deepEqual([settings.password, settings.max, settings.Client], ['secret', 3, Client]);
+        assert.equal(isEnding(pool), false);
+        await pool.end();
+        assert.equal(isEnding(pool), true);
+    },
+
     async 'close keeps a lock until its work has ended'(quorum) {
         let afterClose;
         const closeClient = async ({ signal }) => {
@@ -458,11 +532,7 @@ const cases = {
                 for await (const event of watch)
                     return console.log(event.value);
             })`;
-        const { stdout } = await promisify(execFile)(process.execPath, ['-e', program], {
-            cwd: __dirname,
-            timeout: WAIT_TIMEOUT,
-        });
-        assert.equal(stdout, 'now\n');
+        assert.equal(await runProgram(program), 'now\n');
     },
 };
 

@@ -23,7 +23,7 @@ const CLIENT_OPTIONS = [
     { latin1: { client_encoding: 'latin1' } },
 ];
 const OPTIONS = {
-    members: CLIENT_OPTIONS,
+    members: [...CLIENT_OPTIONS, { nolearn: {} }],
     pool: [
         ...CLIENT_OPTIONS,
         { types: { types: { getTypeParser: () => () => null } } },
@@ -46,6 +46,7 @@ const WORK_INTERVAL = 200;
 
 // The mode is "members" or "pool", or "options" with one of these in place of the URLs.
 const [mode, ...urls] = process.argv.slice(2);
+const optionNames = (process.env.WORKER_OPTIONS ?? '').split(' ');
 const jobs = new Map();
 let quorum;
 
@@ -66,7 +67,7 @@ class Job {
     cancelling = new AbortController();
     // The command "toggle" sets this.
     isSick = false;
-    // For the commands "fence" and "age", which name another job
+    // For the commands "fence", "putif" and "age", which name another job
     held;
     config;
 
@@ -171,6 +172,17 @@ const commands = {
     async put(job, key, value) {
         const revision = await quorum.put(key, value, { signal: job.signal });
         job.say('result', revision);
+    },
+
+    async putif(job, holderName, key, value) {
+        // Without a hold, the write must not go out unconditionally.
+        const options = { lock: jobs.get(holderName).held ?? null, signal: job.signal };
+        job.say('result', await quorum.put(key, value, options));
+    },
+
+    async putttl(job, key, value, ttl) {
+        const options = { ttlMs: milliseconds(ttl), signal: job.signal };
+        job.say('result', await quorum.put(key, value, options));
     },
 
     async delete(job, key) {
@@ -292,7 +304,7 @@ async function runJob(job, command, args) {
 function openDatabase() {
     const optionsByName = Object.assign({}, ...OPTIONS[mode]);
     const chosen = {};
-    for (const name of (process.env.WORKER_OPTIONS ?? '').split(' ')) {
+    for (const name of optionNames) {
         Object.assign(chosen, optionsByName[name]);
     }
     if (mode === 'members') {
@@ -307,7 +319,8 @@ function openDatabase() {
 
 function serveCommands() {
     const database = openDatabase();
-    quorum = new Quorum(database, { timeoutMs: LONG_TIMEOUT });
+    const learnMembers = !optionNames.includes('nolearn');
+    quorum = new Quorum(database, { timeoutMs: LONG_TIMEOUT, learnMembers });
     const running = [];
     console.log('ready');
 
