@@ -1,0 +1,72 @@
+"""What the state machine tells the library to do, and the words in which the library reports failures."""
+
+from dataclasses import dataclass, field
+from enum import Enum
+
+
+class Kind(str, Enum):
+    """The kinds of requests."""
+
+    PROBE = "probe"  # an empty poll: the handshake, or the test of a member before a move
+    RENEWAL = "renewal"  # the items that are held
+    POLL = "poll"  # the other items that are due, and the subscribed ones
+    LOAD = "load"  # large pages for watchers that are behind
+    CALL = "call"  # a transaction, or `once`
+
+
+@dataclass
+class Open:
+    """Begin to log in, or to borrow from the pool.  Report opened() or failed()."""
+
+    connection: int
+    member: int
+
+
+@dataclass
+class Send:
+    """Send a request.  Report responded() or failed()."""
+
+    connection: int
+    kind: Kind
+    subscribed: list[int] = field(default_factory=list)  # items; they go first, in this order
+    due: list[int] = field(default_factory=list)  # items; some may be subscribed too
+    call: int = 0
+    has_pid: bool = False
+    asks_members: bool = False
+
+
+@dataclass
+class Close:
+    """Close a connection, or give it back to the pool.  It can be logging in or renewing.  Report nothing."""
+
+    connection: int
+
+
+@dataclass
+class Expire:
+    """The login or statement has taken too long.  Close the connection, and report failed()."""
+
+    connection: int
+
+
+Action = Open | Send | Close | Expire
+
+
+class Failure(str, Enum):
+    """Why a login or a statement has failed."""
+
+    REQUEST = "request"  # the server has rejected the request; member and connection are sound
+    TIMEOUT = "timeout"
+    OUTAGE = "outage"  # another attempt may succeed
+    REFUSAL = "refusal"  # this member will not serve the client, but another may
+    OTHER_CLUSTER = "other_cluster"
+
+
+@dataclass
+class Verdict:
+    """Who learns of a failure, besides the call that was in flight."""
+
+    tells_items: bool = False
+    waiting_calls: list[int] = field(default_factory=list)
+    is_final: bool = False  # all members refuse
+    is_cluster_replaced: bool = False  # all members are in another cluster

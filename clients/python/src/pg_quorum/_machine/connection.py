@@ -1,0 +1,38 @@
+"""What the state machine knows of a connection."""
+
+from dataclasses import dataclass
+
+from .actions import Kind
+from .calls import Call
+from .members import Member
+from .timeout import Timeout
+
+
+@dataclass(eq=False)
+class Connection:
+    """It logs in, and is then idle or busy with one request.  A login or a request is an *attempt*."""
+
+    number: int
+    member: Member
+    timeout: Timeout | None = None  # which the attempt's outcome adapts
+    since: int = 0  # when the attempt or the idle time began
+    expires_at: int = 0  # of the attempt
+    is_open: bool = False
+    is_for_renewal: bool = False  # the login was begun for one
+    has_served: bool = False
+    is_spent: bool = False  # its last renewal did not serve
+    is_unwanted: bool = False  # the next step closes it
+
+    # About the request in flight
+    kind: Kind | None = None
+    call: Call | None = None
+    is_refresh: bool = False
+    is_obsolete: bool = False  # said of a renewal that another has overtaken
+
+    def is_renewing(self) -> bool:
+        """Return whether it has a renewal in flight, or logs in for one."""
+        return self.kind is Kind.RENEWAL if self.is_open else self.is_for_renewal
+
+    def is_idle(self) -> bool:
+        """Return whether it can take a request."""
+        return self.is_open and self.kind is None and not self.is_unwanted

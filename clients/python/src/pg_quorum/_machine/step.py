@@ -1,0 +1,310 @@
+"""One step of the machine: it looks at the state and the time, and decides what the library does next."""
+
+from itertools import islice
+from typing import NamedTuple
+
+from . import constants as c
+from .actions import Action, Close, Expire, Kind, Open, Send
+from .calls import Call
+from .connection import Connection
+from .members import Member, Origin
+from .schedule import POLLED_CLASSES, ItemClass
+from .state import State
+from .timeout import Timeout
+
+
+class Need(NamedTuple):
+    """A request that waits for a connection to the current member."""
+
+    kind: Kind
+    since: int
+    call: Call | None = None
+
+
+class Step:
+    """Collects the actions, and the time at which the next step is needed if nothing happens before."""
+
+    def __init__(self, state: State, now: int) -> None:
+        self.state = state
+        self.now = now
+        self.actions: list[Action] = []
+        self.wake_at = c.NEVER
+
+    def run(self) -> None:
+        """Apply the rules in the order of their priority."""
+        self._close_unwanted()
+        if self._expire_attempts():
+            self.wake_at = self.now  # the library reports these failures first
+            return
+
+        needs = self._find_needs()
+        if self.state.members.is_bound:
+            self._serve(needs)
+            self._move()
+        elif needs:
+            self._shake_hands()
+        self._close_idle()
+
+        for connection in self.state.connections.values():
+            if not connection.is_idle():
+                self.wake_at = min(self.wake_at, connection.expires_at, self.now + c.TICK)
+
+    def _has_come(self, time: int) -> bool:
+        """Return whether a time has come.  If not, arrange for a step at that time."""
+        if time > self.now:
+            self.wake_at = min(self.wake_at, time)
+        return time <= self.now
+
+    def _close_unwanted(self) -> None:
+        for connection in list(self.state.connections.values()):
+            if connection.is_unwanted:
+                self._close(connection)
+
+    def _expire_attempts(self) -> bool:
+        """End the attempts that have taken too long, and return whether there were any.
+
+        The time in which the process stood still does not count.
+        """
+        has_expired = False
+        standstill = max(self.now - self.state.stepped_at - 2 * c.TICK, 0)
+        self.state.stepped_at = self.now
+        for connection in self.state.connections.values():
+            if not connection.is_idle():
+                connection.expires_at += standstill
+                if connection.expires_at <= self.now:
+                    self.actions.append(Expire(connection.number))
+                    has_expired = True
+        return has_expired
+
+    # What is needed
+
+    def _find_needs(self) -> list[Need]:
+        """Return the requests for the current member: a renewal first, and then those that have waited longest."""
+        state = self.state
+        needs = []
+        if self._is_needed(Kind.POLL, state.items.poll_due_at()):
+            needs.append(Need(Kind.POLL, state.lanes[Kind.POLL].waits_since))
+        if self._is_needed(Kind.LOAD, state.items.load_due_at()):
+            needs.append(Need(Kind.LOAD, state.lanes[Kind.LOAD].waits_since))
+        room = max(state.calls.limit - len(state.in_flight(Kind.CALL)), 0)
+        for call in islice(state.calls.waiting.values(), room):
+            needs.append(Need(Kind.CALL, call.waits_since, call))
+        needs.sort(key=lambda need: need.since)  # stable
+        if self._needs_renewal():
+            needs.insert(0, Need(Kind.RENEWAL, state.lanes[Kind.RENEWAL].waits_since))
+        return needs
+
+    def _is_needed(self, kind: Kind, due_at: int) -> bool:
+        """Return whether a poll or a load is to be sent.  Only one of each is in flight."""
+        lane = self.state.lanes[kind]
+        if self.state.in_flight(kind) or not self._has_come(max(due_at, lane.not_before)):
+            lane.waits_since = c.NEVER
+            return False
+        lane.waits_since = min(lane.waits_since, self.now)
+        return True
+
+    def _needs_renewal(self) -> bool:
+        """Return whether a renewal is to be sent to the current member.  If it is overdue, search in its place."""
+        state = self.state
+        lane = state.lanes[Kind.RENEWAL]
+        if not self._has_come(state.items.renewal_due_at()):
+            lane.waits_since = c.NEVER
+            return False
+        lane.waits_since = min(lane.waits_since, self.now)
+
+        # While renewals are served, however late, a search would only add to the load.
+        urgent = state.items.most_urgent(self.now)
+        due_at = urgent.at - (c.INTERVALS_TO_DEADLINE - 1) * urgent.interval
+        search_at = max(due_at, lane.waits_since) + urgent.interval // 2
+        if state.members.is_bound and self._has_come(search_at):
+            self._search(urgent.at)
+            return False
+
+        for connection in state.to(state.members.current):
+            if connection.kind is Kind.RENEWAL and not connection.is_obsolete:
+                return False
+        return self._has_come(lane.not_before)
+
+    # Where it is sent
+
+    def _search(self, deadline: int) -> None:
+        """Try to renew at all members.  The steps are slow at first, as most outages end by themselves."""
+        state = self.state
+        step = abs(deadline - self.now) // c.SEARCH_STEPS
+        step = min(max(step, c.MIN_SEARCH_STEP), c.MAX_SEARCH_STEP)
+        candidates = []
+        for member in state.members.known:
+            pause = 2 * step if self._attempts_at(member) else step
+            if not self._has_come(member.tried_at + pause):
+                continue
+            idle = state.idle_to(member)
+            if idle is not None:
+                self._make_room_at(member)
+                self._send(idle, Kind.RENEWAL)
+            # Behind a balancer or a proxy, a new connection may lead to another server than a spent one.
+            if idle is None or idle.is_spent:
+                candidates.append(member)
+
+        # Logins cost the servers most, so they begin one by one.
+        if candidates and self._has_come(state.search_login_at + step):
+            state.search_login_at = self.now
+            member = min(candidates, key=lambda candidate: candidate.opened_at)
+            self._make_room_at(member)
+            self._open(member, is_for_renewal=True)
+        self.wake_at = min(self.wake_at, self.now + step)
+
+    def _attempts_at(self, member: Member) -> list[Connection]:
+        """Return the attempts to renew at a member, the oldest connection first."""
+        return [each for each in self.state.to(member) if each.is_renewing()]
+
+    def _make_room_at(self, member: Member) -> None:
+        """If a member has too many attempts, end the newest.  On a slow link, the older ones can still succeed."""
+        attempts = self._attempts_at(member)
+        if len(attempts) >= c.MAX_ATTEMPTS_PER_MEMBER:
+            self._close(attempts[-1])
+
+    def _serve(self, needs: list[Need]) -> None:
+        """Send requests on the idle connections to the current member, and open more for the rest."""
+        for index, need in enumerate(needs):
+            idle = self.state.idle_to(self.state.members.current)
+            if idle is None:
+                self._open_for(needs[index:])
+                return
+            self._send(idle, need.kind, need.call)
+
+    def _open_for(self, needs: list[Need]) -> None:
+        """Begin logins for requests that have found no idle connection.  At most double the open ones."""
+        state = self.state
+        member = state.members.current
+        connections = state.to(member)
+        open_count = sum(1 for each in connections if each.is_open)
+        login_count = len(connections) - open_count
+
+        for need in needs[login_count : max(open_count, 1)]:
+            login_at = state.login_at
+            if open_count:
+                login_at = max(login_at, state.extra_login_at, need.since + self._patience(need))
+            if self._has_come(login_at):
+                self._open(member, is_for_renewal=need.kind is Kind.RENEWAL)
+
+    def _patience(self, need: Need) -> int:
+        """Return how long a request waits for a busy connection."""
+        if self.state.members.current.origin is Origin.POOL:
+            return 0
+        return self.state.calls.login_delay() if need.call else c.EXTRA_LOGIN_DELAY
+
+    def _shake_hands(self) -> None:
+        """Get the client's keyspace from the current member.  All other requests wait for that."""
+        state = self.state
+        idle = state.idle_to(state.members.current)
+        if idle is not None:
+            self._send(idle, Kind.PROBE)
+        elif not state.connections and self._has_come(state.login_at):
+            self._open(state.members.current)
+
+    def _move(self) -> None:
+        """Probe the member that the client wants to move to.  Meanwhile the current one does the work."""
+        state = self.state
+        target = state.members.target
+        if target is None:
+            return
+        idle = state.idle_to(target)
+        is_working = any(each.has_served for each in state.to(state.members.current))
+        if idle is not None and not state.in_flight(Kind.PROBE):
+            if self._has_come(state.members.move_at):
+                self._send(idle, Kind.PROBE)
+        elif is_working and not state.to(target) and self._has_come(state.members.move_at):
+            self._open(target)
+
+    def _close_idle(self) -> None:
+        """Close the idle connections whose time is over.  A client that holds something keeps the best one."""
+        state = self.state
+        current = state.members.current
+        idle = [each for each in state.connections.values() if each.is_idle()]
+        best = min(
+            idle, key=lambda each: (not each.has_served, each.member is not current), default=None
+        )
+        for connection in idle:
+            if connection.member.origin is Origin.POOL:
+                close_at = self.now
+            elif connection is not best or current.origin is Origin.POOL:
+                close_at = connection.since + c.EXTRA_IDLE_TIMEOUT
+            elif state.items.is_holding():
+                close_at = c.NEVER
+            else:
+                close_at = connection.since + c.IDLE_TIMEOUT
+            if self._has_come(close_at):
+                self._close(connection)
+                self.wake_at = self.now  # a refresh may be due now
+
+    # The actions
+
+    def _open(self, member: Member, is_for_renewal: bool = False) -> None:
+        state = self.state
+        state.last_number += 1
+        connection = Connection(state.last_number, member, is_for_renewal=is_for_renewal)
+        if member.origin is Origin.POOL and state.members.has_usable_spare(self.now):
+            # Those who have all connections of the pool may be waiting for this client.
+            self._begin_attempt(connection, None, c.POOL_TIMEOUT)
+        else:
+            self._begin_attempt(connection, state.login_timeout, state.login_timeout.duration)
+        state.connections[connection.number] = connection
+        member.opened_at = self.now
+        if is_for_renewal:
+            member.tried_at = self.now
+        self.actions.append(Open(connection.number, member.number))
+
+    def _close(self, connection: Connection) -> None:
+        self.state.forget(connection)
+        self.actions.append(Close(connection.number))
+
+    def _send(self, connection: Connection, kind: Kind, call: Call | None = None) -> None:
+        state = self.state
+        send = Send(connection.number, kind, has_pid=True)
+        if call is not None:
+            del state.calls.waiting[call.number]
+            send.call = call.number
+            timeout = call.timeout
+            transfer_time = call.size // c.BYTES_PER_MILLISECOND
+        else:
+            self._add_items(connection, send)
+            timeout = state.lanes[Kind.POLL if kind is Kind.PROBE else kind].timeout
+            transfer_time = (len(send.subscribed) + len(send.due)) // c.ITEMS_PER_MILLISECOND
+
+        send.has_pid = send.has_pid and connection.member.is_direct()
+        may_ask = send.has_pid and state.learns and kind in (Kind.RENEWAL, Kind.POLL)
+        send.asks_members = may_ask and self.now >= state.members.learn_at
+        connection.kind = kind
+        connection.call = call
+        self._begin_attempt(connection, timeout, timeout.duration + transfer_time)
+        self.actions.append(send)
+
+    def _add_items(self, connection: Connection, send: Send) -> None:
+        """Choose the items of a request.  One with `pid` replaces the subscription of its connection."""
+        items = self.state.items
+        if send.kind is Kind.RENEWAL:
+            send.due = items.due_items(ItemClass.HOLDING, self.now)
+            send.has_pid = not items.subscribed
+            connection.is_obsolete = False
+            connection.member.tried_at = self.now
+        elif send.kind is Kind.LOAD:
+            send.due = items.take_loading()
+            send.has_pid = False
+        elif send.kind is Kind.POLL:
+            for item_class in POLLED_CLASSES:
+                send.due += items.due_items(item_class, self.now)
+            connection.is_refresh = items.is_refresh(self.now)
+            send.has_pid = connection.is_refresh
+            if connection.is_refresh:
+                send.subscribed = items.take_subscribed()
+                items.refresh_at = c.NEVER  # the response says when
+            else:
+                # Items of this poll may become subscribed, and the server notifies of them only after a refresh.
+                items.refresh_at = min(items.refresh_at, self.now + c.MAX_REFRESH_DELAY)
+
+    def _begin_attempt(
+        self, connection: Connection, timeout: Timeout | None, duration: int
+    ) -> None:
+        connection.timeout = timeout
+        connection.since = self.now
+        connection.expires_at = self.now + duration

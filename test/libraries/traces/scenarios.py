@@ -1,0 +1,258 @@
+"""What the state machine must do: in named cases, whose traces are kept here, and in random ones."""
+
+import random
+
+import world as w
+from client import Client
+from pg_quorum._machine.constants import NEVER
+
+START = 1_000_000
+FOR_EVER = 10**9
+CASES = {}
+
+
+def case(function):
+    CASES[function.__name__] = function
+    return function
+
+
+def members(count, given=None, round_trip=2, seed=1, learns=True):
+    """Return a client of so many members, of which it names the first ones and learns the rest."""
+    given = given or count
+    world = w.World([w.Server(round_trip) for _ in range(count)], list(range(count)))
+    return Client(world, ["given"] * given, seed, range(given, count), learns)
+
+
+def pool(connections):
+    """Return a client of a pool for three members, all of whose connections lead to the first."""
+    world = w.World([w.Server() for _ in range(3)], [0, 0, 1, 2], pool=[0] * connections)
+    return Client(world, ["pool", "spare", "spare", "spare"], 1)
+
+
+def run(client, duration):
+    client.world.run_until(client.world.now + duration)
+
+
+def fault(client, servers, kind, duration=FOR_EVER):
+    now = client.world.now
+    for server in servers:
+        client.world.servers[server].faults.append((kind, now, now + duration))
+
+
+def current(client):
+    return client.machine.machine.members.current.number
+
+
+@case
+def quiet_client():
+    client = members(3)
+    item = client.lock(15_000)
+    watch = client.watch(pages=2)
+    run(client, 10_000)
+    assert len(client.world.server_of) == 1
+    assert client.requests["renewal"] == 3
+    client.unlock(item)
+    client.unwatch(watch)
+    run(client, 11_000)
+    assert not client.world.server_of and client.wake_at == NEVER
+    return client
+
+
+@case
+def silent_member():
+    client = members(3)
+    client.lock(2000)
+    client.watch()
+    run(client, 1000)
+    fault(client, [current(client)], w.SILENT)
+    run(client, 4000)
+    assert not client.lost and client.verified_at > START + 2000
+    return client
+
+
+@case
+def member_without_leader():
+    client = members(3, given=1)
+    client.lock(3000)
+    run(client, 1000)
+    fault(client, [current(client)], w.LEADERLESS)
+    run(client, 4000)
+    assert not client.lost
+    return client
+
+
+@case
+def balancer():
+    world = w.World([w.Server(), w.Server()], [[0, 1]])
+    client = Client(world, ["given"], 1)
+    client.lock(3000)
+    run(client, 1000)
+    fault(client, list(world.server_of.values()), w.LEADERLESS)
+    run(client, 4000)
+    assert not client.lost
+    return client
+
+
+@case
+def firewall():
+    client = members(3, given=1, seed=20)
+    fault(client, [1, 2], w.SILENT)
+    client.lock(3000)
+    run(client, 5000)
+    assert client.world.logins == 2, "it has tried to move"
+    assert not client.lost and list(client.world.server_of) == [1]
+    return client
+
+
+@case
+def no_learning():
+    client = members(3, given=1, learns=False)
+    client.lock(3000)
+    run(client, 1000)
+    fault(client, [0], w.DOWN)
+    run(client, 3000)
+    assert client.lost and len(client.machine.machine.members.known) == 1
+    return client
+
+
+@case
+def pool_with_dead_connections():
+    client = pool(10)
+    client.lock(3000)
+    run(client, 1000)
+    fault(client, [0], w.SILENT, 4000)
+    run(client, 4000)
+    assert not client.lost and current(client) != 0
+    run(client, 5000)
+    assert not client.lost and current(client) == 0 and not client.world.server_of
+    return client
+
+
+@case
+def stuck_polls():
+    client = members(1)
+    client.lock(3000)
+    client.watch()
+    run(client, 1000)
+    fault(client, [0], w.STUCK)
+    client.call()
+    run(client, 7000)
+    assert not client.lost and client.world.most_connections <= 4
+    return client
+
+
+@case
+def full_member():
+    client = members(1)
+    client.lock(3000)
+    client.watch()
+    run(client, 1000)
+    fault(client, [0], w.FULL)
+    client.call(is_bad=True)
+    run(client, 5000)
+    assert not client.lost and list(client.world.server_of) == [1]
+    return client
+
+
+@case
+def many_calls():
+    client = members(1, round_trip=40)
+    for _ in range(12):
+        client.call_until(START + 1500)
+    run(client, 5000)
+    assert client.world.most_connections >= 10 and len(client.world.server_of) == 1
+    return client
+
+
+@case
+def refusals():
+    client = members(3)
+    fault(client, [0, 1], w.REFUSING)
+    client.call()
+    run(client, 1000)
+    assert client.calls_done == 1 and not client.final_refusals
+    fault(client, [2], w.REFUSING)
+    client.call()
+    run(client, 1000)
+    assert client.final_refusals == 1 and not client.calls
+    return client
+
+
+@case
+def replaced_cluster():
+    client = members(2)
+    client.watch()
+    run(client, 1000)
+    fault(client, [0, 1], w.OTHER_CLUSTER, 1000)
+    run(client, 3000)
+    assert client.replaced_clusters
+    return client
+
+
+def random_client(dice, seed):
+    """Return a client, and the servers that it can know of."""
+    round_trip = dice.choice([1, 2, 10])
+    if dice.random() < 0.3:
+        client = pool(dice.choice([1, 10]))
+    else:
+        count = dice.choice([1, 3, 3, 5])
+        client = members(count, dice.randint(1, count), round_trip, seed)
+    return client, list(range(len(client.world.servers)))
+
+
+def random_work(dice, client, end):
+    """Let the application do something at random times until the end."""
+    world = client.world
+
+    def act():
+        choice = dice.randrange(7)
+        if choice == 0:
+            client.watch(pages=dice.randrange(3))
+        elif choice == 1 and client.watches:
+            client.unwatch(dice.choice(list(client.watches)))
+        elif choice == 2:
+            call = client.call(dice.random() < 0.5, dice.choice([100, 100_000]))
+            world.at(world.now + dice.choice([0, 5000]), lambda: client.cancel(call))
+        elif choice == 3:
+            for _ in range(dice.choice([2, 30])):
+                client.call(is_bad=dice.random() < 0.1)
+        elif choice == 4:
+            client.notify()
+        elif choice == 5 and dice.random() < 0.05:
+            for _ in range(110):
+                client.watch()
+
+    for _ in range(dice.choice([0, 5, 30])):
+        world.at(dice.randrange(world.now, end), act)
+
+
+def random_case(seed):
+    """A lock must stay if one server works, or if none does for at most half of its TTL.  Afterwards all work ends."""
+    dice = random.Random(seed)
+    client, servers = random_client(dice, seed)
+    ttl = dice.choice([2000, 3000, 15_000, 60_000])
+    client.lock(ttl)
+    if dice.random() < 0.3:
+        client.lock(4 * ttl)
+    run(client, 1000)
+    assert client.deadlines
+    random_work(dice, client, client.world.now + 6 * ttl)
+
+    for _ in range(3):
+        run(client, dice.randrange(ttl))
+        kinds = [w.SILENT, w.SILENT, w.DOWN, w.LEADERLESS, w.REFUSING]
+        survivor = dice.choice(servers)
+        for server in servers:
+            if server != survivor:
+                fault(client, [server], dice.choice([*kinds, w.FULL, w.STUCK]), 2 * ttl)
+        # Half of a short TTL leaves less time than it takes to try each member.
+        outage = dice.choice([0, ttl // 2 - (400 if ttl < 5000 else 0)])
+        fault(client, [survivor], dice.choice(kinds), outage)
+        run(client, 2 * ttl)
+        assert not client.lost, "a lock is lost"
+
+    run(client, 40_000)
+    assert not client.calls, "a call hangs"
+    assert not client.watches or client.verified_at > client.world.now - 2000, "a watch hangs"
+    assert len(client.world.server_of) <= 2, "connections are left"
+    return client
