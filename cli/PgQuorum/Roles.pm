@@ -325,6 +325,11 @@ sub report_login
 		say_line('It keeps its password; --new-password makes another one.');
 	}
 	show_prefixes($member, $name);
+
+	# Scripts take the string from the last line, and may use it where the option is refused.
+	say_line(
+		"To pass over members without a leader, add options='-c pg_quorum.require_leader=on' to the string below."
+	);
 	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
 	say_line('  ' . connection_string($member, $name, $login->{method}));
 	return;

@@ -29,6 +29,7 @@
 #include "member/upkeep/logins_sessions.h"
 #include "sql/notify/notify.h"
 #include "proxy/proxy.h"
+#include "require_leader.h"
 #include "settings/set_command.h"
 #include "sql/utility/grants.h"
 #include "sql/keys/keys.h"
@@ -69,6 +70,7 @@ client_authentication(Port *port, int status)
 	{
 		logins_sessions_enter(port, logins_privileges_of(port->user_name));
 		reserve_check_login(port);
+		require_leader_check_login(port);
 	}
 	proxy_note_database(port->database_name);
 }

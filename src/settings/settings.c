@@ -99,6 +99,7 @@ int			setting_max_client_watches;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_IMMEDIATE;
 int			setting_keys_consistency = KEYS_SERIALIZABLE;
+static bool shown_require_leader = false;
 char	   *setting_keys_snapshot = "";
 char	   *setting_read_set = "";
 bool		setting_read_set_is_new = false;
@@ -251,6 +252,23 @@ check_proxy_for(char **newval, void **extra, GucSource source)
 	for (int i = 0; problem == NULL && i < list_length(conninfos); i++)
 		problem = login_problem(list_nth(conninfos, i));
 	return accept_unless(problem, "pg_quorum.proxy_for");
+}
+
+/*
+ * For the whole server it would shut out those who must mend the cluster.  To
+ * refuse the value would stop the member, so it is ignored.
+ */
+static bool
+check_require_leader(bool *newval, void **extra, GucSource source)
+{
+	if (!*newval || source == PGC_S_CLIENT)
+		return true;
+	ereport(IsUnderPostmaster ? DEBUG1 : WARNING,
+			(errmsg("\"%s\" has no effect as a setting of the server",
+					REQUIRE_LEADER_SETTING),
+			 errhint("Set it in the options of a connection string.")));
+	*newval = false;
+	return true;
 }
 
 /* Limit for auto_compaction_retention as a time: 10000 hours */
@@ -779,6 +797,12 @@ settings_define(void)
 							 NULL, &setting_keys_consistency, KEYS_SERIALIZABLE,
 							 keys_consistencies,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.require_leader",
+							 "Makes a member without a leader refuse the login.",
+							 "Only a connection string can set it.",
+							 &shown_require_leader, false, PGC_BACKEND,
+							 GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE,
+							 check_require_leader, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.keys_snapshot",
 							   "Sets the state of quorum.keys that a proxy reads.",
 							   "For internal use.",

@@ -146,6 +146,10 @@ extern int	setting_max_client_watches;
 extern int	setting_request_timeout;	/* ms */
 extern int	setting_commit_mode;	/* CommitMode */
 extern int	setting_keys_consistency;	/* KeysConsistency */
+
+/* It has no variable: host/require_leader.c reads it from the startup packet */
+#define REQUIRE_LEADER_SETTING	"pg_quorum.require_leader"
+
 extern char *setting_keys_snapshot; /* see sql/keys/keys_snapshot.c */
 extern char *setting_read_set;	/* see transaction/exchange.c */
 extern bool setting_read_set_is_new;

@@ -133,6 +133,7 @@ my %factor = (
 my %change = (
 	postmaster => 'restart',
 	sighup => 'reload',
+	backend => 'connection string',
 	user => 'session',
 	superuser => 'session, by a superuser');
 

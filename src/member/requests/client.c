@@ -561,6 +561,26 @@ member_read_barrier(int timeout_ms)
 	(void) release(exchange(&request, timeout_ms));
 }
 
+bool
+member_try_read_barrier(int timeout_ms)
+{
+	static const SlotRequest request = {.head.kind = SLOT_READ};
+	RequestSlot *slot = my_slot();
+	bool		passed;
+
+	if (owner_check(&request) != MEMBER_CALL_DONE)
+		return false;
+	member_prepare_requests();
+	if (is_detached(slot) && !await_answer(slot, timeout_ms))
+		return false;
+	if (submit(slot, &request) != MEMBER_CALL_DONE)
+		return false;
+	await_or_release(slot, timeout_ms);
+	passed = owner_has_answer(slot) && slot->outcome == MEMBER_CALL_DONE;
+	(void) release(slot);
+	return passed;
+}
+
 char *
 member_ask_leader(QuestionKind kind, const char *question, uint32 len,
 				  int timeout_ms, uint32 *answer_len)

@@ -57,6 +57,9 @@ extern void member_await_detached(void);
  */
 extern void member_read_barrier(int timeout_ms);
 
+/* The same, but returns false in place of that error */
+extern bool member_try_read_barrier(int timeout_ms);
+
 /*
  * Raise 57P03 if this member is quarantined or was removed.  For callers that
  * wait for a change of the store, which would not come.

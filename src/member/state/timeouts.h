@@ -56,6 +56,9 @@
 #define HAND_OVER_AFTER_MS		(setting_election_timeout / 2)
 #define ELECTION_OVER_MS		(setting_election_timeout * 2)
 
+/* A member that is without a leader for so long is in no ordinary election */
+#define LEADERLESS_MS			(setting_election_timeout * 3)
+
 /* A leader whose disk hangs wants a successor without a longer flush */
 #define SUCCESSOR_FLUSH_MS		(HAND_OVER_AFTER_MS / 2)
 

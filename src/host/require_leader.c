@@ -1,0 +1,115 @@
+/*-------------------------------------------------------------------------
+ *
+ * require_leader.c
+ *	  The login that needs a leader: pg_quorum.require_leader.
+ *
+ * libpq and asyncpg go on to their next host only after SQLSTATE 57P03, and
+ * only if it comes before AuthenticationOk.  PostgreSQL applies the options of
+ * a client after that message.  So the hook for authentication, which runs
+ * between the check of the password and the message, reads the option from the
+ * startup packet itself.  Only a client that has authenticated learns the
+ * answer, and no setting of the server can refuse a login.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/host/require_leader.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+
+#include "member/member.h"
+#include "member/state/timeouts.h"
+#include "require_leader.h"
+#include "settings/settings.h"
+#include "util/reason.h"
+
+/* PostgreSQL refuses a value that is no boolean, later in the login */
+static void
+note_setting(const char *name, const char *value, bool *required)
+{
+	if (value == NULL || pg_strcasecmp(name, REQUIRE_LEADER_SETTING) != 0)
+		return;
+	if (!parse_bool(value, required))
+		*required = false;
+}
+
+/* The spellings are "-c NAME=VALUE", "-cNAME=VALUE" and "--NAME=VALUE" */
+static void
+note_options(const char *options, bool *required)
+{
+	char	  **words = palloc((strlen(options) / 2 + 1) * sizeof(char *));
+	int			nwords = 0;
+
+	pg_split_opts(words, &nwords, options);
+	for (int i = 0; i < nwords; i++)
+	{
+		const char *word = words[i];
+		char	   *name;
+		char	   *value;
+
+		if (strncmp(word, "-c", 2) == 0 || strncmp(word, "--", 2) == 0)
+			word += 2;
+		ParseLongOption(word, &name, &value);
+		note_setting(name, value, required);
+	}
+}
+
+/* As in process_startup_options(), the last value counts */
+static bool
+client_requires_leader(const Port *port)
+{
+	List	   *parameters = port->guc_options;
+	bool		required = false;
+
+	if (port->cmdline_options != NULL)
+		note_options(port->cmdline_options, &required);
+	for (int i = 0; i + 1 < list_length(parameters); i += 2)
+		note_setting(list_nth(parameters, i), list_nth(parameters, i + 1),
+					 &required);
+	return required;
+}
+
+/*
+ * A member that was cut off a moment ago still names its leader, so a read
+ * barrier must prove it.  That also waits for an election, in which all members
+ * would refuse.  A member that has long been without a leader holds nobody up.
+ *
+ * If the barrier fails and the member still has a leader, the cluster is only
+ * slow.  That can be so on all members, and is no reason to refuse.
+ */
+static bool
+has_leader(void)
+{
+	int			wait_ms = Min(LEADERLESS_MS, setting_request_timeout);
+	MemberStatus status;
+
+	if (RecoveryInProgress() || member_lacks_leader(LEADERLESS_MS))
+		return false;
+	if (member_try_read_barrier(wait_ms))
+		return true;
+	member_get_status(&status);
+	return status.leader_id != 0 && member_role_takes_part(status.role) &&
+		!member_is_quarantined();
+}
+
+void
+require_leader_check_login(const Port *port)
+{
+	if (!client_requires_leader(port) || has_leader())
+		return;
+
+	/* no cause is named, since this role may have no right to the status */
+	ereport(FATAL,
+			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errreason("no_leader"),
+			 errmsg("this member has no leader"),
+			 errhint("Use another member, or connect without \"%s\".",
+					 REQUIRE_LEADER_SETTING)));
+}
