@@ -1,5 +1,5 @@
 # A majority is lost for good: a survivor founds a new cluster from its data, as
-# docs/operate/trouble.md describes it, and two other members join it.
+# docs/operate/recovery.md describes it, and two other members join it.
 #
 # Also a crash half way, a worker that fails at each start, a survivor with an empty log, and a backup.
 #
@@ -25,8 +25,8 @@ Psql::keep_all_sessions();
 # The statements of the procedure in the manual, in their order.
 sub manual
 {
-	my $text = slurp_file("$FindBin::RealBin/../../docs/operate/trouble.md");
-	my ($section) = $text =~ /^### Recover with SQL\n(.*?)^## /ms;
+	my $text = slurp_file("$FindBin::RealBin/../../docs/operate/recovery.md");
+	my ($section) = $text =~ /^## Recover with SQL\n(.*?)^## /ms;
 	return $section =~ /^ {7}(SELECT .*;)$/mg;
 }
 

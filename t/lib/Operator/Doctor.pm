@@ -136,7 +136,7 @@ sub meets_successor
 }
 
 # May a cluster get its majority back while another serves?  Only a successor that it meets can stop
-# it, and not after both have taken writes (docs/operate/trouble.md#two-clusters).
+# it, and not after both have taken writes (docs/operate/recovery.md#two-clusters).
 sub may_return
 {
 	my ($world, $cluster, $was_rival) = @_;
@@ -182,7 +182,7 @@ sub follow
 }
 
 # Each cluster says so that can reach another.  With different authorities, only a recovered one knows
-# where to look (docs/operate/trouble.md#two-clusters).
+# where to look (docs/operate/recovery.md#two-clusters).
 sub are_alarmed
 {
 	my ($world) = @_;
