@@ -388,7 +388,7 @@ func main() {
 
 	tests := []func(*Client){
 		testManyWaiters, testKeys, testCancellations, testClose, testPages,
-		testWaitsEnd, testWaitKeepsWatch,
+		testWritesWithLock, testWritesWithTTL, testWaitsEnd, testWaitKeepsWatch,
 	}
 	for _, test := range tests {
 		q := must(Open("application_name=cases"))
