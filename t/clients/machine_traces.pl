@@ -35,4 +35,11 @@ succeeds('Python: the named cases', @python, 'check');
 succeeds('Python: random cases', @python, 'random', fault_seed(), $cases, $ENV{PGQ_TRACES});
 copy($_, $ENV{PGQ_TRACES}) or die "$_: $!" for glob("$kept/*.jsonl");
 
+SKIP:
+{
+	my $reason = missing('libraries/go');
+	skip("Go: $reason", 1) if $reason;
+	succeeds('Go: all traces', "$program_folder/libraries/go/package/traces");
+}
+
 done_testing();

@@ -1,0 +1,34 @@
+// What the state machine knows of a connection.
+
+package machine
+
+// A connection logs in, and is then idle or busy with one request.  A login or a request is an attempt.
+type connection struct {
+	number       ConnectionID
+	member       *member
+	timeout      *timeout // which the attempt's outcome adapts; can be nil
+	since        Millis   // when the attempt or the idle time began
+	expiresAt    Millis   // of the attempt
+	isOpen       bool
+	isForRenewal bool // the login was begun for one
+	hasServed    bool
+	isSpent      bool // its last renewal did not serve
+	isUnwanted   bool // the next step closes it
+
+	// About the request in flight
+	kind       Kind
+	call       *call
+	isRefresh  bool
+	isObsolete bool // said of a renewal that another has overtaken
+}
+
+// isRenewing reports whether it has a renewal in flight, or logs in for one.
+func (c *connection) isRenewing() bool {
+	if c.isOpen {
+		return c.kind == KindRenewal
+	}
+	return c.isForRenewal
+}
+
+// isIdle reports whether it can take a request.
+func (c *connection) isIdle() bool { return c.isOpen && c.kind == noRequest && !c.isUnwanted }

@@ -1,0 +1,170 @@
+// The members that a client knows, and the choice of the one that it works with.
+
+package machine
+
+import (
+	"cmp"
+	"slices"
+)
+
+// An Origin says how the client knows of a member.
+type Origin string
+
+// The origins
+const (
+	OriginGiven   Origin = "given"   // the application has named it.  It can be a proxy or a pooler.
+	OriginLearned Origin = "learned" // another member has reported it
+	OriginPool    Origin = "pool"    // the application's pool
+	OriginSpare   Origin = "spare"   // a host of the pool's settings, for when the pool fails
+)
+
+// A member is a place that connections come from.
+type member struct {
+	number      MemberID
+	origin      Origin
+	servedAt    Millis
+	failedAt    Millis  // longAgo again once it has served
+	openedAt    Millis  // when its last login began
+	triedAt     Millis  // when an attempt to renew there last began, or came to nothing
+	lastFailure Failure // since the last response of any member
+}
+
+func newMember(number MemberID, origin Origin) *member {
+	return &member{
+		number: number, origin: origin, servedAt: longAgo, failedAt: longAgo, openedAt: longAgo, triedAt: longAgo,
+	}
+}
+
+// isNamed reports whether the application has chosen it.
+func (m *member) isNamed() bool { return m.origin == OriginGiven || m.origin == OriginPool }
+
+// isDirect reports whether its connections may get notifications.
+func (m *member) isDirect() bool { return m.origin == OriginGiven || m.origin == OriginLearned }
+
+// seemsReachable is false for a learned member that has never served: a firewall may hide it.
+func (m *member) seemsReachable() bool { return m.origin != OriginLearned || m.servedAt != longAgo }
+
+// Members has the current member, to which requests go.  The client moves to the target once a probe has shown that
+// it serves.
+type Members struct {
+	dice    *dice
+	known   []*member
+	current *member
+	target  *member // can be nil
+	moveAt  Millis
+	// Until the client has its keyspace, members are tried in their order, so that all clients get the same.
+	isBound bool
+	learnAt Millis
+}
+
+func newMembers(origins []Origin, dice *dice) *Members {
+	assert(len(origins) > 0 && !slices.Contains(origins, OriginLearned), "a client begins with members that it was given")
+	ms := &Members{dice: dice}
+	for number, origin := range origins {
+		ms.known = append(ms.known, newMember(MemberID(number), origin))
+	}
+	ms.current = ms.known[0]
+	return ms
+}
+
+// bind records that the client has its keyspace, and draws a member to spread the load.
+func (ms *Members) bind(now Millis) {
+	ms.isBound = true
+	if ms.current.isDirect() {
+		drawn := ms.draw(filter(ms.known, func(m *member) bool { return m.failedAt == longAgo }))
+		ms.aimAt(drawn, now)
+	}
+}
+
+// Learn replaces the learned members.  A new one gets its share of the clients, and the others stay.
+func (ms *Members) Learn(numbers []MemberID, now Millis) {
+	ms.learnAt = now + learnInterval
+	before := map[MemberID]*member{}
+	for _, m := range ms.known {
+		before[m.number] = m
+	}
+	ms.known = filter(ms.known, func(m *member) bool { return m.origin != OriginLearned })
+	for _, number := range numbers {
+		ms.known = append(ms.known, cmp.Or(before[number], newMember(number, OriginLearned)))
+	}
+	drawn := ms.draw(ms.known)
+	if before[drawn.number] == nil {
+		ms.aimAt(drawn, now)
+	}
+}
+
+// makeCurrent works with this member from now on.  From a spare, the client wants to return to the pool.
+func (ms *Members) makeCurrent(m *member, now Millis) {
+	ms.current = m
+	ms.target = nil
+	if m.origin == OriginSpare {
+		ms.aimAt(ms.known[0], now+returnDelay)
+	}
+}
+
+// switchAway leaves the current member, if another is as good.
+func (ms *Members) switchAway(now Millis) {
+	if !ms.isBound {
+		ms.makeCurrent(minBy(ms.known, func(m *member) Millis { return m.failedAt }), now)
+		return
+	}
+
+	candidates := ms.known
+	if !ms.current.seemsReachable() {
+		// All learned addresses may be out of reach.  So do not try two of them in a row.
+		candidates = filter(candidates, (*member).seemsReachable)
+	}
+
+	// The oldest failure wins, and all that are long ago are equal.  Then another member wins.
+	rank := func(m *member) Millis { return 2*max(m.failedAt, now-avoidDuration) + rankOf(m == ms.current) }
+	best := rank(minBy(candidates, rank))
+	ms.makeCurrent(ms.draw(filter(candidates, func(m *member) bool { return rank(m) == best })), now)
+}
+
+// giveUpMove notes that the target does not serve.  Only a pool is probed again.
+func (ms *Members) giveUpMove(now Millis) {
+	if ms.current.origin == OriginSpare {
+		ms.moveAt = now + returnDelay
+	} else {
+		ms.target = nil
+	}
+}
+
+// hasUsableSpare reports whether there is a spare that has not failed lately.
+func (ms *Members) hasUsableSpare(now Millis) bool {
+	return slices.ContainsFunc(ms.known, func(m *member) bool {
+		return m.origin == OriginSpare && m.failedAt < now-avoidDuration
+	})
+}
+
+// forgetFailures begins anew to collect the failures that isUnanimous judges.
+func (ms *Members) forgetFailures() {
+	for _, m := range ms.known {
+		m.lastFailure = noFailure
+	}
+}
+
+// isUnanimous reports whether all members have failed, and each named one in this way.
+//
+// One member may lack a role or an update for a while, so its word is not final.  One that was not named may be out
+// of reach for good, so any failure of it counts.
+func (ms *Members) isUnanimous(failure Failure) bool {
+	for _, m := range ms.known {
+		if m.lastFailure == noFailure {
+			return false
+		}
+		if m.isNamed() && m.lastFailure != failure {
+			return false
+		}
+	}
+	return true
+}
+
+func (ms *Members) aimAt(m *member, moveAt Millis) {
+	if m != ms.current {
+		ms.target = m
+		ms.moveAt = moveAt
+	}
+}
+
+func (ms *Members) draw(members []*member) *member { return members[ms.dice.below(len(members))] }
