@@ -6,9 +6,8 @@ t/clients/python_runtimes.pl runs it, with libpq's environment variables set.  I
 import asyncio
 import os
 import socket
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from functools import wraps
 from typing import Any
 
 import asyncpg
@@ -18,23 +17,12 @@ from pg_quorum import _asyncpg, _psycopg
 from pg_quorum._driver import Source
 from pg_quorum._statement import Row, Statement
 from psycopg_pool import ConnectionPool, PoolClosed
-from tap import run_tests
+from tap import in_event_loop, run_tests
 
 PORT = int(os.environ["PGPORT"])
-TIMEOUT = int(os.environ.get("PG_TEST_TIMEOUT_DEFAULT", 180))
 EMPTY_POLL = Statement("{}", None, uses_fallback=False)
 SET_PREFIX = "SET quorum.prefix = 'hook/'"
 HOOK_PREFIX = b"hook/".hex()
-
-
-def in_event_loop(test: Callable[[], Any]) -> Callable[[], None]:
-    """Let run_tests() call a coroutine function."""
-
-    @wraps(test)
-    def run() -> None:
-        asyncio.run(asyncio.wait_for(test(), TIMEOUT))
-
-    return run
 
 
 class Probe:

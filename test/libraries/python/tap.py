@@ -1,10 +1,11 @@
-"""Assertions and a runner for the test programs that print TAP: cases.py and runtimes.py."""
+"""Assertions and a runner for the test programs that print TAP, such as cases.py."""
 
+import asyncio
 import os
 import sys
 import time
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, TypeVar
 
@@ -12,34 +13,42 @@ from pg_quorum import reason_of
 
 T = TypeVar("T")
 
+TIMEOUT = int(os.environ.get("PG_TEST_TIMEOUT_DEFAULT", 180))
+
 
 @contextmanager
-def raises(
-    error_class: type[BaseException], words: str = "", **expected: str | None
-) -> Iterator[None]:
+def raises(error_class: type[BaseException], words: str = "", **expected: object) -> Iterator[None]:
     """Assert that the block raises such an error, with these words in its message.
 
-    The keyword `reason` is the expected reason of pg_quorum.  If it is None, the error must have none.
+    The keyword `reason` is the expected reason of pg_quorum.  If it is None, the error must have none.  Other
+    keywords are attributes of the error.
     """
     try:
         yield
     except error_class as error:
         assert words in str(error), error
         if "reason" in expected:
-            assert getattr(error, "reason", reason_of(error)) == expected["reason"], error
+            assert getattr(error, "reason", reason_of(error)) == expected.pop("reason"), error
+        for name, value in expected.items():
+            assert getattr(error, name) == value, (name, error)
     else:
         raise AssertionError(f"no {error_class}")
 
 
 def eventually(condition: Callable[[], T]) -> T:
     """Call a function until its result is true, and return that.  Raises AssertionError after the tests' timeout."""
-    give_up_at = time.monotonic() + int(os.environ.get("PG_TEST_TIMEOUT_DEFAULT", 180))
+    give_up_at = time.monotonic() + TIMEOUT
     while True:
         result = condition()
         if result:
             return result
         assert time.monotonic() < give_up_at, "timeout"
         time.sleep(0.05)
+
+
+def in_event_loop(test: Callable[[], Awaitable[None]]) -> Callable[[], None]:
+    """Let run_tests() call a coroutine function, which fails after the tests' timeout."""
+    return lambda: asyncio.run(asyncio.wait_for(test(), TIMEOUT))
 
 
 def run_tests(namespace: dict[str, Any]) -> None:

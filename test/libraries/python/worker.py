@@ -13,6 +13,8 @@ mode, *urls = sys.argv[1:]
 options = os.environ.get("WORKER_OPTIONS", "").split()
 if mode == "options":
     print("gevent fork")
+    if urls == ["members"]:
+        print("nolearn")
     if urls == ["pool"]:
         print(
             "autocommit",
@@ -96,7 +98,7 @@ def open_pool() -> ConnectionPool:
 
 
 database = open_pool() if mode == "pool" else urls
-quorum = Quorum(database, timeout=timedelta(minutes=5))
+quorum = Quorum(database, timeout=timedelta(minutes=5), learn_members="nolearn" not in options)
 
 # By the name of the job
 ends: dict[str, threading.Event] = {}  # set by the command `end`
@@ -183,6 +185,16 @@ def get(job: str, key: str) -> None:
 
 def put(job: str, key: str, value: str) -> None:
     revision = quorum.put(key, value)
+    say(job, "result", revision)
+
+
+def putif(job: str, holder_job: str, key: str, value: str) -> None:
+    revision = quorum.put(key, value, lock=holds[holder_job])
+    say(job, "result", revision)
+
+
+def putttl(job: str, key: str, value: str, ttl: str) -> None:
+    revision = quorum.put(key, value, ttl=seconds(ttl))
     say(job, "result", revision)
 
 

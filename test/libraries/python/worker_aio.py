@@ -34,6 +34,8 @@ mode, *urls = sys.argv[1:]
 options = os.environ.get("WORKER_OPTIONS", "").split()
 if mode == "options":
     print("anyio")
+    if urls == ["members"]:
+        print("nolearn")
     if urls == ["pool"]:
         print(
             "one_connection", "record_class", "codecs", "max_queries", "inactive_lifetime", sep="\n"
@@ -133,6 +135,16 @@ async def get(job: str, key: str) -> None:
 
 async def put(job: str, key: str, value: str) -> None:
     revision = await quorum.put(key, value)
+    say(job, "result", revision)
+
+
+async def putif(job: str, holder_job: str, key: str, value: str) -> None:
+    revision = await quorum.put(key, value, lock=holds[holder_job])
+    say(job, "result", revision)
+
+
+async def putttl(job: str, key: str, value: str, ttl: str) -> None:
+    revision = await quorum.put(key, value, ttl=seconds(ttl))
     say(job, "result", revision)
 
 
@@ -292,7 +304,9 @@ async def main() -> None:
         database = await asyncpg.create_pool(
             urls[0], min_size=0, statement_cache_size=0, **pool_arguments
         )
-    async with Quorum(database, timeout=timedelta(minutes=5)) as quorum:
+    async with Quorum(
+        database, timeout=timedelta(minutes=5), learn_members="nolearn" not in options
+    ) as quorum:
         say("ready")
         while True:
             line = await asyncio.to_thread(sys.stdin.readline)

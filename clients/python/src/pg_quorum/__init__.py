@@ -4,7 +4,7 @@ This module is for threads and psycopg 3.  pg_quorum.aio has the same calls for 
 class Quorum.  All other modules are private; clients/INTERNALS.md in the repository describes them.
 """
 
-from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, reason_of
+from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, WaitTimeout, reason_of
 from ._followers import Event, Leader
 from ._kv import (
     Compare,
@@ -42,6 +42,7 @@ __all__ = [
     "Response",
     "Snapshot",
     "TxnResult",
+    "WaitTimeout",
     "Watch",
     "if_absent",
     "if_create_revision",

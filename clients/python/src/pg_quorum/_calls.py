@@ -2,11 +2,13 @@
 
 from collections.abc import Callable, Iterable
 from datetime import timedelta
+from functools import partial
 from typing import Generic, TypeVar
 
 from ._engine import Activity, Engine
-from ._errors import QuorumError
+from ._errors import LockLost, QuorumError, from_fields
 from ._kv import Compare, Op, TxnResult, is_read_only, to_txn_request, to_txn_result
+from ._locks import LockItem
 from ._request import RESPONSE_TIMEOUT, AdaptiveTimeout, Request
 from ._wire import Json, encode, to_milliseconds
 
@@ -42,6 +44,7 @@ class Call(Activity, Request, Generic[T]):
         self.is_sent = False  # an attempt is in flight
         self.maybe_executed = False  # by an attempt that has failed
         self.response: Json = {}
+        self.lock_lost: LockLost | None = None  # ends the call if the attempt in flight fails
 
     def on_start(self) -> None:
         self.engine.connections.submit(self)
@@ -63,9 +66,18 @@ class Call(Activity, Request, Generic[T]):
             self.maybe_executed = True
         if self.maybe_executed and not self.is_idempotent:
             self.give_up(error)
+        if self.lock_lost is not None:
+            self.interrupt(self.lock_lost)
         super().on_failure(error)
         if not self.is_stopped:
             self.engine.connections.submit(self)
+
+    def interrupt(self, error: QuorumError) -> None:
+        # A write in flight cannot be called back, and its response tells whether it has come in time.
+        if isinstance(error, LockLost) and self.is_write and self.is_sent:
+            self.lock_lost = error
+        else:
+            super().interrupt(error)
 
     def may_have_written(self) -> bool:
         return self.is_write and (self.is_sent or self.maybe_executed)
@@ -81,15 +93,42 @@ class Call(Activity, Request, Generic[T]):
 
 
 def txn(
-    engine: Engine, compare: Iterable[Compare], success: Iterable[Op], failure: Iterable[Op]
+    engine: Engine,
+    compare: Iterable[Compare],
+    success: Iterable[Op],
+    failure: Iterable[Op],
+    lock: LockItem | None = None,
+    ttl: timedelta | None = None,
 ) -> Call[TxnResult]:
-    """Return the call for a transaction, not yet started.  Raises TypeError for a wrong argument."""
+    """Return the call for a transaction, not yet started.
+
+    It runs only while `lock` is held, and the keys that it puts expire after `ttl`.  Raises TypeError, ValueError or
+    QuorumError for a wrong argument.
+    """
     request = to_txn_request(compare, success, failure)
+    options: Json = {}
+    if lock is not None:
+        options |= {"lock": lock.fields["lock"], "token": str(lock.token)}
+    if ttl is not None:
+        options["ttl_ms"] = to_milliseconds("ttl", ttl)
+
+    # An old server would ignore the options beside `txn`, and write all the same.  It ignores `write` as a whole.
+    message = {"write": {"txn": request, **options}} if options else {"txn": request}
+    parse = partial(_to_write_result, lock) if options else to_txn_result
     is_write = not is_read_only(request)
     # A repeated write could undo a later one of somebody else.
-    return Call(
-        engine, {"txn": request}, to_txn_result, is_write=is_write, is_idempotent=not is_write
-    )
+    return Call(engine, message, parse, is_write=is_write, is_idempotent=not is_write)
+
+
+def _to_write_result(lock: LockItem | None, response: Json) -> TxnResult:
+    """Return the result in the PollResponse to a `write`.  Raises LockLost or QuorumError if nothing was done."""
+    if lock is not None and "lock_lost" in response:
+        raise lock.note_refusal()
+    if "txn" not in response:
+        raise from_fields(
+            "a transaction with a lock or a TTL needs release 1.3 of pg_quorum", "0A000", None
+        )
+    return to_txn_result(response)
 
 
 def once(engine: Engine, key: str, keep: timedelta) -> Call[bool]:

@@ -7,6 +7,7 @@ many children never do, and others first close all files or load gevent.
 
 import os
 import socket
+import weakref
 from collections.abc import ItemsView, Iterator, Mapping, Sequence, ValuesView
 from datetime import timedelta
 from time import monotonic
@@ -17,6 +18,7 @@ from ._engine import Engine
 from ._errors import CLIENT_CLOSED, QuorumError
 from ._followers import Leader
 from ._keyspace import Keyspace
+from ._limit import Limit
 from ._locks import LockItem
 from ._loop import Loop, ThreadLoop
 from ._snapshot import Snapshot
@@ -33,12 +35,15 @@ W = TypeVar("W", bound=Watcher)
 class Client:
     """The state behind a Quorum.  It has no lock, which a fork could leave locked."""
 
-    def __init__(self, sources: Sequence[Source], name: str | None, timeout: timedelta) -> None:
+    def __init__(
+        self, sources: Sequence[Source], name: str | None, timeout: timedelta, learn_members: bool
+    ) -> None:
         if not sources:
             raise ValueError("the list of members is empty")
         self.sources = sources
         self.name = name
         self.retry_timeout = to_seconds("timeout", timeout)
+        self.learn_members = learn_members
         self.keyspace = Keyspace()
         self.creator_pid = os.getpid()
         self.engines: dict[tuple[int, Loop | None], Engine] = {}  # by process ID and running_loop()
@@ -88,7 +93,14 @@ class Client:
             name = self.name
         else:
             name = f"{self.name or socket.gethostname()}:{pid}"
-        return Engine(loop or ThreadLoop(), sources, self.keyspace, name, self.retry_timeout)
+        return Engine(
+            loop or ThreadLoop(),
+            sources,
+            self.keyspace,
+            name,
+            self.retry_timeout,
+            self.learn_members,
+        )
 
     def close(self) -> Engine | None:
         """Begin to close all engines.  Returns that of the caller's process and loop, if any, to wait for."""
@@ -114,14 +126,37 @@ class BaseHeld:
         """Raise LockLost if the work must stop.  This reads the clock, and uses no network."""
         self._lock.check()
 
+    @classmethod
+    def _item_of(cls, held: object) -> LockItem | None:
+        """Return the item behind the argument `lock`.  Raises TypeError unless that is None or of this class."""
+        if held is None:
+            return None
+        if not isinstance(held, cls):
+            raise TypeError(
+                f"lock must be a Held of this kind of client, not {type(held).__name__}"
+            )
+        return held._lock
+
 
 class View(Generic[W]):
-    """The application's object for a watcher.  If that becomes an orphan, the next read starts its successor."""
+    """The application's object for a watcher.  If that becomes an orphan, the next read starts its successor.
 
-    def __init__(self, client: Client, watcher: W) -> None:
+    The loss of `lock` ends all its waits.  Its watcher does not outlive it.
+    """
+
+    def __init__(self, client: Client, watcher: W, lock: LockItem | None = None) -> None:
         self._client = client
-        self._last = watcher  # the last in the line of successors
+        self._lock = lock
         self._is_closed = False
+        self._follow(watcher)
+
+    def _follow(self, watcher: W) -> None:
+        self._last = watcher  # the last in the line of successors
+        weakref.finalize(self, watcher.on_view_dropped).atexit = False
+
+    def _limit(self, timeout: timedelta | None, lock: LockItem | None) -> Limit:
+        """Return the limit of one wait.  Its own lock takes the place of the view's."""
+        return Limit(timeout, lock or self._lock)
 
     def _resume_if_orphaned(self) -> W:
         """Return the watcher, or start its successor and return that.  If there can be none, return the orphan."""
@@ -133,7 +168,7 @@ class View(Generic[W]):
         if not self._client.can_resume(watcher):
             return watcher
         successor = watcher.resume_in(self._client.engine())
-        self._last = successor
+        self._follow(successor)
         return successor
 
     def _mark_closed(self) -> W:

@@ -295,7 +295,7 @@ class Connection:
         self._start_timeout(request.timeout, len(text))
 
         # The fallback script has the request in its text, which the server may log.  So it never gets a txn.
-        suits_fallback = "txn" not in message
+        suits_fallback = "txn" not in message and "write" not in message
         uses_fallback = suits_fallback and owner.uses_fallback
         self.can_fall_back = suits_fallback and not uses_fallback
         self.session.send(Statement(text, owner.keyspace.prefix, uses_fallback))

@@ -52,12 +52,14 @@ class Engine(Observable):
         keyspace: Keyspace,
         client_name: str,
         retry_timeout: float,
+        learn_members: bool,
     ) -> None:
         super().__init__()
         self.loop = loop
         self.pid = os.getpid()
         self.client_name = client_name
         self.retry_timeout = retry_timeout  # seconds for which a call is repeated in an outage
+        self.learn_members = learn_members
 
         self.connections = Connections(
             loop, sources, keyspace, self._on_notification, self.wake_listeners
@@ -208,6 +210,12 @@ class Activity(Observable):
     def give_up(self, error: QuorumError) -> None:
         """Stop with a copy of an error that others may get too."""
         self.stop(copy_of(error, maybe_executed=self.may_have_written()))
+
+    def interrupt(self, error: QuorumError) -> None:
+        """Stop with the error of the application's timeout or lock, unless its wait is over anyway."""
+        if not self.is_ready_or_stopped():
+            error.maybe_executed = self.may_have_written()
+            self.stop(error)
 
     def finish(self) -> None:
         """Leave the engine, when the cleanup is over or was given up."""

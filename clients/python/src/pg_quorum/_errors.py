@@ -58,7 +58,11 @@ class LockLost(QuorumError):
     name = ""
 
 
-class LockTimeout(QuorumError, TimeoutError):
+class WaitTimeout(QuorumError, TimeoutError):
+    """The `timeout` of a call has passed."""
+
+
+class LockTimeout(WaitTimeout):
     """Others have held the lock until the timeout."""
 
 

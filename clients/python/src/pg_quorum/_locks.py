@@ -247,6 +247,7 @@ class LockItem(LeasedItem):
         if not self.end_reason:
             self.end_reason = reason
         self.lost.set()
+        self.wake_listeners()
 
     def _detect_end(self) -> None:
         """End the hold if it is over and the loop has not noticed, because it is blocked or no longer runs."""
@@ -264,16 +265,26 @@ class LockItem(LeasedItem):
         self._detect_end()
         return self.end_reason not in (None, RELEASED)
 
-    def _lost_error(self) -> LockLost:
+    def has_ended(self) -> bool:
+        """Return whether the work must stop."""
+        self._detect_end()
+        return self.end_reason is not None
+
+    def lost_error(self) -> LockLost:
+        """Return the error for a hold that has ended."""
         error = LockLost(f'lock "{self.name}" is no longer held: {self.end_reason}')
         error.name = self.name
         return error
 
     def check(self) -> None:
         """Raise LockLost if the work must stop."""
-        self._detect_end()
-        if self.end_reason is not None:
-            raise self._lost_error()
+        if self.has_ended():
+            raise self.lost_error()
+
+    def note_refusal(self) -> LockLost:
+        """End the hold, because a server has refused its token.  Returns the error for that."""
+        self._end_hold(TOKEN_REFUSED)
+        return self.lost_error()
 
     @contextmanager
     def raising_if_lost(self) -> Iterator[None]:
@@ -286,10 +297,10 @@ class LockItem(LeasedItem):
         except Exception as failure:
             reports_this_loss = isinstance(failure, LockLost) and failure.name == self.name
             if self._was_lost() and not reports_this_loss:
-                raise self._lost_error() from failure
+                raise self.lost_error() from failure
             raise
         if self._was_lost():
-            raise self._lost_error()
+            raise self.lost_error()
 
     @contextmanager
     def fencing(self) -> Iterator[str]:
@@ -306,5 +317,4 @@ class LockItem(LeasedItem):
                 raise _fence.no_transaction_error() from error
             if not is_stale_token(error, self.token):
                 raise
-            self._end_hold(TOKEN_REFUSED)
-            raise self._lost_error() from error
+            raise self.note_refusal() from error

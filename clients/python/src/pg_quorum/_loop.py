@@ -9,6 +9,7 @@ In the whole library, times are those of time.monotonic(), and durations are sec
 
 import itertools
 import os
+import sys
 import threading
 from bisect import bisect_left, insort
 from collections import deque
@@ -162,7 +163,8 @@ class ThreadLoop:
         """Run a callback in the loop.  Any thread may call this.  Raises as start_thread()."""
         self.ready.append(callback)
         self.latch.set()
-        if not self.running.locked():
+        # The garbage collector can post while the interpreter is ending, when a new thread would never run.
+        if not self.running.locked() and not sys.is_finalizing():
             start_thread(self._run)
 
     def call_later(self, delay: float, callback: Callback) -> Handle:

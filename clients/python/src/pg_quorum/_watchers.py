@@ -55,6 +55,11 @@ class Watcher(Item):
         successor.engine.post(successor.start)
         return successor
 
+    def on_view_dropped(self) -> None:
+        """Stop, because nobody can read it any more.  The garbage collector calls this, in any thread."""
+        if not self.is_stopped:
+            self.engine.post(self.stop)
+
     def on_start(self) -> None:
         self.poller.schedule(self, ItemClass.NEW)
 
@@ -170,6 +175,11 @@ class ConfigWatcher(KeyWatcher):
         copy.snapshot, copy.position = copy.checkpoint
         copy.draft = copy.snapshot
         return copy
+
+    def on_view_dropped(self) -> None:
+        """Go on if it confirms.  Its key is shared by all configurations of the client with that topic."""
+        if self.confirmation is None:
+            super().on_view_dropped()
 
     def on_start(self) -> None:
         super().on_start()
