@@ -6,8 +6,13 @@ t/clients/python_runtimes.pl runs it, with libpq's environment variables set.  I
 import asyncio
 import os
 import socket
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+import ssl
+import struct
+import subprocess
+import sys
+import tempfile
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from typing import Any
 
 import asyncpg
@@ -15,12 +20,14 @@ import psycopg
 import sqlalchemy
 from pg_quorum import _asyncpg, _psycopg
 from pg_quorum._driver import Source
+from pg_quorum._errors import from_driver
 from pg_quorum._statement import Row, Statement
 from psycopg_pool import ConnectionPool, PoolClosed
-from tap import in_event_loop, run_tests
+from tap import eventually, in_event_loop, run_tests
 
 PORT = int(os.environ["PGPORT"])
 EMPTY_POLL = Statement("{}", None, uses_fallback=False)
+SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 SET_PREFIX = "SET quorum.prefix = 'hook/'"
 HOOK_PREFIX = b"hook/".hex()
 
@@ -30,6 +37,7 @@ class Probe:
 
     def __init__(self, source: Source) -> None:
         self.events: asyncio.Queue[tuple[str, Any]] = asyncio.Queue()
+        self.pid = 0  # set by borrow()
         self.session = source.open_session(asyncio.get_running_loop(), self)
 
     def on_open(self, pid: int) -> None:
@@ -87,6 +95,66 @@ async def pools(ports: list[int], size: int = 1) -> AsyncIterator[dict[str, tupl
     engine.dispose()
 
 
+@asynccontextmanager
+async def listening(serve: Callable[..., Awaitable[None]]) -> AsyncIterator[int]:
+    """Give the port of a server on the loopback, which passes the streams of each connection to `serve`."""
+    writers = []
+
+    async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writers.append(writer)
+        with suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
+            await serve(reader, writer)
+        writer.close()
+
+    server = await asyncio.start_server(accept, "127.0.0.1", 0, backlog=200)
+    try:
+        yield server.sockets[0].getsockname()[1]
+    finally:
+        server.close()
+        for writer in writers:
+            writer.close()
+
+
+class Relay:
+    """Passes connections on to the member, and counts how often the client begins to speak."""
+
+    def __init__(self) -> None:
+        self.round_trips = 0
+        self.has_answered = True
+        self.is_silent = False  # what the client sends is dropped
+
+    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        async def pass_answers() -> None:
+            while data := await server_reader.read(1 << 16):
+                self.has_answered = True
+                writer.write(data)
+            writer.close()
+
+        server_reader, server_writer = await asyncio.open_connection("127.0.0.1", PORT)
+        answers = asyncio.create_task(pass_answers())
+        try:
+            while data := await reader.read(1 << 16):
+                self.round_trips += self.has_answered
+                self.has_answered = False
+                if not self.is_silent:
+                    server_writer.write(data)
+        finally:
+            answers.cancel()
+            server_writer.close()
+
+
+def member_sources(member: str) -> list[Source]:
+    """Return the source of a member for each driver."""
+    return [*_psycopg.sources_of(member), *_asyncpg.sources_of(member)]
+
+
+async def borrow(source: Source) -> Probe:
+    """Return an open session."""
+    probe = Probe(source)
+    probe.pid = await probe.expect("open")
+    return probe
+
+
 @in_event_loop
 async def test_a_pool_has_a_spare_with_its_hooks_for_each_host() -> None:
     with socket.socket() as refusing:
@@ -125,6 +193,147 @@ async def test_a_spare_fails_like_its_closed_pool() -> None:
         for probe in early, Probe(spare):
             cause, was_sent = await probe.expect("close")
             assert isinstance(cause, error_class) and not was_sent, cause
+
+
+@in_event_loop
+async def test_a_statement_takes_one_round_trip() -> None:
+    relay = Relay()
+    async with listening(relay.serve) as port:
+        for source in member_sources(f"127.0.0.1:{port}"):
+            probe = await borrow(source)
+            await probe.poll()
+            relay.round_trips = 0
+            for _ in range(5):
+                await probe.poll()
+            assert relay.round_trips == 5
+            await probe.close()
+
+        async with pools([port]) as kinds:
+            for kind, (_, source) in kinds.items():
+                for _ in range(2):  # the first time, asyncpg prepares the statement
+                    probe = await borrow(source)
+                    relay.round_trips = 0
+                    await probe.poll()
+                    round_trips = relay.round_trips
+                    await probe.expect("close")
+                assert round_trips == 1, (kind, round_trips)
+
+
+@in_event_loop
+async def test_a_pool_gets_back_a_connection_that_arrives_late() -> None:
+    async with pools([PORT]) as kinds:
+        for kind, (_, source) in kinds.items():
+            first = await borrow(source)
+            late = Probe(source)
+            await asyncio.sleep(0.05)
+            await late.close()
+            await first.close()
+            await asyncio.sleep(0.05)
+            last = await borrow(source)
+            assert last.pid == first.pid, kind
+            await last.close()
+            assert late.events.empty(), kind
+
+
+@in_event_loop
+async def test_a_pool_loses_a_connection_that_is_amid_a_statement() -> None:
+    relay = Relay()
+    async with listening(relay.serve) as port, pools([port]) as kinds:
+        for kind, (_, source) in kinds.items():
+            stuck = await borrow(source)
+            relay.is_silent = True
+            relay.round_trips = 0
+            stuck.session.send(EMPTY_POLL)
+            await asyncio.to_thread(eventually, lambda: relay.round_trips)
+            stuck.session.close()
+            _, was_sent = await stuck.expect("close")
+            assert was_sent, kind
+            relay.is_silent = False
+            fresh = await borrow(source)
+            assert fresh.pid != stuck.pid, kind
+            await fresh.close()
+
+
+@in_event_loop
+async def test_stuck_logins_hold_nothing_up_and_are_silent_after_close() -> None:
+    async def be_silent(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.read()
+
+    async with listening(be_silent) as port:
+        stuck = [Probe(source) for source in member_sources(f"127.0.0.1:{port}") for _ in range(63)]
+        for source in member_sources(f"127.0.0.1:{PORT}"):
+            probe = await borrow(source)
+            await probe.poll()
+            await probe.close()
+        await asyncio.gather(*(probe.close() for probe in stuck))
+    for probe in stuck[:63]:
+        await asyncio.to_thread(probe.session.thread.join)
+    assert all(probe.events.empty() for probe in stuck)
+
+
+def test_the_process_waits_for_the_thread_of_a_closed_session() -> None:
+    program = """import contextlib, datetime, time, types, psycopg, pg_quorum._psycopg_session
+pg_quorum._psycopg_session.EXIT_TIMEOUT = 3600
+
+@contextlib.contextmanager
+def connection():
+    time.sleep(0.3)
+    with psycopg.connect() as opened:
+        yield opened
+    print("given back")
+
+with pg_quorum.Quorum(types.SimpleNamespace(getconn=None, connection=connection)) as quorum:
+    with contextlib.suppress(TimeoutError):
+        quorum.get("a", timeout=datetime.timedelta(seconds=0.1))"""
+    assert "given back" in subprocess.check_output([sys.executable, "-c", program], text=True)
+
+
+def refusing_logins(tls: ssl.SSLContext, with_tls: bytes, without_tls: bytes) -> Any:
+    """Like listening(), for a server that answers each login with the fields of an error."""
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        fields = without_tls
+        if await reader.read(1000) == SSL_REQUEST:
+            writer.write(b"S")
+            await writer.start_tls(tls)
+            await reader.read(1000)
+            fields = with_tls
+        body = b"SFATAL\0" + fields + b"\0\0"
+        writer.write(b"E" + struct.pack("!i", len(body) + 4) + body)
+        await writer.drain()
+
+    return listening(serve)
+
+
+@in_event_loop
+async def test_a_full_server_that_demands_tls_has_not_refused_the_login() -> None:
+    full = b"C53300\0Msorry, too many clients already"
+    no_entry = b'C28000\0Mno pg_hba.conf entry for host "127.0.0.1"'
+    no_role = b'C28000\0Mrole "app" does not exist'
+
+    async def is_transient(source: Source) -> bool:
+        cause, was_sent = await Probe(source).expect("close")
+        return from_driver(cause, was_sent=was_sent).transient
+
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    with tempfile.TemporaryDirectory() as folder:
+        command = (
+            "openssl req -x509 -newkey ed25519 -nodes -subj /CN=test -keyout key -out certificate"
+        )
+        subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+        tls.load_cert_chain(f"{folder}/certificate", f"{folder}/key")
+
+    async with AsyncExitStack() as stack:
+        ports = {}
+        for answer in full, no_entry, no_role:
+            ports[answer] = await stack.enter_async_context(refusing_logins(tls, answer, no_entry))
+            for source in member_sources(f"host=127.0.0.1 port={ports[answer]} sslmode=prefer"):
+                assert await is_transient(source) == (answer == full), answer
+
+        # As with a host that has two addresses
+        two = f"hostaddr=127.0.0.1,127.0.0.1 port={ports[full]},{ports[no_entry]} sslmode=prefer"
+        [source] = _psycopg.sources_of(two)
+        assert await is_transient(source)
 
 
 run_tests(globals())

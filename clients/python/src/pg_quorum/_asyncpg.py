@@ -6,7 +6,8 @@ All of this runs in the application's event loop.
 import asyncio
 import copy
 import os
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
+import re
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -14,160 +15,20 @@ from urllib.parse import unquote, urlsplit
 
 import asyncpg
 
+from ._asyncpg_session import Session
 from ._conninfo import to_asyncpg_url
 from ._driver import POOL_TIMEOUT, Address, SessionListener, Source, pair_addresses, source_per_host
 from ._errors import QuorumError, log
-from ._loop import Callback, Loop
-from ._statement import POLL_SQL, Row, Statement
-from ._wire import NOTIFICATION_CHANNEL, POLL_NOW
+from ._loop import Loop
 
-# Durations, in seconds
-DELAY_AFTER_CANCELLATION = 0.25
-POOL_RELEASE_TIMEOUT = 5
+POOL_RELEASE_TIMEOUT = 5  # seconds
+
+# From version 0.29 on, a connection without a cache of statements parses an unnamed one with each execution.
+# Before, a pooler could let it execute the unnamed statement of another client.
+REPARSES = [int(number) for number in re.findall(r"\d+", asyncpg.__version__)[:2]] >= [0, 29]
 
 # asyncpg has no public way to the login and the hooks of a pool.  pyproject.toml names the versions that have these.
 POOL_MEMBERS = ("_connect_args", "_connect_kwargs", "_get_new_connection", "_setup", "is_closing")
-
-
-class Session:
-    """A connection of asyncpg.  `connect` opens it, or borrows it if `pool` is given.
-
-    The login, each statement and the release are a task each.  An idle session has none, so it survives if the
-    application cancels all tasks.
-    """
-
-    def __init__(
-        self,
-        listener: SessionListener,
-        connect: Callable[[], Awaitable[Any]],
-        pool: "Pool | None" = None,
-        check_usable: Callback = lambda: None,
-    ) -> None:
-        self.check_usable = check_usable  # raises if the session must not log in or send
-        self.listener = listener
-        self.pool = pool
-        self.connection: Any = None
-        self.prepared_poll: Any = None  # once it is known that no pooler is in between
-        self.task: asyncio.Task[Any] | None = None
-        self.is_closed = False
-        self.is_sent = False  # a statement is in flight
-        self._start_task(self._log_in(connect), listener.on_open)
-
-    def send(self, statement: Statement) -> None:
-        self._start_task(self._execute(statement), self.listener.on_row)
-
-    def close(self) -> None:
-        if self.is_closed:
-            return
-        self.is_closed = True
-        if self.task is not None:
-            self.task.cancel()
-        elif self.pool is not None and self.connection is not None:
-            self._start_task(self._release(), self._end)
-        else:
-            self._end(None)
-
-    def fileno(self) -> int | None:
-        try:
-            # asyncpg has no public way to its socket.
-            return int(self.connection._transport.get_extra_info("socket").fileno())
-        except AttributeError:
-            return None
-
-    def _start_task(self, work: Coroutine[Any, Any, Any], on_result: Callable[[Any], None]) -> None:
-        """Run the work, and pass its result on.  If it fails, or the session is closed meanwhile, end the session."""
-        self.task = asyncio.create_task(work, name="pg_quorum")
-        self.task.add_done_callback(partial(self._on_task_done, on_result))
-
-    def _on_task_done(self, on_result: Callable[[Any], None], task: asyncio.Task[Any]) -> None:
-        self.task = None
-        if task.cancelled() and self.is_closed:
-            self._end(None)
-        elif task.cancelled():
-            # The application has cancelled it.  Probably asyncio.run() is ending, and would destroy the task of
-            # an immediate new attempt.  So report the end later.
-            self._terminate()
-            task.get_loop().call_later(DELAY_AFTER_CANCELLATION, self._end, None)
-        elif task.exception() is not None or self.is_closed:
-            self._end(task.exception())
-        else:
-            self.is_sent = False
-            on_result(task.result())
-
-    async def _log_in(self, connect: Callable[[], Awaitable[Any]]) -> int:
-        self.check_usable()
-        self.connection = await connect()
-        if self.pool is None:
-            self.connection.add_termination_listener(self._on_termination)
-        return int(self.connection.get_server_pid())
-
-    async def _execute(self, statement: Statement) -> Row:
-        self.check_usable()
-        connection = self.connection
-        self.is_sent = not connection.is_closed()
-        if statement.uses_fallback:
-            # asyncpg returns rows only for a single statement, so the last one of the script is sent apart.
-            other_statements, _, last_statement = statement.fallback_script().rpartition(";")
-            await connection.execute(f"BEGIN; {other_statements}")
-            [columns] = await connection.fetch(last_statement)
-            await connection.execute("COMMIT")
-        elif self.prepared_poll is not None:
-            [columns] = await self.prepared_poll.fetch(statement.request, statement.prefix)
-        else:
-            [columns] = await connection.fetch(POLL_SQL, statement.request, statement.prefix)
-        row = Row(*columns)
-        statement.check_prefix(row)
-
-        if self.pool is not None:
-            await self._release()
-        elif self.prepared_poll is None and '"subscribed"' in row.response:
-            await self._set_up_direct(connection)
-        return row
-
-    async def _set_up_direct(self, connection: Any) -> None:
-        """Take notifications, and prepare the poll.  That is state of the session, which a pooler would lose.
-
-        The server subscribes a connection only if no pooler is in between.
-        """
-        # add_listener() runs LISTEN.  The notifications come without that, and with it, every NOTIFY in the
-        # database would wake this backend.
-        await connection.add_listener(NOTIFICATION_CHANNEL, self._on_notification)
-        await connection.execute(f"UNLISTEN {NOTIFICATION_CHANNEL}")
-        # An unnamed statement takes two round trips.
-        self.prepared_poll = await connection.prepare(POLL_SQL)
-        # A poll makes up for the notifications that came before there was a listener.
-        self.listener.on_notification(POLL_NOW)
-
-    async def _release(self) -> None:
-        assert self.pool is not None
-        connection = self.connection
-        self.connection = None
-        # After a cancellation of the unshielded call, nobody would retrieve an error of the pool's own task.
-        await asyncio.shield(self.pool.release(connection))
-
-    def _on_notification(self, connection: object, pid: int, channel: str, payload: str) -> None:
-        # Any role can notify any channel, but only pg_quorum does so without a process ID.
-        if pid == 0:
-            self.listener.on_notification(payload)
-
-    def _on_termination(self, connection: object) -> None:
-        """End a session whose connection has broken while it was idle.  Otherwise its task fails."""
-        if self.task is None and not self.is_closed:
-            self._end(None)
-
-    def _terminate(self) -> None:
-        """Close the socket at once.  An orderly end would wait for the server."""
-        self.is_closed = True
-        connection = self.connection
-        self.connection = None
-        if connection is not None:
-            # A pool has already taken back a broken connection.
-            with suppress(asyncpg.InterfaceError):
-                connection.terminate()
-
-    def _end(self, cause: BaseException | None) -> None:
-        self._terminate()
-        self.listener.on_close(cause, self.is_sent)
 
 
 class Pool:
@@ -178,7 +39,7 @@ class Pool:
 
     def open_session(self, loop: Loop, listener: SessionListener) -> Session:
         """Return a session for one statement."""
-        return Session(listener, self._borrow, self)
+        return Session(listener, self._borrow, release=self.release)
 
     async def _borrow(self) -> Any:
         """Return a connection of the pool, or an overflow connection if the pool stays exhausted."""
@@ -274,7 +135,8 @@ def _refuse_fork() -> Source:
 
 def _open_member(url: str, loop: Loop, listener: SessionListener, **address: Any) -> Session:
     # A pooler may be in between, so asyncpg must prepare no named statements by itself.
-    return Session(listener, partial(asyncpg.connect, url, statement_cache_size=0, **address))
+    connect = partial(asyncpg.connect, url, statement_cache_size=0, **address)
+    return Session(listener, connect, reparses=REPARSES)
 
 
 def _addresses_of(member: str, url: str) -> list[Address]:

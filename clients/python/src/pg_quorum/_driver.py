@@ -41,7 +41,7 @@ class SessionListener(Protocol):
 class Session(Protocol):
     """A connection of the driver, which begins to log in when it is created.
 
-    A session from a pool runs one statement, and releases its connection before it reports the row.
+    A session from a pool runs one statement.  Then it gives its connection back, and ends by itself.
     """
 
     def send(self, statement: Statement) -> None:

@@ -110,21 +110,41 @@ def is_stale_token(error: BaseException, token: int) -> bool:
 def _login_sqlstate(error: BaseException) -> str | None:
     """Return the SQLSTATE that belongs to libpq's message about a failed login, or None."""
     first_line, *other_lines = str(error).split("\n")
+    # psycopg tries each address of a host, and lists all outcomes.  One may be full or starting, and serve later.
+    server_errors = [line for line in (first_line, *other_lines) if "FATAL" in line]
+    if any(_refusal_state(line) is None for line in server_errors):
+        return None
+
     attempts = [first_line]
     attempts += [line for line in other_lines if line.startswith(("connection to server", "FATAL"))]
-
     # libpq can try with TLS and without, in either order.  That pg_hba.conf refuses one of them means nothing.
     past_hba = [attempt for attempt in attempts if "pg_hba.conf" not in attempt]
-    message = past_hba[0] if past_hba else first_line
+    return _refusal_state(past_hba[0] if past_hba else first_line)
 
+
+def _refusal_state(message: str) -> str | None:
     for state, pattern in LOGIN_ERROR_PATTERNS.items():
         if re.search(pattern, message):
             return state
     return None
 
 
+def _telling_attempt(error: BaseException) -> BaseException:
+    """Return the error that tells why a login has failed.
+
+    asyncpg can try with TLS and without, and raises the second error from the first.  That pg_hba.conf refuses the
+    second means nothing.
+    """
+    first = error.__cause__
+    if first is None or not hasattr(first, "sqlstate"):
+        return error
+    return first if "pg_hba.conf" in str(error) else error
+
+
 def from_driver(cause: BaseException, *, was_sent: bool) -> QuorumError:
     """Return the QuorumError for a driver's exception.  `was_sent` says that a statement was in flight."""
+    if not was_sent:
+        cause = _telling_attempt(cause)
     state = sqlstate_of(cause)
     if state is None and not was_sent:
         state = _login_sqlstate(cause)

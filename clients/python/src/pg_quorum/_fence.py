@@ -219,6 +219,11 @@ def _refuse_unfenced_writes(session: Any) -> None:
     session.flush()  # pending changes may go to yet another connection
 
     # SQLAlchemy has no public list of a transaction's connections.  Each entry of this one begins with a Connection.
+    # pyproject.toml names the versions that have it.
+    if not hasattr(transaction, "_connections"):
+        raise TypeError(
+            "with this version of SQLAlchemy, pass fence() each Connection, and not the Session"
+        )
     connections = {entry[0] for entry in transaction._connections.values()}
     for connection in connections:
         if connection.get_transaction() not in _fenced_transactions and _may_have_written(

@@ -196,7 +196,8 @@ class Registration(LeasedKey):
 
     def _check_health(self) -> None:
         def report(outcome: bool | BaseException) -> None:
-            self.engine.post(partial(self._on_health, outcome))
+            if not self.is_stopped:  # a post could start the loop's thread while the process exits
+                self.engine.post(partial(self._on_health, outcome))
 
         assert self.start_check is not None
         try:

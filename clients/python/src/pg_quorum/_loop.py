@@ -114,9 +114,11 @@ class Latch:
             self.lock.acquire(timeout=min(remaining, MAX_LATCH_WAIT))
 
 
-def start_thread(target: Callback) -> None:
+def start_thread(target: Callback) -> threading.Thread:
     """Run a function in a daemon thread.  Raises RuntimeError if the process cannot have another thread."""
-    threading.Thread(target=target, name="pg_quorum", daemon=True).start()
+    thread = threading.Thread(target=target, name="pg_quorum", daemon=True)
+    thread.start()
+    return thread
 
 
 def halt_if_forked(owner_pid: int) -> None:

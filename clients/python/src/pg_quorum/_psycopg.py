@@ -1,25 +1,16 @@
-"""Implements the interface of _driver.py with psycopg 3, for a list of members or the application's pool.
-
-Statements go through psycopg's low-level wrapper of libpq, and not through a cursor.  So no option of the
-application's connection changes them, and they begin no transaction.  This module does the waiting itself, so
-close() can end a wait, and a wait yields to other greenlets however late gevent was loaded.
-"""
+"""Implements the interface of _driver.py with psycopg 3, for a list of members or the application's pool."""
 
 import os
 import re
-import selectors
-import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache, partial
 from typing import Any
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
-from psycopg.pq import ExecStatus
-from psycopg.pq.abc import PGconn
 
 from ._driver import (
     APPLICATION_NAME,
@@ -34,13 +25,8 @@ from ._driver import (
     to_conninfo,
 )
 from ._errors import QuorumError
-from ._loop import Callback, Loop, halt_if_forked, start_thread
-from ._statement import POLL_SQL, Row, Statement
-from ._wire import NOTIFICATION_CHANNEL
-
-Connection = psycopg.Connection[Any]
-# Opens or borrows a connection for a block, and closes or releases it afterwards
-Borrow = Callable[[], AbstractContextManager[Connection]]
+from ._loop import Loop
+from ._psycopg_session import Borrow, Connection, Session
 
 POOL_CHECK_INTERVAL = POOL_TIMEOUT / 20
 
@@ -49,172 +35,6 @@ SQLALCHEMY_COPIES_OPTIONS = (2, 0, 48)
 
 # The host and port of the spare that this thread is opening through SQLAlchemy
 _spare_address: ContextVar[Mapping[str, Any]] = ContextVar("spare_address")
-
-
-class Session:
-    """A connection of psycopg, with a thread that does all that can block.
-
-    The client's event loop sets an attribute, and wakes the thread through a pair of sockets.  The thread posts
-    the listener's events to the loop.
-    """
-
-    def __init__(
-        self,
-        loop: Loop,
-        listener: SessionListener,
-        borrow: Borrow,
-        is_pool: bool,
-        check_usable: Callback = lambda: None,
-    ) -> None:
-        self.loop = loop
-        self.listener = listener
-        self.borrow = borrow
-        self.is_pool = is_pool
-        self.check_usable = check_usable  # raises if the session must not log in or send
-        self.pid = os.getpid()
-        self.pgconn: PGconn | None = None
-        self.next_statement: Statement | None = None  # until the thread takes it
-        self.is_closed = False
-        self.is_sent = False  # a statement is in flight
-        self.wakeup_writer, self.wakeup_reader = socket.socketpair()
-        start_thread(self._run)
-
-    def send(self, statement: Statement) -> None:
-        self.next_statement = statement
-        self._wake_thread()
-
-    def close(self) -> None:
-        self.is_closed = True
-        self._wake_thread()
-
-    def fileno(self) -> int | None:
-        pgconn = self.pgconn
-        if pgconn is None:
-            return None
-        try:
-            return pgconn.socket
-        except psycopg.Error:
-            return None
-
-    def _wake_thread(self) -> None:
-        self.wakeup_writer.send(b".")
-
-    def _on_thread_end(self, cause: Exception | None) -> None:
-        # The sockets are closed afterwards, because the listener may still call close().
-        with self.wakeup_writer, self.wakeup_reader:
-            self.listener.on_close(cause, self.is_sent)
-
-    # The rest runs in the session's thread.
-
-    def _post(self, method: Callable[[Any], None], argument: object) -> None:
-        self.loop.call_soon_threadsafe(partial(method, argument))
-
-    def _run(self) -> None:
-        pool_row = None
-        cause = None
-        try:
-            halt_if_forked(self.pid)
-            self.check_usable()
-            with self.borrow() as connection:
-                halt_if_forked(self.pid)
-                self.pgconn = connection.pgconn
-                try:
-                    pool_row = self._serve(connection)
-                except Exception:
-                    # The connection may be amid a statement, so no pool must use it again.
-                    connection.pgconn.finish()
-                    raise
-                finally:
-                    self.pgconn = None
-        except Exception as error:
-            cause = error
-        if pool_row is not None:
-            self._post(self.listener.on_row, pool_row)
-        self._post(self._on_thread_end, cause)
-
-    def _serve(self, connection: Connection) -> Row | None:
-        """Run statements until close(), and return None.  In a pool, run only one, and return its row unreported."""
-        self._post(self.listener.on_open, connection.pgconn.backend_pid)
-        while not self.is_closed:
-            # Read all input before sending.  If the server has ended the connection, that fails here, and not
-            # after a write was sent, which could then not be repeated.
-            timeout = None if self.next_statement is None else 0
-            had_input = self._wait(connection.pgconn, timeout=timeout)
-            if had_input or self.is_closed or self.next_statement is None:
-                continue
-
-            statement = self.next_statement
-            self.next_statement = None
-            self.check_usable()
-            row = self._execute(connection, statement)
-            if self.is_pool:
-                return row
-            self._post(self.listener.on_row, row)
-            self._post_notifications(connection.pgconn)
-        return None
-
-    def _execute(self, connection: Connection, statement: Statement) -> Row:
-        """Run a statement, and return its last row.  Raises its error, or ConnectionAbortedError after close()."""
-        pgconn = connection.pgconn
-        self.is_sent = True
-        if statement.uses_fallback:
-            pgconn.send_query(statement.fallback_script().encode())
-        else:
-            prefix = None if statement.prefix is None else statement.prefix.encode()
-            pgconn.send_query_params(POLL_SQL.encode(), [statement.request.encode(), prefix])
-
-        columns: list[str] = []
-        while not self.is_closed:
-            has_unsent_data = bool(pgconn.flush())
-            if has_unsent_data or pgconn.is_busy():
-                self._wait(pgconn, for_writing=has_unsent_data)
-                continue
-            result = pgconn.get_result()
-            if result is None:
-                row = Row(*columns)
-                statement.check_prefix(row)
-                self.is_sent = False
-                return row
-            if result.status == ExecStatus.TUPLES_OK:
-                columns = [
-                    bytes(result.get_value(0, column) or b"").decode()
-                    for column in range(result.nfields)
-                ]
-            elif result.status != ExecStatus.COMMAND_OK:
-                raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
-        raise ConnectionAbortedError
-
-    def _wait(
-        self, pgconn: PGconn, *, for_writing: bool = False, timeout: float | None = None
-    ) -> bool:
-        """Wait for the server's socket or a wakeup, and read what the server has sent.  Returns whether it had."""
-        server_events = selectors.EVENT_READ
-        if for_writing:
-            server_events |= selectors.EVENT_WRITE
-        with selectors.DefaultSelector() as selector:
-            server = selector.register(pgconn.socket, server_events)
-            wakeup = selector.register(self.wakeup_reader, selectors.EVENT_READ)
-            events_by_fd = {key.fd: events for key, events in selector.select(timeout)}
-        halt_if_forked(self.pid)
-
-        if wakeup.fd in events_by_fd:
-            self.wakeup_reader.recv(64)
-        has_input = bool(events_by_fd.get(server.fd, 0) & selectors.EVENT_READ)
-        if has_input:
-            pgconn.consume_input()
-            self._post_notifications(pgconn)
-        return has_input
-
-    def _post_notifications(self, pgconn: PGconn) -> None:
-        if self.is_pool:
-            return  # those on a connection of the pool are the application's
-        while True:
-            notification = pgconn.notifies()
-            if notification is None:
-                return
-            # Any role can notify any channel, but only pg_quorum does so without a process ID.
-            if notification.relname == NOTIFICATION_CHANNEL.encode() and notification.be_pid == 0:
-                self._post(self.listener.on_notification, notification.extra.decode())
 
 
 def _open_member(
@@ -436,6 +256,7 @@ def sources_of(database: Any) -> Sequence[Source]:
         raise TypeError(
             f"expected members, a ConnectionPool or an Engine, not {type(database).__name__}"
         )
-    if hasattr(database, "connection_class"):
+    # pyproject.toml names the versions of psycopg_pool that have `_configure`.
+    if hasattr(database, "connection_class") and hasattr(database, "_configure"):
         return [_psycopg_pool_source(database)]
     return [_wrapped_pool_source(database)]

@@ -1,0 +1,233 @@
+"""A session of _driver.py with psycopg 3.
+
+Statements go through psycopg's low-level wrapper of libpq, and not through a cursor.  So no option of the
+application's connection changes them, they begin no transaction, and they take one round trip.  This module does the
+waiting itself, so close() can end a wait, and a wait yields to other greenlets however late gevent was loaded.
+"""
+
+import atexit
+import os
+import selectors
+import socket
+import threading
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from functools import partial
+from time import monotonic
+from typing import Any
+
+import psycopg
+from psycopg.pq import ExecStatus
+from psycopg.pq.abc import PGconn
+
+from ._driver import SessionListener
+from ._loop import Callback, Loop, halt_if_forked, start_thread
+from ._statement import POLL_SQL, Row, Statement
+from ._wire import NOTIFICATION_CHANNEL
+
+Connection = psycopg.Connection[Any]
+# Opens or borrows a connection for a block, and closes or releases it afterwards
+Borrow = Callable[[], AbstractContextManager[Connection]]
+
+# Durations, in seconds
+EXIT_TIMEOUT = 1.0  # from close(), for which the end of the process waits for a session's thread
+
+_sessions: set["Session"] = set()  # whose threads run
+
+
+class Session:
+    """A connection of psycopg, with a thread that does all that can block.
+
+    The client's event loop sets an attribute, and wakes the thread through a pair of sockets.  The thread posts
+    the listener's events to the loop.
+    """
+
+    def __init__(
+        self,
+        loop: Loop,
+        listener: SessionListener,
+        borrow: Borrow,
+        is_pool: bool,
+        check_usable: Callback = lambda: None,
+    ) -> None:
+        self.loop = loop
+        self.listener = listener
+        self.borrow = borrow
+        self.is_pool = is_pool
+        self.check_usable = check_usable  # raises if the session must not log in or send
+        self.pid = os.getpid()
+        self.pgconn: PGconn | None = None
+        self.next_statement: Statement | None = None  # until the thread takes it
+        self.closed_at: float | None = None
+        # Whoever gets this reports the end: the thread after its login, or close() before that
+        self.reporter = threading.Lock()
+        self.is_sent = False  # a statement is in flight
+        self.wakeup_writer, self.wakeup_reader = socket.socketpair()
+        self.thread = start_thread(self._run)
+
+    @property
+    def is_closed(self) -> bool:
+        return self.closed_at is not None
+
+    def send(self, statement: Statement) -> None:
+        self.next_statement = statement
+        self._wake_thread()
+
+    def close(self) -> None:
+        if self.is_closed:
+            return
+        self.closed_at = monotonic()
+        if self.reporter.acquire(blocking=False):
+            # Nothing can interrupt a login or the wait for a pool.  The thread ends by itself, and posts nothing:
+            # that could start the loop's thread again when the process is exiting.
+            self._report_end(None)
+        else:
+            self._wake_thread()
+
+    def fileno(self) -> int | None:
+        pgconn = self.pgconn
+        if pgconn is None:
+            return None
+        try:
+            return pgconn.socket
+        except psycopg.Error:
+            return None
+
+    def _wake_thread(self) -> None:
+        self.wakeup_writer.send(b".")
+
+    def _report_end(self, cause: Exception | None) -> None:
+        self.closed_at = self.closed_at or monotonic()
+        self.wakeup_writer.close()
+        self.wakeup_reader.close()
+        self.listener.on_close(cause, self.is_sent)
+
+    # The rest runs in the session's thread.
+
+    def _post(self, method: Callable[[Any], None], argument: object) -> None:
+        self.loop.call_soon_threadsafe(partial(method, argument))
+
+    def _run(self) -> None:
+        _sessions.add(self)
+        is_reporter = False
+        pool_row = None
+        cause = None
+        try:
+            halt_if_forked(self.pid)
+            self.check_usable()
+            with self.borrow() as connection:
+                halt_if_forked(self.pid)
+                is_reporter = self.reporter.acquire(blocking=False)
+                if is_reporter:
+                    pool_row = self._use(connection)
+        except Exception as error:
+            cause = error
+        if pool_row is not None:
+            self._post(self.listener.on_row, pool_row)
+        if is_reporter or self.reporter.acquire(blocking=False):
+            self._post(self._report_end, cause)
+        _sessions.discard(self)
+
+    def _use(self, connection: Connection) -> Row | None:
+        """Call _serve(), and discard the connection if that fails."""
+        self.pgconn = connection.pgconn
+        try:
+            return self._serve(connection)
+        except Exception:
+            # The connection may be amid a statement, so no pool must use it again.
+            connection.pgconn.finish()
+            raise
+        finally:
+            self.pgconn = None
+
+    def _serve(self, connection: Connection) -> Row | None:
+        """Run statements until close(), and return None.  In a pool, run only one, and return its row unreported."""
+        self._post(self.listener.on_open, connection.pgconn.backend_pid)
+        while not self.is_closed:
+            # Read all input before sending.  If the server has ended the connection, that fails here, and not
+            # after a write was sent, which could then not be repeated.
+            timeout = None if self.next_statement is None else 0
+            had_input = self._wait(connection.pgconn, timeout=timeout)
+            if had_input or self.is_closed or self.next_statement is None:
+                continue
+
+            statement = self.next_statement
+            self.next_statement = None
+            self.check_usable()
+            row = self._execute(connection, statement)
+            if self.is_pool:
+                return row
+            self._post(self.listener.on_row, row)
+            self._post_notifications(connection.pgconn)
+        return None
+
+    def _execute(self, connection: Connection, statement: Statement) -> Row:
+        """Run a statement, and return its last row.  Raises its error, or ConnectionAbortedError after close()."""
+        pgconn = connection.pgconn
+        self.is_sent = True
+        if statement.uses_fallback:
+            pgconn.send_query(statement.fallback_script().encode())
+        else:
+            prefix = None if statement.prefix is None else statement.prefix.encode()
+            pgconn.send_query_params(POLL_SQL.encode(), [statement.request.encode(), prefix])
+
+        columns: list[str] = []
+        while not self.is_closed:
+            has_unsent_data = bool(pgconn.flush())
+            if has_unsent_data or pgconn.is_busy():
+                self._wait(pgconn, for_writing=has_unsent_data)
+                continue
+            result = pgconn.get_result()
+            if result is None:
+                row = Row(*columns)
+                statement.check_prefix(row)
+                self.is_sent = False
+                return row
+            if result.status == ExecStatus.TUPLES_OK:
+                columns = [
+                    bytes(result.get_value(0, column) or b"").decode()
+                    for column in range(result.nfields)
+                ]
+            elif result.status != ExecStatus.COMMAND_OK:
+                raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
+        raise ConnectionAbortedError
+
+    def _wait(
+        self, pgconn: PGconn, *, for_writing: bool = False, timeout: float | None = None
+    ) -> bool:
+        """Wait for the server's socket or a wakeup, and read what the server has sent.  Returns whether it had."""
+        server_events = selectors.EVENT_READ
+        if for_writing:
+            server_events |= selectors.EVENT_WRITE
+        with selectors.DefaultSelector() as selector:
+            server = selector.register(pgconn.socket, server_events)
+            wakeup = selector.register(self.wakeup_reader, selectors.EVENT_READ)
+            events_by_fd = {key.fd: events for key, events in selector.select(timeout)}
+        halt_if_forked(self.pid)
+
+        if wakeup.fd in events_by_fd:
+            self.wakeup_reader.recv(64)
+        has_input = bool(events_by_fd.get(server.fd, 0) & selectors.EVENT_READ)
+        if has_input:
+            pgconn.consume_input()
+            self._post_notifications(pgconn)
+        return has_input
+
+    def _post_notifications(self, pgconn: PGconn) -> None:
+        if self.is_pool:
+            return  # those on a connection of the pool are the application's
+        while True:
+            notification = pgconn.notifies()
+            if notification is None:
+                return
+            # Any role can notify any channel, but only pg_quorum does so without a process ID.
+            if notification.relname == NOTIFICATION_CHANNEL.encode() and notification.be_pid == 0:
+                self._post(self.listener.on_notification, notification.extra.decode())
+
+
+@atexit.register
+def _wait_for_closed_sessions() -> None:
+    """Let the threads of closed sessions end.  A process can crash if it exits while one is in libpq or OpenSSL."""
+    for session in _sessions.copy():
+        if session.pid == os.getpid() and session.closed_at is not None:
+            session.thread.join(max(session.closed_at + EXIT_TIMEOUT - monotonic(), 0))
