@@ -25,7 +25,12 @@ if mode == "options":
             "read_only",
             sep="\n",
         )
-        print("LATIN1 SQL_ASCII", "one_connection NullConnectionPool", "close_returns", sep="\n")
+        print(
+            "LATIN1 SQL_ASCII",
+            "one_connection NullConnectionPool filled",
+            "close_returns",
+            sep="\n",
+        )
     sys.exit()
 if "gevent" in options:
     import gevent.monkey
@@ -35,7 +40,7 @@ if "gevent" in options:
 import threading
 import traceback
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import timedelta
 from time import monotonic
 
@@ -86,15 +91,21 @@ def open_pool() -> ConnectionPool:
     connect_arguments = {}
     for option in options:
         connect_arguments |= CONNECT_ARGUMENTS.get(option, {})
-    return pool_class(
+    filled_size = 10 if "filled" in options else 0
+    pool = pool_class(
         urls[0],
         kwargs=connect_arguments,
-        min_size=0 if is_null else 1,
+        min_size=0 if is_null else max(filled_size, 1),
         max_size=1 if "one_connection" in options else 20,
         configure=configure,
         close_returns="close_returns" in options,
         open=True,
     )
+    # On a proxy, each connection then has its own to a member.
+    with suppress(psycopg.Error), ExitStack() as stack:
+        for _ in range(filled_size):
+            stack.enter_context(pool.connection()).execute("SELECT quorum.revision()")
+    return pool
 
 
 database = open_pool() if mode == "pool" else urls

@@ -9,7 +9,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AsyncExitStack, contextmanager, suppress
 from datetime import timedelta
 from time import monotonic
 
@@ -38,7 +38,12 @@ if mode == "options":
         print("nolearn")
     if urls == ["pool"]:
         print(
-            "one_connection", "record_class", "codecs", "max_queries", "inactive_lifetime", sep="\n"
+            "one_connection filled",
+            "record_class",
+            "codecs",
+            "max_queries",
+            "inactive_lifetime",
+            sep="\n",
         )
     sys.exit()
 if "anyio" in options:
@@ -294,6 +299,15 @@ POOL_ARGUMENTS = {
 }
 
 
+async def fill(pool: asyncpg.Pool) -> None:
+    """Open ten connections.  On a proxy, each then has its own to a member."""
+    with suppress(OSError, asyncpg.PostgresError):
+        async with AsyncExitStack() as stack:
+            for _ in range(10):
+                connection = await stack.enter_async_context(pool.acquire())
+                await connection.execute("SELECT quorum.revision()")
+
+
 async def main() -> None:
     global quorum
     database = urls
@@ -304,6 +318,8 @@ async def main() -> None:
         database = await asyncpg.create_pool(
             urls[0], min_size=0, statement_cache_size=0, **pool_arguments
         )
+        if "filled" in options:
+            await fill(database)
     async with Quorum(
         database, timeout=timedelta(minutes=5), learn_members="nolearn" not in options
     ) as quorum:
