@@ -1,5 +1,5 @@
-# Each error in the source has a reason, and the manual lists them all.  t/sql/error_reasons.pl
-# shows that they reach a client.
+# Each error in the source has a reason, and the manual explains them all.
+# t/sql/error_reasons.pl shows that they reach a client.
 #
 # Also in: quick
 #
@@ -68,14 +68,9 @@ SOURCE
 
 my @reasons = map { reasons_in($_) } values %source;
 is(join(', ', grep { !/\A[a-z]+(?:_[a-z]+)*\z/ } @reasons), '', 'reasons are in snake_case');
-my $page = text_of('docs/reference/errors.md');
-agree(
-	[
-		(map { quoted($_->[2]) } rows($page, 'SQLSTATE')),
-		map { quoted($_->[0]) } rows($page, 'reason')
-	],
-	\@reasons,
-	'the manual has all reasons');
+my @explained = grep { $_->[2] =~ /\w\W*\.\z/ } rows(text_of('docs/reference/errors.md'), 'reason');
+agree([ map { $_->[0] =~ tr/`//dr } @explained ],
+	\@reasons, 'the manual explains each reason in a row of its own');
 
 # A word that is mistyped in the command would never match.
 my $module = text_of('cli/PgQuorum/Error.pm');
