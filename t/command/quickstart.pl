@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Hosts::System 'read_file';
 use IO::Socket::INET;
+use Manual qw(text_of examples);
 use Test::More;
 
 my $top = "$FindBin::RealBin/../..";
@@ -50,6 +51,30 @@ like(
 	($host->run([ qw(runuser -u postgres -- sh -c), $doctor ]))[1],
 	qr/\AThe cluster /,
 	'and a call of the command that finds it');
+
+# The status without what differs between runs: who leads, ids, measurements and the widths of columns
+sub comparable
+{
+	my ($status) = @_;
+	$status =~ s/^-[-+]*$//mg;
+	$status =~ s/\b(?:leader|follower)(?= +\|)/ROLE/g;
+	$status =~ s/(?:this one|connected)\K +\|.*//g;
+	$status =~ s/^ [0-9a-f]{16}(.*\|).* UTC$/$1/m;
+	return $status =~ tr/ \n//sr =~ s/\n\z//r;
+}
+
+my ($tour) = examples(text_of('docs/start/tour.md'), 'sh');
+ok( $bed->wait_until(
+		'the status that the tour shows',
+		sub {
+			my (undef, $status) =
+			  $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'status' ], env => \%env);
+			note($status);
+
+			# A crowded machine can have further findings.
+			return index(comparable($status), comparable($tour->[1] =~ s/^advice: .*//mr)) == 0;
+		}),
+	'the status is as the tour shows it');
 
 my @console = (
 	qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder",

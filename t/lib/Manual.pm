@@ -15,7 +15,7 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use Test::More;
 
-our @EXPORT_OK = qw(TOP text_of section rows quoted agree);
+our @EXPORT_OK = qw(TOP text_of section rows quoted examples agree);
 
 use constant TOP => abs_path(dirname(__FILE__) . '/../..');
 
@@ -52,6 +52,19 @@ sub quoted
 {
 	my (@texts) = @_;
 	return map { /`([^`]+)`/g } @texts;
+}
+
+# The examples in this language whose output the text shows: [command, output] for each
+sub examples
+{
+	my ($text, $language) = @_;
+	my $lines = qr/((?:(?!```).*\n)+)/;
+	my @examples;
+	while ($text =~ /^```\Q$language\E\n$lines```\n\n```text\n$lines```$/mg)
+	{
+		push @examples, [ $1, $2 ];
+	}
+	return @examples ? @examples : croak "there is no example in $language";
 }
 
 # Test that two lists have the same elements, and name all that differ.

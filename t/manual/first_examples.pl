@@ -13,7 +13,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use JSON::PP;
-use Manual qw(text_of section quoted);
+use Manual qw(text_of section quoted examples);
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use QuorumNode;
@@ -46,15 +46,21 @@ sub open_page
 	return text_of($page);
 }
 
-# Type statements, which must succeed.  Returns their output without notifications.
-sub type
+# Type statements.  Returns their output, with errors but without notifications.
+sub output_of
 {
 	my ($sql) = @_;
 	my $before = length($session->{out});
 	$cluster->send_to($session, "$sql\n\\echo end $before");
 	$cluster->hear($session, qr/^end $before\n/m) or die "psql did not finish: $sql\n";
-	my $output =
-	  substr($session->{out}, $before) =~ s/^(?:end \d+|Asynchronous notification .*)\n//mgr;
+	return substr($session->{out}, $before) =~ s/^(?:end \d+|Asynchronous notification .*)\n//mgr;
+}
+
+# The same for statements that must succeed
+sub type
+{
+	my ($sql) = @_;
+	my $output = output_of($sql);
 	unlike($output, qr/ERROR|WARNING|invalid command/, 'it runs: ' . $sql =~ s/(?: +--|\n).*//sr);
 	return $output =~ s/\n\z//r;
 }
@@ -74,6 +80,42 @@ sub notifications
 	return @payloads;
 }
 
+# The output of a command line of etcdctl, on the first member
+sub etcdctl
+{
+	my ($command) = @_;
+	my @words = split(' ', $command =~ s/127\.0\.0\.1:2379/$cluster->endpoint(1)/er);
+	return (run_command(\@words))[0];
+}
+
+# psql's output without what differs between runs: the time that a lock has left, and its width
+sub comparable
+{
+	my ($output) = @_;
+	$output =~ tr/- //d if $output =~ s/\b00:(?:0\d|10):[\d.]+/TIME/;
+	return $output =~ s/ +$//mgr =~ s/\n+\z//r;
+}
+
+# The tour shows revisions, so it comes first, after the two writes of scripts/quickstart.
+{
+	my $page = open_page('docs/start/tour.md');
+	my @examples = examples($page, 'sql');
+	is(scalar(@examples), scalar(my @blocks = sql_blocks($page)), 'the tour shows each output');
+	$cluster->sql(1, "SELECT quorum.put('hello', 'world'), quorum.put('tour/stop', 'one')");
+	output_of('\t off \pset format aligned');
+	for my $example (@examples)
+	{
+		my ($sql, $printed) = @$example;
+		$printed =~ s/^Asynchronous notification .*\n//m;
+		is(comparable(output_of($sql)), comparable($printed), 'as printed: ' . $sql =~ s/\n.*//sr);
+	}
+	is_deeply(
+		[ notifications(1) ],
+		[ $page =~ /with payload "(.*)" received/g ],
+		'and so is the notification');
+	my ($etcdctl) = grep { $_->[0] =~ /^etcdctl/ } examples($page, 'sh');
+	is(etcdctl($etcdctl->[0]) . "\n", $etcdctl->[1], 'and the output of etcdctl');
+}
 {
 	my $page = open_page('README.md');
 	my ($value) = $page =~ /quorum\.get\(.*-- '(.*?)'/;
@@ -84,15 +126,7 @@ sub notifications
 		'the value is as printed; lock and transaction succeed');
 	like((notifications(2))[0], qr/\A\Q$payload\E./, 'the notification is as printed');
 	my ($etcdctl) = grep { /^etcdctl/ } indented($page);
-	is( (run_command([ split(' ', $etcdctl =~ s/127\.0\.0\.1:2379/$cluster->endpoint(1)/er) ]))[0],
-		"app/color\nblue",
-		'etcdctl sees the key');
-}
-{
-	my $output = join("\n", map { type($_) } sql_blocks(open_page('docs/start/tour.md')));
-	like($output, qr{^app/limits\|4\nt\nt\|}m, 'the table has the JSON, and both conditions hold');
-	like($output, qr{^green\nPUT\|.*^PUT\|app/color\|red}ms, 'the past has the former value');
-	is(decode_json((notifications(1))[0])->{value}, 'red', 'the watch tells of the change');
+	is(etcdctl($etcdctl), "app/color\nblue", 'etcdctl sees the key');
 }
 {
 	my ($put, $get, $value) = quoted(open_page('docs/start/concepts.md'));
@@ -158,6 +192,21 @@ sub notifications
 		'the whole key is as printed');
 	is(type($list), $list =~ s/.*-- //r, 'and that which the role sees');
 	is(type($delete), 1, 'the role deletes only its own key');
+}
+{
+	my ($history, $undo) = split(/\n/,
+		(indented(section(open_page('docs/operate/recovery.md'), 'Undo a wrong write')))[0]);
+	type("SELECT quorum.put('app/color', 'right'), quorum.delete('app/color');");
+	my ($mistake) = type($history) =~ /^DELETE\|\|(\d+)\z/m;
+	type($undo =~ s/4710/$mistake - 1/er);
+	is(type("SELECT quorum.get('app/color');"), 'right', 'a deleted key comes back');
+}
+{
+	my ($measure) = grep { /^SELECT/ } indented(open_page('docs/operate/production.md'));
+	like(
+		type($measure),
+		qr/\A(?:n[23]\|.*\n){2}[\d.]+\|\d+\z/,
+		'round trips and flushes are measured');
 }
 
 # A session on a new server with these settings and this database
