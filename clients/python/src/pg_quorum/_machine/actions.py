@@ -1,10 +1,10 @@
 """What the state machine tells the library to do, and the words in which the library reports failures."""
 
 from dataclasses import dataclass, field
-from enum import Enum
+from enum import StrEnum
 
 
-class Kind(str, Enum):
+class Kind(StrEnum):
     """The kinds of requests."""
 
     PROBE = "probe"  # an empty poll: the handshake, or the test of a member before a move
@@ -52,7 +52,7 @@ class Expire:
 Action = Open | Send | Close | Expire
 
 
-class Failure(str, Enum):
+class Failure(StrEnum):
     """Why a login or a statement has failed."""
 
     REQUEST = "request"  # the server has rejected the request; member and connection are sound

@@ -1,14 +1,14 @@
 """The members that a client knows, and the choice of the one that it works with."""
 
 from dataclasses import dataclass
-from enum import Enum
+from enum import StrEnum
 
 from . import constants as c
 from .actions import Failure
 from .dice import Dice
 
 
-class Origin(str, Enum):
+class Origin(StrEnum):
     """How the client knows of a member."""
 
     GIVEN = "given"  # the application has named it.  It can be a proxy or a pooler.

@@ -2,14 +2,14 @@
 
 from bisect import bisect_left, bisect_right, insort
 from collections import OrderedDict
-from enum import Enum
+from enum import StrEnum
 from itertools import islice
 from typing import NamedTuple
 
 from . import constants as c
 
 
-class ItemClass(str, Enum):
+class ItemClass(StrEnum):
     """Why an item is due.  Each class has its own quota in a request, so that none can starve another."""
 
     HOLDING = "holding"  # a lock that is held, or a leased key, is renewed
