@@ -9,15 +9,12 @@ from ._engine import Activity, Engine
 from ._errors import LockLost, QuorumError, from_fields
 from ._kv import Compare, Op, TxnResult, is_read_only, to_txn_request, to_txn_result
 from ._locks import LockItem
-from ._request import RESPONSE_TIMEOUT, AdaptiveTimeout, Request
 from ._wire import Json, encode, to_milliseconds
 
 T = TypeVar("T")
 
-WRITE_TIMEOUT = 5.0  # seconds
 
-
-class Call(Activity, Request, Generic[T]):
+class Call(Activity, Generic[T]):
     """Sends one PollRequest until it has the response, and then stops by itself.
 
     After an attempt that may have been executed, it is sent again only if it `is_idempotent`.  The methods run in
@@ -38,20 +35,17 @@ class Call(Activity, Request, Generic[T]):
         self.parse = parse
         self.is_write = is_write
         self.is_idempotent = is_idempotent
-        self.timeout = AdaptiveTimeout(
-            minimum=WRITE_TIMEOUT if is_write else RESPONSE_TIMEOUT, maximum=80, growth=2
-        )
+        self.number = 0  # by which the connections know it
         self.is_sent = False  # an attempt is in flight
         self.maybe_executed = False  # by an attempt that has failed
         self.response: Json = {}
         self.lock_lost: LockLost | None = None  # ends the call if the attempt in flight fails
 
     def on_start(self) -> None:
-        self.engine.connections.submit(self)
+        self.number = self.engine.connections.submit(self)
 
-    def build(self, pid: int | None) -> Json:
+    def on_sent(self) -> None:
         self.is_sent = True
-        return self.message if pid is None else self.message | {"pid": pid}
 
     def on_response(self, response: Json) -> None:
         if not self.is_stopped:
@@ -69,8 +63,6 @@ class Call(Activity, Request, Generic[T]):
         if self.lock_lost is not None:
             self.interrupt(self.lock_lost)
         super().on_failure(error)
-        if not self.is_stopped:
-            self.engine.connections.submit(self)
 
     def interrupt(self, error: QuorumError) -> None:
         # A write in flight cannot be called back, and its response tells whether it has come in time.
@@ -83,7 +75,7 @@ class Call(Activity, Request, Generic[T]):
         return self.is_write and (self.is_sent or self.maybe_executed)
 
     def clean_up(self) -> None:
-        self.engine.connections.withdraw(self)
+        self.engine.connections.withdraw(self.number)
         self.finish()
 
     def result(self) -> T:

@@ -1,288 +1,192 @@
-"""Runs a client's requests on as few connections as possible, each with a timeout.
+"""Runs the state machine: carries out its actions with sessions of the driver, and reports their outcomes to it.
 
-Connections has the queue of requests, and decides what a failure means for them and for the member.  A Connection
-follows one session of the driver from its login to its end.  All of this runs in the client's event loop.
+The machine makes all decisions; clients/MACHINE.md describes it.  All of this runs in the client's event loop.
 """
 
+import itertools
 import json
+import secrets
 import socket
-from collections import OrderedDict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from itertools import islice
+from math import inf
 from time import monotonic
+from typing import Protocol
 
-from ._driver import MAX_LOGIN_TIMEOUT, Address, Session, Source
-from ._errors import (
-    CLIENT_CLOSED,
-    LOGIN_REFUSAL_STATES,
-    POLL_MISSING_STATES,
-    QuorumError,
-    copy_of,
-    from_driver,
-    log,
-)
+from ._driver import Address, Session, Source
+from ._errors import POLL_MISSING_STATES, QuorumError, copy_of, from_driver, log
 from ._keyspace import Keyspace, is_other_cluster, is_other_prefix
 from ._loop import Callback, Loop, Timer
-from ._members import Member, Members, random
-from ._request import RESPONSE_TIMEOUT, AdaptiveTimeout, Request
+from ._machine import NEVER, Close, Expire, Failure, Machine, Open, Origin, Send, Verdict
+from ._poller import Batch, Poller, to_machine_time
+from ._sources import Member, Sources
 from ._statement import Row, Statement
-from ._wire import POLL_NOW, Json
-
-MAX_CONNECTIONS = 3  # of which one is kept free for the poller
-# The poller and the renewer jump the queue, so the first other request is among so many.
-QUEUE_LOOKAHEAD = 3
-
-# Durations, in seconds
-LOGIN_TIMEOUT = 3.0
-# A request waits so long for a busy connection before it is worth another login.
-EXTRA_LOGIN_DELAY = 0.05
-IDLE_TIMEOUT = 10.0  # of the oldest connection
-EXTRA_IDLE_TIMEOUT = 3.0  # of the others
-BACKOFF_PER_FAILURE = 0.1
-MAX_BACKOFF = 1.0
+from ._wire import Json, get_number
 
 FALLBACK_STATES = ("42883", "42501")  # quorum.poll is missing, or the role may not call it
 
 
-class Handshake(Request):
-    """An empty poll, whose response gives the client its keyspace.
+class Request(Protocol):
+    """What the connections need of a call.  It is sent until it has a response, or is withdrawn."""
 
-    The queued requests wait for it, and fail if it fails.  So it has nothing to do with its own outcome.
-    """
+    message: Json  # the PollRequest
+    is_write: bool
 
-    is_poll = True
-
-    def __init__(self) -> None:
-        self.timeout = AdaptiveTimeout(minimum=RESPONSE_TIMEOUT, maximum=15, growth=2)
-
-    def build(self, pid: int | None) -> Json:
-        return {"items": []} if pid is None else {"items": [], "pid": pid}
+    def on_sent(self) -> None:
+        """An attempt has begun."""
 
     def on_response(self, response: Json) -> None:
-        pass
+        """Take the PollResponse."""
 
     def on_failure(self, error: QuorumError) -> None:
-        pass
+        """Take the error that has ended an attempt, or has kept one from beginning."""
+
+
+def now() -> int:
+    """Return the time for the state machine."""
+    return to_machine_time(monotonic())
 
 
 class Connections:
-    """The connections of a client, and the requests that wait for one.
-
-    It passes the payload of each notification to `on_notification`, and calls `on_session_end` after each session.
-    """
+    """The connections of a client, and the requests that wait for one.  It calls `on_session_end` after each."""
 
     def __init__(
         self,
         loop: Loop,
         sources: Sequence[Source],
         keyspace: Keyspace,
-        on_notification: Callable[[str], None],
+        learns: bool,
         on_session_end: Callback,
     ) -> None:
         self.loop = loop
         self.keyspace = keyspace
-        self.on_notification = on_notification
         self.on_session_end = on_session_end
-
-        self.members = Members(sources)
-        if keyspace.prefix is not None:  # from the parent process or another event loop
-            self.members.randomize()
-        self.handshake = Handshake()
+        self.sources = Sources(sources)
+        # The keyspace can be from the parent process or another event loop.
+        is_bound = keyspace.prefix is not None
+        # Applications seed the module random, often alike in all their processes.
+        self.machine = Machine(self.sources.origins(), is_bound, learns, secrets.randbits(31))
+        self.timer = Timer(loop)
+        self.poller = Poller(self.machine.items, self.step_soon)
         self.uses_fallback = False
 
-        # The requests that wait for a connection, each with the time at which it was submitted
-        self.queue: OrderedDict[Request, float] = OrderedDict()
-        self.last_was_poll = False
-
-        self.active: list[Connection] = []  # open or logging in; the oldest is first
+        self.calls: dict[int, Request] = {}  # by number
+        self.call_numbers = itertools.count(1)
+        self.active: dict[int, Connection] = {}  # those that the machine knows, by number
         # Those that are closed, but whose session the driver has not ended yet
         self.closing: set[Connection] = set()
 
-        self.login_timeout = AdaptiveTimeout(
-            minimum=LOGIN_TIMEOUT, maximum=MAX_LOGIN_TIMEOUT, growth=1.25
-        )
-        self.login_timer = Timer(loop)
-        self.last_login_at = 0.0
-        self.login_not_before = 0.0
-        self.consecutive_failures = 0
+    def submit(self, call: Request) -> int:
+        """Begin to send a call, and return its number."""
+        number = next(self.call_numbers)
+        self.calls[number] = call
+        self.machine.calls.add(number, call.is_write, len(json.dumps(call.message)), now())
+        self.step_soon()
+        return number
 
-    def submit(self, request: Request) -> None:
-        """Make one attempt at a request, as soon as a connection is free.  It is not queued twice."""
-        self.queue.setdefault(request, monotonic())
-        if request.jumps_queue:
-            self.queue.move_to_end(request, last=False)
-        self.dispatch()
+    def withdraw(self, number: int) -> None:
+        """Send a call no more, and tell it nothing more."""
+        self.calls.pop(number, None)
+        self.machine.calls.remove(number)
 
-    def withdraw(self, request: Request) -> None:
-        """Take a request out of the queue.  One that is in flight still gets its outcome."""
-        self.queue.pop(request, None)
+    def member_count(self) -> int:
+        """Return how many members the client can try."""
+        return len(self.machine.members.known)
 
     def close(self) -> None:
-        """Close all connections, fail the requests in flight, and drop the queue.  A later submit() still works."""
-        for connection in list(self.active):
+        """Close all connections, when no item or call is left.  Later ones still work."""
+        for connection in list(self.active.values()):
             connection.close()
-            if connection.request is not None:
-                connection.request.on_failure(QuorumError(CLIENT_CLOSED, maybe_executed=True))
-        self.queue.clear()
-        self.login_timer.clear()
+        self.machine.closed_all()
+        self.timer.clear()
 
-    def dispatch(self) -> None:
-        """Send queued requests on the idle connections, and open another connection if that is needed."""
-        while True:
-            request = self._next_request()
-            if request is None:
-                return
-            if any(connection.request is self.handshake for connection in self.active):
-                return
-            idle = [
-                connection
-                for connection in self.active
-                if connection.is_open and connection.request is None
-            ]
-            if not idle:
-                self._open_when_due(needed_since=self.queue[request])
-                return
-            if self.keyspace.prefix is None:
-                idle[0].send(self.handshake)
-                return
-            del self.queue[request]
-            self.last_was_poll = request.is_poll
-            idle[0].send(request)
+    def step_soon(self) -> None:
+        """Let the machine act on the inputs that it has got, together with those that follow at once."""
+        self.timer.set(0, self._step)
 
-    def _next_request(self) -> Request | None:
-        """Return the queued request whose turn it is, or None if none may be sent now."""
-        in_flight = [
-            connection.request for connection in self.active if connection.request is not None
-        ]
-        non_polls = [request for request in in_flight if not request.is_poll]
-        candidates = list(islice(self.queue, QUEUE_LOOKAHEAD))
-        if len(non_polls) >= MAX_CONNECTIONS - 1:
-            candidates = [request for request in candidates if request.is_poll]
-        if not candidates:
-            return None
+    def _step(self) -> None:
+        actions, wake_at = self.machine.step(now())
+        # Rounding must not make the step early.
+        self.timer.set(inf if wake_at == NEVER else (wake_at + 0.5) / 1000, self._step)
+        failures: list[tuple[Connection, BaseException, Failure | None]] = []
+        for action in actions:
+            match action:
+                case Open():
+                    connection = Connection(self, action.connection, action.member)
+                    try:
+                        connection.open()
+                    except (OSError, RuntimeError) as error:  # out of files or threads
+                        failures.append((connection, error, None))
+                case Send():
+                    self.active[action.connection].send(action)
+                case Close():
+                    self.active[action.connection].close()
+                case Expire():
+                    connection = self.active[action.connection]
+                    failures.append((connection, connection.timeout_error(), Failure.TIMEOUT))
 
-        # Polls jump the queue, and can follow each other without a break.  So they take turns with the rest.
-        if self.last_was_poll:
-            for request in candidates:
-                if not request.is_poll:
-                    return request
-        return candidates[0]
+        # These call the items, which must not change while the actions name them.
+        for connection, cause, failure in failures:
+            if connection.is_active():
+                connection.fail(cause, was_sent=connection.is_busy(), failure=failure)
 
-    def _open_when_due(self, needed_since: float) -> None:
-        """Open a connection now, or dispatch again when it is time to.  Only one logs in at a time."""
-        open_at = self.login_not_before
-        if self.active:
-            open_at = max(open_at, max(needed_since, self.last_login_at) + EXTRA_LOGIN_DELAY)
-        if open_at > monotonic():
-            self.login_timer.set(open_at, self.dispatch)
-        elif all(connection.is_open for connection in self.active):
-            Connection(self).open()
-
-    def avoid(self, member: Member) -> None:
-        """Prefer the other members for a while, and close the idle connections to this one."""
-        self.members.note_failure(member)
-        idle = [
-            connection
-            for connection in self.active
-            if connection.member is member and connection.request is None
-        ]
-        for connection in idle:
-            connection.close()
-
-    def handle_failure(
-        self, connection: "Connection", cause: BaseException, was_sent: bool
-    ) -> None:
-        """Pass the failure of a login or a statement on to the requests that it concerns."""
-        assert connection not in self.active
-        request = connection.request
-        error = from_driver(cause, was_sent=was_sent)
-
-        if request is not None and connection.can_fall_back and error.sqlstate in FALLBACK_STATES:
-            self.uses_fallback = True
-            error.transient = True
-            request.on_failure(error)
-            return
-
-        # An error that is due to the request ends only that.  A poll cannot cause one: its items have their own.
-        is_due_to_member = (
-            error.transient or error.sqlstate in POLL_MISSING_STATES or is_other_prefix(error)
-        )
-        if request is not None and was_sent and not request.is_poll and not is_due_to_member:
-            request.on_failure(error)
-            return
-
-        self._blame_member(connection.member, error, was_sent)
-        if request is not None:
-            self.avoid(connection.member)
-        elif self.active:
-            # Only an extra login has failed, and the other connections still serve the queue.
-            return
-
-        queued = list(self.queue)
-        self.queue.clear()
-        if request is not None:
-            request.on_failure(error)
-        for waiting in queued:
-            waiting.on_failure(copy_of(error, maybe_executed=False))
-
-    def _blame_member(self, member: Member, error: QuorumError, was_sent: bool) -> None:
-        """Switch to another member, after a backoff.  Makes a refusal transient until all members agree on it."""
-        is_login_refused = (error.sqlstate or "").startswith(LOGIN_REFUSAL_STATES)
-        if not error.transient and (was_sent or is_login_refused):
-            is_final = self.members.note_refusal(member)
-            error.transient = not is_final
-        log.warning("an attempt has failed: %s", error)
-
-        is_cluster_replaced = self.members.note_cluster_mismatch(member, is_other_cluster(error))
-        if is_cluster_replaced:
+    def spread(self, verdict: Verdict, error: QuorumError) -> None:
+        """Pass a failure on to the items and the waiting calls, as far as the machine says."""
+        if verdict.is_cluster_replaced:
             self.keyspace.forget_cluster()
-        self.members.note_failure(member)
-
-        backoff = min(BACKOFF_PER_FAILURE * self.consecutive_failures, MAX_BACKOFF)
-        self.login_not_before = monotonic() + backoff * random.uniform(0.5, 1)
-        self.consecutive_failures += 1
+        for number in verdict.waiting_calls:
+            if number in self.calls:
+                self.calls[number].on_failure(copy_of(error, maybe_executed=False))
+        if verdict.tells_items:
+            self.poller.fail(error)
 
 
 class Connection:
-    """A connection to the member that is current when it is created.  It is the SessionListener of its session."""
+    """One session of the driver from its login to its end.  It is the SessionListener of that."""
 
-    def __init__(self, owner: Connections) -> None:
+    def __init__(self, owner: Connections, number: int, member_number: int) -> None:
         self.owner = owner
-        self.member = owner.members.current
+        self.number = number
+        self.member: Member = owner.sources.members[member_number]
         self.session: Session | None = None
-        self.is_open = False  # the login has succeeded; stays true after close()
-        self.pid: int | None = None  # from the login; None in a pool, which gets no notifications
-        # One timer serves the timeouts of the login, the statement and the idle time.
-        self.timer = Timer(owner.loop)
-        self.started_at = 0.0  # of the login or the statement
+        self.pid: int | None = None  # once the login has succeeded
+        self.started_at = monotonic()  # of the login or the statement
 
         # About the statement in flight
-        self.request: Request | None = None
+        self.action: Send | None = None
+        self.batch: Batch | None = None  # unless it is a call
         self.keyspace_fields: Json = {}
         self.can_fall_back = False  # the fallback script could serve the request instead
 
+    def is_active(self) -> bool:
+        """Return false once it is closed.  Events of the session can still arrive then."""
+        return self.number in self.owner.active
+
+    def is_busy(self) -> bool:
+        """Return whether a statement is in flight."""
+        return self.action is not None
+
     def open(self) -> None:
         """Begin to log in."""
-        owner = self.owner
-        # An extra login may be needed only because a dead member does not answer a write, so it gets less time.
-        owner.login_timeout.minimum = RESPONSE_TIMEOUT if owner.active else LOGIN_TIMEOUT
-        owner.active.append(self)
-        self._start_timeout(owner.login_timeout)
-        try:
-            self.session = self.member.source.open_session(owner.loop, self)
-        except (OSError, RuntimeError) as error:  # out of files or threads
-            self._fail(error, was_sent=False)
+        self.owner.active[self.number] = self
+        self.session = self.member.source.open_session(self.owner.loop, self)
 
-    def send(self, request: Request) -> None:
-        """Build a request and send it, unless it turns out to be empty."""
-        assert self.session is not None and self.is_open and self.request is None
+    def send(self, action: Send) -> None:
+        """Build a request and send it."""
+        assert self.session is not None and not self.is_busy()
         owner = self.owner
-        message = request.build(self.pid)
-        if message is None:
-            return
-        if "pid" in message and monotonic() >= owner.members.learn_at:
-            message = message | {"members": True}
+        self.action = action
+        self.started_at = monotonic()
+        if action.call:
+            call = owner.calls[action.call]
+            call.on_sent()
+            message = dict(call.message)
+        else:
+            self.batch, message = owner.poller.build(action)
+        if action.has_pid:
+            message["pid"] = self.pid
+        if action.asks_members:
+            message["members"] = True
 
         self.keyspace_fields = {"checks_prefix": True}
         if self.member.cluster:
@@ -291,9 +195,6 @@ class Connection:
         self.keyspace_fields |= owner.keyspace.cluster_fields
         text = json.dumps(message | self.keyspace_fields, separators=(",", ":"))
 
-        self.request = request
-        self._start_timeout(request.timeout, len(text))
-
         # The fallback script has the request in its text, which the server may log.  So it never gets a txn.
         suits_fallback = "txn" not in message and "write" not in message
         uses_fallback = suits_fallback and owner.uses_fallback
@@ -301,118 +202,124 @@ class Connection:
         self.session.send(Statement(text, owner.keyspace.prefix, uses_fallback))
 
     def close(self) -> None:
-        """Close an active connection.  The caller must fail the request in flight, if there is one."""
-        self.timer.clear()
-        self.owner.active.remove(self)
-        if self.is_open:
+        """Close an active connection, without a word to the machine."""
+        del self.owner.active[self.number]
+        if self.pid is not None:
             self.owner.closing.add(self)
         if self.session is not None:
             self.session.close()
 
-    # The events of the session.  They can still arrive after close().
+    def timeout_error(self) -> TimeoutError:
+        """Return the error for an attempt that has expired."""
+        return TimeoutError(f"timeout: no reply in {monotonic() - self.started_at:.1f} s")
+
+    def fail(
+        self,
+        cause: BaseException,
+        *,
+        was_sent: bool,
+        failure: Failure | None = None,
+        is_usable: bool = False,
+    ) -> None:
+        """Report an error to the machine, and then to those whom it concerns."""
+        owner = self.owner
+        error = from_driver(cause, was_sent=was_sent)
+        failure = failure or self._classify(error, was_sent)
+        was_idle = self.pid is not None and not self.is_busy()
+        call, batch = self._end_statement()
+
+        verdict = owner.machine.failed(self.number, failure, now())
+        if failure is not Failure.REQUEST:
+            self.close()
+            error.transient = not verdict.is_final
+            if not was_idle:
+                self._log(error, failure, verdict)
+        elif not is_usable:
+            self.close()
+            owner.machine.failed(self.number, Failure.OUTAGE, now())
+        owner.step_soon()
+
+        if call is not None:
+            call.on_failure(error)
+        owner.spread(verdict, error)
+        if batch is not None:
+            owner.poller.end(batch)
+
+    # The events of the session
 
     def on_open(self, pid: int) -> None:
-        owner = self.owner
-        if self not in owner.active:
-            return
-        self.is_open = True
-        if not self.member.source.is_pool:
+        if self.is_active():
             self.pid = pid
-        owner.last_login_at = monotonic()
-        owner.login_timeout.note_success(monotonic() - self.started_at)
-
-        # The client works with one member at a time.
-        obsolete = [
-            other
-            for other in owner.active
-            if other.member is not self.member and other.request is None
-        ]
-        for other in obsolete:
-            other.close()
-            owner.on_notification(POLL_NOW)  # that connection may have had the subscription
-        self._start_idle_timeout()
-        owner.dispatch()
+            self.owner.machine.opened(self.number, now())
+            self.owner.step_soon()
 
     def on_row(self, row: Row) -> None:
-        owner = self.owner
-        request = self.request
-        if self not in owner.active or request is None:
+        if not self.is_active():
             return
+        owner = self.owner
         response = json.loads(row.response)
         owner.keyspace.note_response(self.keyspace_fields, response, row.prefix)
-        self.request = None
-        request.timeout.note_success(monotonic() - self.started_at)
-        owner.consecutive_failures = 0
-        owner.login_not_before = 0
         owner.uses_fallback = "fallback" in response
+        call, batch = self._end_statement()
 
-        is_handshake = request is owner.handshake
-        owner.members.note_response(self.member)
-        owner.members.randomize()
-        if "members" in response and not is_handshake:
-            owner.members.learn(self.member, self._peer_address(), response)
-        self._keep_or_close(response, is_handshake)
+        serves = batch is None or batch.is_served_by(response)
+        wait = get_number(response, "wait_ms")
+        is_wanted = owner.machine.responded(self.number, serves, wait, "hang_up" in response, now())
+        if "members" in response:
+            learned = owner.sources.learn(self.member, self._peer_address(), response)
+            owner.machine.members.learn(learned, now())
+        owner.step_soon()
 
-        # Without a revision, the member does not hear from the Raft leader.  Usually an election is under way,
-        # and the client stays.  But the member may also be cut off.
-        if "revision" not in response and request.is_urgent():
-            owner.avoid(self.member)
-        owner.dispatch()
-        request.on_response(response)
+        if call is not None:
+            call.on_response(response)
+        elif batch is not None and is_wanted:
+            try:
+                owner.poller.deliver(batch, response)
+            finally:
+                owner.poller.end(batch)
+
+    def on_rejection(self, cause: BaseException) -> None:
+        if self.is_active():
+            self.fail(cause, was_sent=True, is_usable=True)
 
     def on_notification(self, payload: str) -> None:
-        self.owner.on_notification(payload)
+        self.owner.poller.on_notification(payload)
 
     def on_close(self, cause: BaseException | None, was_sent: bool) -> None:
-        if self in self.owner.active:
-            self._fail(cause or ConnectionError("the connection was closed"), was_sent)
+        if self.is_active():
+            self.fail(cause or ConnectionError("the connection was closed"), was_sent=was_sent)
         self.owner.closing.discard(self)
         self.owner.on_session_end()
 
-    def _keep_or_close(self, response: Json, is_handshake: bool) -> None:
-        """Decide what becomes of the connection after a response."""
-        owner = self.owner
-        is_current = self.member is owner.members.current
-        if "hang_up" in response or self.member.source.is_pool:
-            self.close()
-            owner.members.switch_from(self.member)
-        elif is_handshake and not is_current:
-            self.close()
-        else:
-            self._start_idle_timeout()
-            if "members" in response and not is_current and owner.active == [self]:
-                # The client moves to a member that it has just learned.  This connection serves until then.
-                Connection(owner).open()
+    def _end_statement(self) -> tuple[Request | None, Batch | None]:
+        """Become idle, and return the call or the batch that was in flight.  A call may have been withdrawn."""
+        call = None if self.action is None else self.owner.calls.get(self.action.call)
+        batch = self.batch
+        self.action = None
+        self.batch = None
+        return call, batch
 
-    def _fail(self, cause: BaseException, was_sent: bool) -> None:
-        self.close()
-        was_idle = self.is_open and self.request is None
-        if not was_idle:
-            self.owner.handle_failure(self, cause, was_sent)
-        self.owner.dispatch()
+    def _classify(self, error: QuorumError, was_sent: bool) -> Failure:
+        """Tell what an error means.  If it calls for the fallback, switch to that."""
+        if self.is_busy() and self.can_fall_back and error.sqlstate in FALLBACK_STATES:
+            self.owner.uses_fallback = True
+            error.transient = True
+            return Failure.REQUEST
+        if is_other_cluster(error):
+            return Failure.OTHER_CLUSTER
+        if error.transient:
+            return Failure.OUTAGE
+        # A poll cannot be at fault: its items have errors of their own.
+        is_call = was_sent and self.is_busy() and self.batch is None
+        is_due_to_member = error.sqlstate in POLL_MISSING_STATES or is_other_prefix(error)
+        return Failure.REQUEST if is_call and not is_due_to_member else Failure.REFUSAL
 
-    def _start_timeout(self, timeout: AdaptiveTimeout, request_bytes: int = 0) -> None:
-        """Fail unless the login or the statement that begins now ends in time."""
-        self.started_at = monotonic()
-        seconds = timeout.seconds(request_bytes)
-
-        def expire() -> None:
-            timeout.note_expiry()
-            self._fail(
-                TimeoutError(f"timeout: no reply in {seconds:.1f} s"),
-                was_sent=self.request is not None,
-            )
-
-        self.timer.count_down(seconds, expire)
-
-    def _start_idle_timeout(self) -> None:
-        if self.member.source.is_pool:
-            seconds = 0.0
-        elif self is self.owner.active[0]:
-            seconds = IDLE_TIMEOUT
-        else:
-            seconds = EXTRA_IDLE_TIMEOUT
-        self.timer.set(monotonic() + seconds, self.close)
+    def _log(self, error: QuorumError, failure: Failure, verdict: Verdict) -> None:
+        """Warn of a failure, unless it is routine: a busy pool, or a member that was only tried."""
+        is_pool_busy = self.member.origin is Origin.POOL and self.pid is None
+        is_routine = failure is Failure.TIMEOUT and (is_pool_busy or not verdict.tells_items)
+        write = log.debug if is_routine else log.warning
+        write("an attempt has failed: %s", error)
 
     def _peer_address(self) -> Address | None:
         """Return the address at the other end of the socket, or None if there is no TCP connection."""

@@ -31,6 +31,9 @@ class SessionListener(Protocol):
     def on_row(self, row: Row) -> None:
         """The statement has succeeded, under the client's prefix."""
 
+    def on_rejection(self, cause: BaseException) -> None:
+        """The server has answered the statement with an error, and the session can take another."""
+
     def on_notification(self, payload: str) -> None:
         """pg_quorum has sent a notification."""
 

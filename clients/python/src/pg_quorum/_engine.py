@@ -19,7 +19,6 @@ from ._driver import Source
 from ._errors import CLIENT_CLOSED, QuorumError, copy_of, log
 from ._keyspace import Keyspace
 from ._loop import Callback, Loop, Timer
-from ._poller import Loader, Poller
 
 CLOSE_TIMEOUT = 5.0  # seconds for which close() waits for the next key to be removed from the store
 # A call that is interrupted waits only so many seconds: its process may be about to exit.
@@ -43,7 +42,7 @@ class Observable:
 
 
 class Engine(Observable):
-    """The connections, senders and activities of a client in one loop.  Any thread may create it."""
+    """The connections, poller and activities of a client in one loop.  Any thread may create it."""
 
     def __init__(
         self,
@@ -59,13 +58,9 @@ class Engine(Observable):
         self.pid = os.getpid()
         self.client_name = client_name
         self.retry_timeout = retry_timeout  # seconds for which a call is repeated in an outage
-        self.learn_members = learn_members
 
-        self.connections = Connections(
-            loop, sources, keyspace, self._on_notification, self.wake_listeners
-        )
-        self.poller = Poller(self.connections)
-        self.loader = Loader(self.connections)
+        self.connections = Connections(loop, sources, keyspace, learn_members, self.wake_listeners)
+        self.poller = self.connections.poller
         self.item_numbers = itertools.count()
 
         self.activities: set[Activity] = set()  # those that close() must stop and wait for
@@ -75,9 +70,6 @@ class Engine(Observable):
         self.is_closed = False
         self.close_timer = Timer(loop)
         _engines.add(self)
-
-    def _on_notification(self, payload: str) -> None:
-        self.poller.on_notification(payload)
 
     def unique_name(self) -> str:
         """Return a new name for a holder or an instance of a service.  Any thread."""
@@ -130,7 +122,7 @@ class Engine(Observable):
         """In a child process, cut this copy of the parent's engine off from the parent's connections."""
         self.pid = 0
         # Drivers write to their sockets when they are cleaned up.  Put unconnected sockets in their place.
-        for connection in [*self.connections.active, *self.connections.closing]:
+        for connection in [*self.connections.active.values(), *self.connections.closing]:
             fileno = None if connection.session is None else connection.session.fileno()
             if fileno is not None:
                 with suppress(OSError), socket.socket() as unconnected:
@@ -239,7 +231,7 @@ class Activity(Observable):
         if self.is_ready_or_stopped():
             return
         self.failed_attempts += 1
-        has_tried_all = self.failed_attempts > len(self.engine.connections.members.known)
+        has_tried_all = self.failed_attempts > self.engine.connections.member_count()
         is_too_late = has_tried_all and monotonic() >= self.give_up_at
         if is_too_late or not error.transient:
             self.give_up(error)

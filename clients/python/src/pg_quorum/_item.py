@@ -7,7 +7,7 @@ from ._wire import Json, get_item_error
 
 
 class Item(Activity):
-    """An activity that the poller or the loader sends.  Pollable in _poller.py describes what these call.
+    """An activity that the poller sends.  Pollable in _poller.py describes what that calls.
 
     `fields` are those of its PollItem that never change.  Its methods run in the client's event loop.
     """
@@ -40,9 +40,8 @@ class Item(Activity):
         """Ignore it.  Only subscribed items get notifications."""
 
     def stop_sending(self) -> None:
-        """Take the item out of the poller and the loader."""
+        """Take the item out of the poller."""
         self.poller.remove(self)
-        self.engine.loader.remove(self)
 
     def finish(self) -> None:
         self.timer.clear()

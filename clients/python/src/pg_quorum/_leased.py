@@ -13,7 +13,7 @@ from ._engine import CLOSE_TIMEOUT, Engine
 from ._errors import QuorumError, log
 from ._item import Item
 from ._loop import Handle
-from ._poller import ItemClass
+from ._machine import INTERVALS_PER_TTL, ItemClass
 from ._wire import Json, encode, get_item_error, get_number, to_milliseconds, to_utf8
 
 MIN_TTL = 2  # seconds; the server raises a shorter TTL to this
@@ -45,12 +45,7 @@ class LeasedItem(Item):
 
     @property
     def renewal_interval(self) -> float:
-        return self.ttl / 5
-
-    @property
-    def early_margin(self) -> float:
-        """How many seconds early a renewal joins another poll, to save one of its own."""
-        return self.renewal_interval / 2
+        return self.ttl / INTERVALS_PER_TTL
 
     def may_have_written(self) -> bool:
         return self.token != 0 or self.unanswered_requests != 0
@@ -115,10 +110,11 @@ class LeasedKey(LeasedItem):
         """Write or renew the key now, with a value in base64.  None deletes it."""
         if self.is_stopped:
             return
+        is_renewal = self.token != 0 and value == self.value
         self.value = value
         if value is not None:
-            item_class = ItemClass.HOLDING if self.token else ItemClass.NEW
-            self.poller.schedule(self, item_class, monotonic())
+            item_class = ItemClass.HOLDING if is_renewal else ItemClass.NEW
+            self.poller.schedule(self, item_class, monotonic(), self.renewal_interval)
         elif self.may_have_written():
             self.poller.schedule(self, ItemClass.LEAVING)
         else:
@@ -151,7 +147,7 @@ class LeasedKey(LeasedItem):
     def schedule_renewal(self, last_attempt_at: float) -> None:
         """Arrange for the next write, now that one has been answered."""
         self.poller.schedule(
-            self, ItemClass.HOLDING, last_attempt_at + self.renewal_interval, self.early_margin
+            self, ItemClass.HOLDING, last_attempt_at + self.renewal_interval, self.renewal_interval
         )
 
 

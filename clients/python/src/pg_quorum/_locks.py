@@ -18,7 +18,7 @@ from . import _fence
 from ._engine import Engine
 from ._errors import CLIENT_CLOSED, LockLost, LockTimeout, QuorumError, is_stale_token, sqlstate_of
 from ._leased import LeasedItem
-from ._poller import ItemClass
+from ._machine import INTERVALS_TO_DEADLINE, ItemClass
 from ._wire import Json, encode, get_number, to_capacity, to_seconds
 
 # Why a lock is no longer held, for the message of LockLost
@@ -63,6 +63,7 @@ class LockItem(LeasedItem):
         self.give_up_at = inf if timeout is None else monotonic() + to_seconds("timeout", timeout)
         self.is_listed_as_waiter = False  # in engine.lock_waiters
         self.deadline = -inf  # a waiter has one too, which tells when its place was renewed
+        self.refusal: str | None = None  # the error with which the last renewal was answered
         self.lost = lost
         self.end_reason: str | None = None  # why the work must stop
 
@@ -90,11 +91,12 @@ class LockItem(LeasedItem):
         was_renewed = "ttl_ms" in answer
         if was_renewed:
             self.ttl = get_number(answer, "ttl_ms") / 1000
-            self.deadline = sent_at + 4 * self.renewal_interval
+            deadline = sent_at + INTERVALS_TO_DEADLINE * self.renewal_interval
+            self.deadline = max(self.deadline, deadline)  # answers can overtake each other
 
     def _next_renewal_at(self) -> float:
         """Return the time that is one renewal interval after the last successful renewal was sent."""
-        return self.deadline - 3 * self.renewal_interval
+        return self.deadline - (INTERVALS_TO_DEADLINE - 1) * self.renewal_interval
 
     # The waiter
 
@@ -122,7 +124,7 @@ class LockItem(LeasedItem):
         self._list_waiter()
         renewal_at = self._next_renewal_at()
         if renewal_at < self.give_up_at:
-            self.poller.schedule(self, ItemClass.WAITING, renewal_at, self.early_margin)
+            self.poller.schedule(self, ItemClass.WAITING, renewal_at, self.renewal_interval)
         else:
             # Ask once more at the timeout, because the lock may become free until then.
             self.poller.schedule(self, ItemClass.WAITING, self.give_up_at)
@@ -138,7 +140,7 @@ class LockItem(LeasedItem):
             self._keep_holding()
             self.set_ready()
         else:
-            self.poller.schedule(self, ItemClass.HOLDING)
+            self.poller.schedule(self, ItemClass.HOLDING, monotonic(), self.renewal_interval)
             # This counts as a failed attempt, so that the timeout also holds on a link that is always too slow.
             self.on_failure(
                 QuorumError(f'lock "{self.name}" could not be renewed in time', transient=True)
@@ -162,7 +164,7 @@ class LockItem(LeasedItem):
         self.is_listed_as_waiter = False
         waiters = self.engine.lock_waiters[self.name, self.capacity]
         del waiters[bisect_left(waiters, QUEUE_ORDER(self), key=QUEUE_ORDER)]
-        was_first = self.id in self.poller.subscribed
+        was_first = self.poller.is_subscribed(self)
         self.poller.unsubscribe(self)
 
         if not waiters:
@@ -184,15 +186,18 @@ class LockItem(LeasedItem):
         if self.end_reason is not None:
             self._lose(NOT_RENEWED)  # the work was told to stop, so a late answer revives nothing
             return
+        self.refusal = None
         self._extend_deadline(answer, sent_at)
         self._keep_holding()
 
     def _keep_holding(self) -> None:
         self.timer.set(self.deadline, self._on_deadline)
-        self.poller.schedule(self, ItemClass.HOLDING, self._next_renewal_at(), self.early_margin)
+        self.poller.schedule(
+            self, ItemClass.HOLDING, self._next_renewal_at(), self.renewal_interval
+        )
 
     def _on_deadline(self) -> None:
-        self._lose(NOT_RENEWED)
+        self._lose(self.refusal or NOT_RENEWED)
 
     def _lose(self, reason: str) -> None:
         """Tell the work to stop, and renew no more.
@@ -207,7 +212,7 @@ class LockItem(LeasedItem):
 
     def on_item_error(self, error: QuorumError) -> None:
         if self.is_ready:
-            self._lose(str(error))
+            self.refusal = str(error)  # it stays due, because another member may accept it
         else:
             self.stop(error)
 

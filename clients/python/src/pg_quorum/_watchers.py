@@ -14,7 +14,7 @@ from ._errors import QuorumError, log
 from ._followers import Event, Leader
 from ._item import Item
 from ._leased import Confirmation
-from ._poller import ItemClass
+from ._machine import ItemClass
 from ._snapshot import Snapshot
 from ._wire import Json, encode, get_number, get_text, to_integer, to_utf8
 
@@ -104,7 +104,7 @@ class LeaderWatcher(Watcher):
 class KeyWatcher(Watcher):
     """Reads the changes of a key or prefix, page by page.  A page with `more` is not the last.
 
-    The loader sends it while it is behind.  Otherwise it is a subscribed item of the poller.
+    It gets loads while it is behind.  Otherwise it is a subscribed item.
     """
 
     def __init__(self, engine: Engine, key: str, options: Json) -> None:
@@ -123,12 +123,10 @@ class KeyWatcher(Watcher):
         self.failed_attempts = 0
 
         is_behind = "more" in answer
-        loader = self.engine.loader
         if is_behind:
+            self.poller.load(self)
+        elif self.poller.is_loading(self):
             self.poller.remove(self)
-            loader.add(self)
-        elif self.id in loader.items:
-            loader.remove(self)
             self.poller.schedule(self, ItemClass.NEW)
         else:
             self.subscribe()

@@ -4,11 +4,15 @@ It does no I/O and reads no clock.  The libraries for Node and Go have the same 
 """
 
 from .actions import Action, Close, Expire, Failure, Kind, Open, Send, Verdict
+from .constants import INTERVALS_PER_TTL, INTERVALS_TO_DEADLINE, NEVER
 from .machine import Machine
 from .members import Origin
-from .schedule import ItemClass
+from .schedule import ItemClass, Schedule
 
 __all__ = [
+    "INTERVALS_PER_TTL",
+    "INTERVALS_TO_DEADLINE",
+    "NEVER",
     "Action",
     "Close",
     "Expire",
@@ -18,6 +22,7 @@ __all__ = [
     "Machine",
     "Open",
     "Origin",
+    "Schedule",
     "Send",
     "Verdict",
 ]
