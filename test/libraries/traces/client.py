@@ -117,12 +117,13 @@ class Client:
         self.machine("opened", connection, self.world.now)
         self.step_soon()
 
-    def on_response(self, connection, serves, wait, hangs_up):
+    def on_response(self, connection, serves, is_complete, wait, hangs_up):
         kind, items, call, asks_members, sent_at = self.in_flight.pop(connection)
-        is_wanted = self.machine("responded", connection, serves, wait, hangs_up, self.world.now)
+        response = serves, is_complete, wait, hangs_up
+        is_wanted = self.machine("responded", connection, *response, self.world.now)
         if asks_members:
             self.machine("learn", self.learned, self.world.now)
-        if is_wanted and serves:
+        if is_wanted and is_complete:
             for item in dict.fromkeys(items):
                 self._answer(kind, item, sent_at)
         if call in self.calls:

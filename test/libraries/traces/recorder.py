@@ -2,7 +2,17 @@
 
 import json
 
-from pg_quorum._machine import Close, Expire, Failure, ItemClass, Machine, Open, Origin, Send
+from pg_quorum._machine import (
+    Close,
+    Expire,
+    Failure,
+    ItemClass,
+    Machine,
+    Open,
+    Origin,
+    Response,
+    Send,
+)
 
 
 def encode_action(action):
@@ -47,7 +57,9 @@ class Recorder:
                 machine.calls.remove(*arguments)
             case "learn", _:
                 machine.members.learn(*arguments)
-            case "opened" | "responded" | "closed_all", _:
+            case "responded", [connection, *response, now]:
+                return machine.responded(connection, Response(*response), now)
+            case "opened" | "closed_all", _:
                 return getattr(machine, name)(*arguments)
             case "failed", [connection, failure, now]:
                 verdict = machine.failed(connection, Failure(failure), now)

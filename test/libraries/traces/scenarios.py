@@ -142,6 +142,27 @@ def stuck_polls():
 
 
 @case
+def withheld_answers():
+    client = members(1)
+    fault(client, [0], w.WITHHOLDING, 2000)
+    client.watch(pages=1)
+    run(client, 3000)
+    assert client.verified_at and client.requests["poll"] < 10
+    return client
+
+
+@case
+def changed_password():
+    client = members(3)
+    client.lock(60_000)
+    run(client, 1000)
+    fault(client, [0, 1, 2], w.NO_LOGINS)
+    run(client, 60_000)
+    assert not client.lost
+    return client
+
+
+@case
 def full_member():
     client = members(1)
     client.lock(3000)
@@ -244,7 +265,9 @@ def random_case(seed):
         survivor = dice.choice(servers)
         for server in servers:
             if server != survivor:
-                fault(client, [server], dice.choice([*kinds, w.FULL, w.STUCK]), 2 * ttl)
+                fault(
+                    client, [server], dice.choice([*kinds, w.FULL, w.STUCK, w.WITHHOLDING]), 2 * ttl
+                )
         # Half of a short TTL leaves less time than it takes to try each member.
         outage = dice.choice([0, ttl // 2 - (400 if ttl < 5000 else 0)])
         fault(client, [survivor], dice.choice(kinds), outage)

@@ -12,10 +12,12 @@ FULL = "full"  # logins fail, and responses to all but renewals say hang_up
 REFUSING = "refusing"  # logins and requests are refused
 NO_LOGINS = "no logins"  # logins are refused
 STUCK = "stuck"  # only renewals get a response
+WITHHOLDING = "withholding"  # polls and loads get no answers
 OTHER_CLUSTER = "other cluster"
 
 ROUND_TRIPS_PER_LOGIN = 4
 WAIT = 1700
+SHORT_WAIT = 500
 
 
 @dataclass
@@ -96,7 +98,10 @@ class World:
         def respond(connection):
             self.busy.discard(connection)
             hangs_up = fault == FULL and kind != "renewal"
-            self.client.on_response(connection, fault != LEADERLESS, WAIT, hangs_up)
+            serves = fault != LEADERLESS
+            is_withheld = fault == WITHHOLDING and kind in ("poll", "load")
+            wait = SHORT_WAIT if is_withheld else WAIT
+            self.client.on_response(connection, serves, serves and not is_withheld, wait, hangs_up)
 
         self._report(connection, server.round_trip, respond)
 

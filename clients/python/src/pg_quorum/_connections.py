@@ -17,7 +17,7 @@ from ._driver import Address, Session, Source
 from ._errors import POLL_MISSING_STATES, QuorumError, copy_of, from_driver, log
 from ._keyspace import Keyspace, is_other_cluster, is_other_prefix
 from ._loop import Callback, Loop, Timer
-from ._machine import NEVER, Close, Expire, Failure, Machine, Open, Origin, Send, Verdict
+from ._machine import NEVER, Close, Expire, Failure, Machine, Open, Origin, Response, Send, Verdict
 from ._poller import Batch, Poller, to_machine_time
 from ._sources import Member, Sources
 from ._statement import Row, Statement
@@ -262,9 +262,13 @@ class Connection:
         owner.uses_fallback = "fallback" in response
         call, batch = self._end_statement()
 
-        serves = batch is None or batch.is_served_by(response)
-        wait = get_number(response, "wait_ms")
-        is_wanted = owner.machine.responded(self.number, serves, wait, "hang_up" in response, now())
+        summary = Response(
+            serves=batch is None or batch.is_served_by(response),
+            is_complete=batch is None or batch.is_answered_by(response),
+            wait=get_number(response, "wait_ms"),
+            hangs_up="hang_up" in response,
+        )
+        is_wanted = owner.machine.responded(self.number, summary, now())
         if "members" in response:
             learned = owner.sources.learn(self.member, self._peer_address(), response)
             owner.machine.members.learn(learned, now())

@@ -39,7 +39,13 @@ class Batch:
 
     kind: Kind
     requests: dict[int, Json]  # by id
+    due: list[int]
     sent_at: float
+
+    def is_answered_by(self, response: Json) -> bool:
+        """Return whether each item that was due has an answer."""
+        answered = {answer["id"] for answer in response.get("items", ())}
+        return answered.issuperset(self.due)
 
     def is_served_by(self, response: Json) -> bool:
         """Return whether the member hears from the Raft leader, and has refused no lock its renewal."""
@@ -131,7 +137,7 @@ class Poller:
             message["seen"] = self.seen_revision
         if send.kind is Kind.POLL:
             self.deferred_notifications = []
-        return Batch(send.kind, requests, monotonic()), message
+        return Batch(send.kind, requests, send.due, monotonic()), message
 
     def deliver(self, batch: Batch, response: Json) -> None:
         """Hand the answers of a response to their items."""

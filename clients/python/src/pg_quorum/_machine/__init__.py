@@ -3,7 +3,7 @@
 It does no I/O and reads no clock.  The libraries for Node and Go have the same one, and pass the same traces.
 """
 
-from .actions import Action, Close, Expire, Failure, Kind, Open, Send, Verdict
+from .actions import Action, Close, Expire, Failure, Kind, Open, Response, Send, Verdict
 from .constants import INTERVALS_PER_TTL, INTERVALS_TO_DEADLINE, NEVER
 from .machine import Machine
 from .members import Origin
@@ -22,6 +22,7 @@ __all__ = [
     "Machine",
     "Open",
     "Origin",
+    "Response",
     "Schedule",
     "Send",
     "Verdict",

@@ -1,4 +1,4 @@
-"""What the state machine tells the library to do, and the words in which the library reports failures."""
+"""What the state machine tells the library to do, and the words in which the library reports outcomes."""
 
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -50,6 +50,16 @@ class Expire:
 
 
 Action = Open | Send | Close | Expire
+
+
+@dataclass
+class Response:
+    """What the machine needs of a PollResponse."""
+
+    serves: bool  # the member hears from the Raft leader, and has refused no lock its renewal
+    is_complete: bool  # each item that was due has an answer
+    wait: int
+    hangs_up: bool
 
 
 class Failure(StrEnum):

@@ -1,7 +1,7 @@
 """The inputs of the state machine: what has happened to a connection, and the request for the next step."""
 
 from . import constants as c
-from .actions import Action, Failure, Kind, Verdict
+from .actions import Action, Failure, Kind, Response, Verdict
 from .connection import Connection
 from .members import Origin
 from .state import State
@@ -29,12 +29,8 @@ class Machine(State):
             connection.member.tried_at = c.LONG_AGO  # a search uses the connection at once
         self._end_attempt(connection, now)
 
-    def responded(self, number: int, serves: bool, wait: int, hangs_up: bool, now: int) -> bool:
-        """A request has its response.  Return whether the items or the call are to get that.
-
-        `serves` is false if the member does not hear from the Raft leader, or has failed to renew an item.  `wait`
-        and `hangs_up` are the response's `wait_ms` and `hang_up`.
-        """
+    def responded(self, number: int, response: Response, now: int) -> bool:
+        """A request has its response.  Return whether the items or the call are to get that."""
         connection = self.connections[number]
         kind = connection.kind
         assert kind is not None
@@ -46,15 +42,15 @@ class Machine(State):
         if connection.call is not None:
             self.calls.note_response(connection.call, now)
         elif kind is Kind.PROBE:
-            self._note_probe(connection, serves, now)
+            self._note_probe(connection, response.serves, now)
         elif is_wanted:
-            self._note_items(connection, serves, wait, now)
+            self._note_items(connection, response, now)
 
-        if serves:
+        if response.serves:
             connection.has_served = True
             connection.member.served_at = now
             connection.member.failed_at = c.LONG_AGO
-        if hangs_up:
+        if response.hangs_up:
             self._hang_up(connection, now)
         if connection.member.origin is Origin.SPARE:
             self.calls.back_off()  # the size of the pool is the application's limit
@@ -114,17 +110,22 @@ class Machine(State):
         elif connection.member is members.target:
             members.give_up_move(now)
 
-    def _note_items(self, connection: Connection, serves: bool, wait: int, now: int) -> None:
+    def _note_items(self, connection: Connection, response: Response, now: int) -> None:
         assert connection.kind is not None
         lane = self.lanes[connection.kind]
         # Items without an answer stay due, so do not spin on them.
-        lane.not_before = 0 if serves else now + max(wait, c.MIN_RETRY_DELAY)
+        if not response.serves:
+            lane.not_before = now + max(response.wait, c.MIN_RETRY_DELAY)
+        elif not response.is_complete:
+            lane.not_before = now + response.wait
+        else:
+            lane.not_before = 0
         if connection.kind is Kind.POLL and connection.is_refresh:
-            self.items.refresh_at = min(self.items.refresh_at, now + wait)
+            self.items.refresh_at = min(self.items.refresh_at, now + response.wait)
         if connection.kind is not Kind.RENEWAL:
             return
-        connection.is_spent = not serves
-        if not serves:
+        connection.is_spent = not response.serves
+        if not response.serves:
             connection.member.tried_at = now
             if any(other.is_idle() for other in self.to(connection.member)):
                 connection.is_unwanted = True

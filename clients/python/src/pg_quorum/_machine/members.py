@@ -45,8 +45,9 @@ class Member:
 class Members:
     """Requests go to `current`.  The client moves to `target` once a probe has shown that it serves."""
 
-    def __init__(self, origins: list[Origin], dice: Dice) -> None:
+    def __init__(self, origins: list[Origin], learns: bool, dice: Dice) -> None:
         assert origins and Origin.LEARNED not in origins
+        self.learns = learns
         self.dice = dice
         self.known = [Member(number, origin) for number, origin in enumerate(origins)]
         self.current = self.known[0]
@@ -54,6 +55,7 @@ class Members:
         self.move_at = 0
         # Until the client has its keyspace, members are tried in their order, so that all clients get the same.
         self.is_bound = False
+        # Also a client that does not learn asks for the list: only with that does release 1.2 name its cluster.
         self.learn_at = 0
 
     def bind(self, now: int) -> None:
@@ -66,6 +68,8 @@ class Members:
     def learn(self, numbers: list[int], now: int) -> None:
         """Replace the learned members.  A new one gets its share of the clients, and the others stay."""
         self.learn_at = now + c.LEARN_INTERVAL
+        if not self.learns:
+            return
         before = {member.number: member for member in self.known}
         self.known = [member for member in self.known if member.origin is not Origin.LEARNED]
         for number in numbers:

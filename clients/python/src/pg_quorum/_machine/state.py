@@ -27,10 +27,9 @@ class State:
 
     def __init__(self, origins: list[Origin], is_bound: bool, learns: bool, seed: int) -> None:
         self.dice = Dice(seed)
-        self.learns = learns
         self.items = Schedule()
         self.calls = Calls()
-        self.members = Members(origins, self.dice)
+        self.members = Members(origins, learns, self.dice)
         if is_bound:
             self.members.bind(0)
         self.lanes = {

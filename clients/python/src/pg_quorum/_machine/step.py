@@ -272,8 +272,7 @@ class Step:
             transfer_time = (len(send.subscribed) + len(send.due)) // c.ITEMS_PER_MILLISECOND
 
         send.has_pid = send.has_pid and connection.member.is_direct()
-        may_ask = send.has_pid and state.learns and kind in (Kind.RENEWAL, Kind.POLL)
-        send.asks_members = may_ask and self.now >= state.members.learn_at
+        send.asks_members = send.has_pid and self.now >= state.members.learn_at
         connection.kind = kind
         connection.call = call
         self._begin_attempt(connection, timeout, timeout.duration + transfer_time)
@@ -284,7 +283,7 @@ class Step:
         items = self.state.items
         if send.kind is Kind.RENEWAL:
             send.due = items.due_items(ItemClass.HOLDING, self.now)
-            send.has_pid = not items.subscribed
+            send.has_pid = not items.subscribed or connection is not self.state.subscription
             connection.is_obsolete = False
             connection.member.tried_at = self.now
         elif send.kind is Kind.LOAD:
