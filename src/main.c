@@ -37,6 +37,8 @@
 #include "settings/settings.h"
 #include "sql/poll/interval.h"
 #include "sql/poll/leader_wait.h"
+#include "sql/poll/sessions.h"
+#include "transaction/open_commits.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
@@ -64,6 +66,8 @@ shmem_request(void)
 	RequestAddinShmemSpace(notify_shmem_size());
 	RequestAddinShmemSpace(leader_wait_shmem_size());
 	RequestAddinShmemSpace(poll_interval_shmem_size());
+	RequestAddinShmemSpace(poll_sessions_shmem_size());
+	RequestAddinShmemSpace(open_commits_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
 	RequestAddinShmemSpace(progress_shmem_size());
 	gate_shmem_request();
@@ -80,6 +84,8 @@ shmem_startup(void)
 	notify_shmem_init();
 	leader_wait_shmem_init();
 	poll_interval_shmem_init();
+	poll_sessions_shmem_init();
+	open_commits_shmem_init();
 	proxy_shmem_init();
 	progress_shmem_init();
 	gate_shmem_init();

@@ -26,6 +26,7 @@
 
 #include "util/fault.h"
 #include "transaction/local_commit.h"
+#include "transaction/open_commits.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "transaction/reads.h"
@@ -133,6 +134,7 @@ end_transaction(XactEvent event)
 			if (wrote)
 				local_commit_begin();
 			proxy_commit();
+			open_commit_applied(0);
 			FAULT_POINT("member_committed");
 			break;
 		case XACT_EVENT_PRE_PREPARE:

@@ -32,6 +32,7 @@
 #include "util/bytes.h"
 #include "util/fault.h"
 #include "transaction/local_commit.h"
+#include "transaction/open_commits.h"
 #include "member/member.h"
 #include "settings/settings.h"
 #include "sql/guarded.h"
@@ -455,6 +456,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 				 errmsg("could not commit, because users or roles of the store have changed"),
 				 errhint("Run the transaction again.")));
 	require_success(result);
+	open_commit_applied(result->revision);
 }
 
 /* Make sure that the local commit may follow, or raise an ERROR */

@@ -25,6 +25,7 @@
 #include "storage/proc.h"
 
 #include "local_commit.h"
+#include "transaction/open_commits.h"
 
 /* No extension has this OID.  The tag is the same in all databases. */
 static LOCKTAG
@@ -44,6 +45,7 @@ local_commit_begin(void)
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return;					/* it has changed no rows */
 	(void) LockAcquire(&tag, RowExclusiveLock, false, false);
+	open_commit_begin();
 
 	/* the keys will survive a crash, whatever synchronous_commit says */
 	ForceSyncCommit();
@@ -67,14 +69,4 @@ local_commit_await(void)
 	}
 	PG_END_TRY();
 	LockTimeout = lock_timeout;
-}
-
-bool
-local_commit_in_progress(void)
-{
-	LOCKTAG		tag = commit_tag();
-	int			count;
-
-	pfree(GetLockConflicts(&tag, ShareLock, &count));
-	return count > 0;
 }

@@ -19,11 +19,8 @@ extern void local_commit_begin(void);
 /*
  * Call this after events have been read, and before a client gets them.  Waits
  * until the transactions of this server that may have caused them have ended.
- * Needs a transaction.
+ * Needs a transaction.  A session that must not wait uses open_commits.h.
  */
 extern void local_commit_await(void);
-
-/* Would that have to wait? */
-extern bool local_commit_in_progress(void);
 
 #endif							/* PGQ_LOCAL_COMMIT_H */

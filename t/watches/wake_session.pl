@@ -211,15 +211,11 @@ SKIP:
 	$writer->begin(
 		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE flag (); SELECT quorum.put('k', 'both'); COMMIT"
 	);
-	ok( $cluster->wait_until(
-			'the wait',
-			sub {
-				$admin->sql("SELECT cardinality(pg_blocking_pids($pid))")
-				  && slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T /;
-			}),
-		'an event waits for the rows of its transaction');
+	is(text_of($session->hear), 'poll', 'an event is not sent before the rows of its transaction');
+	$cluster->wait_until('the stop', sub { slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T / });
 	kill('CONT', $writer->pid);
-	is(text_of($session->hear), 'both', 'and comes then');
+	$writer->result;
+	is($session->sql('SELECT count(*) FROM flag'), 0, 'and the session goes on');
 }
 
 ok( $cluster->wait_until(

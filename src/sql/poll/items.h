@@ -44,7 +44,10 @@ typedef struct Poll
 	PollItem   *items;			/* in the order of the request */
 	PolledSet	polled;			/* the keys of its lock and key items */
 	ProtobufCBinaryData prefix; /* the session's quorum.prefix */
-	bool		direct;			/* no pool: the session is this client's own */
+	bool		direct;			/* it has the session's pid, and so subscribes */
+	bool		own_session;	/* no pool: some poll of it was direct */
+	int			max_wait_ms;	/* of each step that needs the leader */
+	bool		writes_are_slow;	/* one of them has timed out */
 	WatchSource source;			/* the store, while it is open */
 	ClockTime	deadline;		/* of the present poll_for_each() */
 	Size		event_bytes;	/* in the answers so far */

@@ -57,6 +57,14 @@ key_item_matches(const Poll *poll, const PollItem *item)
 		item->request->kind_case == ITEM_KEY;
 }
 
+int64
+key_item_ttl_ms(const Quorum__PollItem *request)
+{
+	if (request->optional_ttl_case)
+		return request->ttl_ms;
+	return (int64) LEASED_TTL * 1000;
+}
+
 static void
 parse_lock_item(const Poll *poll, const Quorum__PollItem *request,
 				PolledKey *key)
@@ -92,11 +100,8 @@ key_item_prepare(Poll *poll, PollItem *item)
 {
 	const Quorum__PollItem *request = item->request;
 	PolledKey  *key = &item->polled;
-	int64		ttl_ms = (int64) LEASED_TTL * 1000;
 
-	if (request->optional_ttl_case)
-		ttl_ms = request->ttl_ms;
-	key->ttl = poll_parse_ttl(ttl_ms);
+	key->ttl = poll_parse_ttl(key_item_ttl_ms(request));
 	key->leave = request->leave;
 	if (request->kind_case == ITEM_LOCK)
 		parse_lock_item(poll, request, key);
@@ -189,17 +194,32 @@ key_item_answer(Poll *poll, PollItem *item)
 		await_admission(poll, item);
 }
 
-void
-key_items_undo_failed(const List *items)
+static bool
+needs_undo(const PolledKey *key)
 {
-	ListCell   *lc;
+	return key->answer == POLLED_FAILED && polled_is_queued(key) &&
+		key->known_token == 0 && key->granted_ttl > 0;
+}
 
-	foreach(lc, items)
+bool
+key_items_need_undo(const Poll *poll)
+{
+	for (int i = 0; i < poll->nitems; i++)
 	{
-		const PolledKey *key = &((PollItem *) lfirst(lc))->polled;
+		if (needs_undo(&poll->items[i].polled))
+			return true;
+	}
+	return false;
+}
 
-		if (key->answer == POLLED_FAILED && polled_is_queued(key) &&
-			key->known_token == 0 && key->granted_ttl > 0)
+void
+key_items_undo_failed(Poll *poll)
+{
+	for (int i = 0; i < poll->nitems; i++)
+	{
+		const PolledKey *key = &poll->items[i].polled;
+
+		if (needs_undo(key))
 			(void) leased_delete(key->key, key->lease, key->token);
 	}
 }

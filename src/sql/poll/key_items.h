@@ -21,6 +21,9 @@ extern QueueCache *key_items_cache(void);
 /* PollItemFilter: is it a lock or a key item? */
 extern bool key_item_matches(const Poll *poll, const PollItem *item);
 
+/* The TTL that such an item asks for, unchecked */
+extern int64 key_item_ttl_ms(const Quorum__PollItem *request);
+
 /*
  * PollItemStep: check the item's fields and the role's permissions, and add its
  * key to poll->polled.  poll->source must be open.
@@ -45,6 +48,7 @@ extern void key_item_answer(Poll *poll, PollItem *item);
  * Delete the lock keys that this poll has created for items that then failed.
  * Their client learns no token.  The store must be closed.
  */
-extern void key_items_undo_failed(const List *items);
+extern bool key_items_need_undo(const Poll *poll);
+extern void key_items_undo_failed(Poll *poll);
 
 #endif							/* PGQ_POLL_KEY_ITEMS_H */

@@ -22,14 +22,23 @@
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
+#include "member/member.h"
 #include "member/reports/staleness.h"
 #include "settings/settings.h"
+#include "sql/poll/key_items.h"
 #include "sql/poll/leader_wait.h"
 #include "util/reason.h"
 #include "util/subxact.h"
 
 /* No step waits longer, since clients leave a member after two seconds */
 #define MAX_WAIT_MS				1500
+
+/*
+ * Nor longer than this part of a holder's TTL, which leaves it the time to try
+ * another member.  A renewal takes two steps, and a lock lasts only if two
+ * renewals fit into its TTL.  So no slower step could keep it.
+ */
+#define STEPS_PER_TTL			4
 
 /* The leader is late after twice its usual time, and these few time slices */
 #define SLACK_MS				20
@@ -74,6 +83,29 @@ leader_wait_shmem_init(void)
 		return;
 	memset(probe, 0, sizeof(ProbeState));
 	SpinLockInit(&probe->mutex);
+}
+
+int
+leader_wait_limit_ms(const Quorum__PollRequest *request)
+{
+	int64		min_ttl_ms = member_min_lease_ttl() * 1000;
+	int64		limit_ms = MAX_WAIT_MS;
+
+	for (size_t i = 0; i < request->n_items; i++)
+	{
+		const Quorum__PollItem *item = request->items[i];
+		int64		ttl_ms = Max(key_item_ttl_ms(item), min_ttl_ms);
+
+		if (item->admitted && !item->leave)
+			limit_ms = Min(limit_ms, ttl_ms / STEPS_PER_TTL);
+	}
+	return (int) limit_ms;
+}
+
+bool
+leader_was_heard(const Poll *poll)
+{
+	return member_staleness() / 1000 < poll->max_wait_ms;
 }
 
 static bool
@@ -122,7 +154,7 @@ try_step(Poll *poll, LeaderStep step, int timeout_ms)
 static ErrorData *
 try_step_as_probe(Poll *poll, LeaderStep step, ClockTime began)
 {
-	ErrorData  *error = try_step(poll, step, MAX_WAIT_MS);
+	ErrorData  *error = try_step(poll, step, poll->max_wait_ms);
 	int64		took_us = clock_now() - began;
 
 	SpinLockAcquire(&probe->mutex);
@@ -152,7 +184,7 @@ check_outcome(ErrorData *error)
 bool
 leader_wait_long(Poll *poll, LeaderStep step)
 {
-	return check_outcome(try_step(poll, step, MAX_WAIT_MS));
+	return check_outcome(try_step(poll, step, poll->max_wait_ms));
 }
 
 bool
@@ -164,11 +196,12 @@ leader_wait_short(Poll *poll, LeaderStep step)
 	bool		is_probe;
 
 	/* a session that is the client's own keeps nobody else waiting */
-	if (poll->direct)
+	if (poll->own_session)
 		return leader_wait_long(poll, step);
 
 	SpinLockAcquire(&probe->mutex);
-	late_ms = (int) Min(2 * probe->usual_us / 1000 + SLACK_MS, MAX_WAIT_MS);
+	late_ms = (int) Min(2 * probe->usual_us / 1000 + SLACK_MS,
+						poll->max_wait_ms);
 	probe_age_ms = (now - probe->began) / 1000;
 	is_probe = probe_age_ms > MAX_WAIT_MS;
 	if (is_probe)

@@ -22,6 +22,12 @@ typedef void (*LeaderStep) (Poll *poll);
 extern Size leader_wait_shmem_size(void);
 extern void leader_wait_shmem_init(void);
 
+/* The value of poll->max_wait_ms: less if the request renews a short lock */
+extern int	leader_wait_limit_ms(const Quorum__PollRequest *request);
+
+/* After a step has timed out: has this member heard from the leader meanwhile? */
+extern bool leader_was_heard(const Poll *poll);
+
 /*
  * Both run a step in a subtransaction, with a lower request timeout.  They
  * return false if the leader has not answered within it.  They raise ERROR

@@ -31,7 +31,6 @@
 #include "address/address.h"
 #include "address/conninfo.h"
 #include "json/pbjson.h"
-#include "member/network/reserve.h"
 #include "member/shmem/status.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
@@ -39,17 +38,19 @@
 #include "sql/poll/interval.h"
 #include "sql/poll/keyspace.h"
 #include "sql/poll/serve.h"
+#include "sql/poll/sessions.h"
+#include "sql/poll/withhold.h"
 #include "sql/poll/write.h"
 #include "sql/request_limits.h"
 #include "store/command.h"
 #include "store/read/meta.h"
-#include "transaction/local_commit.h"
 #include "util/pbmem.h"
 #include "util/reason.h"
 
 #define MAX_ITEMS				20000
 #define MAX_REQUEST_MB			64
 
+#define CALL_NONE				QUORUM__POLL_REQUEST__CALL__NOT_SET
 #define CALL_TXN				QUORUM__POLL_REQUEST__CALL_TXN
 #define CALL_ONCE				QUORUM__POLL_REQUEST__CALL_ONCE
 #define CALL_WRITE				QUORUM__POLL_REQUEST__CALL_WRITE
@@ -83,8 +84,7 @@ parse_request(Datum argument)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("items cannot be given together with write")));
-	if (request->n_items > 0 &&
-		request->call_case != QUORUM__POLL_REQUEST__CALL__NOT_SET)
+	if (request->n_items > 0 && request->call_case != CALL_NONE)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("items cannot be given together with txn or once")));
@@ -243,13 +243,49 @@ init_poll(Poll *poll, Quorum__PollRequest *request)
 
 /* ---------- on a proxy ---------- */
 
+/* Pass a request on to a member, and return the text of its response. */
+static Datum
+call_member(FunctionCallInfo fcinfo, const Quorum__PollRequest *request)
+{
+	Datum		argument = PG_GETARG_DATUM(0);
+	volatile Datum result;
+
+	fcinfo->args[0].value = json_datum(&request->base);
+	PG_TRY();
+	{
+		/* like a read, items can be sent again to another member */
+		result = proxy_call(fcinfo, !is_writing_call(request));
+	}
+	PG_FINALLY();
+	{
+		fcinfo->args[0].value = argument;
+	}
+	PG_END_TRY();
+	return result;
+}
+
+static Quorum__PollResponse *
+parse_response(Datum text)
+{
+	const ProtobufCMessageDescriptor *type = &quorum__poll_response__descriptor;
+	ProtobufCBinaryData json = bytes_of_datum(text);
+	ProtobufCBinaryData packed = pbjson_pack_text(type, (char *) json.data,
+												  json.len, PBJSON_WIRE);
+	ProtobufCMessage *response = pb_unpack(type, packed.data, packed.len);
+
+	if (response == NULL)
+		elog(ERROR, "response of the member to a poll is malformed");
+	return (Quorum__PollResponse *) response;
+}
+
 /* Have a member serve the poll, without the items that have failed here. */
 static Datum
 forward_to_member(FunctionCallInfo fcinfo, Poll *poll)
 {
-	Datum		argument = PG_GETARG_DATUM(0);
-	volatile bool has_watches = false;
-	volatile Datum result;
+	Quorum__PollRequest *request = poll->request;
+	ClockTime	began = clock_now();
+	Quorum__PollResponse *response;
+	Datum		result;
 
 	for (int i = 0; i < poll->nitems; i++)
 	{
@@ -260,25 +296,16 @@ forward_to_member(FunctionCallInfo fcinfo, Poll *poll)
 			item->request->kind_case = ITEM_ERROR;
 			item->request->error = item->answer.error;
 		}
-		if (item->request->kind_case == ITEM_WATCH)
-			has_watches = true;
 	}
 
 	/* notifications would go to the proxy's connection, not to the client */
-	poll->request->pid = 0;
-	fcinfo->args[0].value = json_datum(&poll->request->base);
-	PG_TRY();
-	{
-		/* like a read, items can be sent again to another member */
-		result = proxy_call(fcinfo, !is_writing_call(poll->request));
-	}
-	PG_FINALLY();
-	{
-		fcinfo->args[0].value = argument;
-	}
-	PG_END_TRY();
-	if (has_watches)
-		local_commit_await();
+	request->pid = 0;
+	result = call_member(fcinfo, request);
+	if (request->call_case != CALL_NONE)
+		return result;
+	response = parse_response(result);
+	if (poll_withhold_events(request, response, began))
+		return json_datum(&response->base);
 	return result;
 }
 
@@ -330,21 +357,6 @@ list_members(Quorum__PollResponse *response, const MemberStatus *status)
 	}
 }
 
-/*
- * May the client of this session stay connected between its polls?  The last
- * eighth of the connections is for clients that come and go.  Once it may, it
- * always may.
- */
-static bool
-may_stay_connected(void)
-{
-	static bool permitted = false;
-
-	if (!permitted)
-		permitted = reserve_clients() <= reserve_room() * 7 / 8;
-	return permitted;
-}
-
 static void
 serve_txn(Etcdserverpb__TxnRequest *txn, Quorum__PollResponse *response)
 {
@@ -371,6 +383,8 @@ serve_once(const Quorum__PollOnce *once, Quorum__PollResponse *response)
 static void
 serve_items(Poll *poll, Quorum__PollResponse *response)
 {
+	ClockTime	began = clock_now();
+
 	response->revision = poll_serve_items(poll);
 	response->items = palloc(poll->nitems * sizeof(void *));
 	for (int i = 0; i < poll->nitems; i++)
@@ -381,9 +395,14 @@ serve_items(Poll *poll, Quorum__PollResponse *response)
 		if (item->answered)
 			response->items[response->n_items++] = &item->answer;
 	}
+	response->hang_up = poll_must_hang_up(poll);
 	if (poll->direct && !response->hang_up && response->revision != 0)
 		response->subscribed = wake_subscribe(&poll->awaited);
 	response->wait_ms = poll_interval_ms(poll, response);
+
+	/* a proxy's client reads the rows of the proxy */
+	if (!proxy_is_client())
+		(void) poll_withhold_events(poll->request, response, began);
 }
 
 static Datum
@@ -398,9 +417,7 @@ serve_on_member(Poll *poll)
 	member_get_status(&status);
 	keyspace_require(request, status.cluster_uid);
 	poll->polled.cluster_version = status.cluster_version;
-	/* a pooler tells its clients a pid of its own invention */
-	poll->direct = request->pid == MyProcPid;
-	response.hang_up = poll->direct && !may_stay_connected();
+	poll_recognize_session(poll);
 
 	if (request->call_case == CALL_TXN)
 		serve_txn(request->txn, &response);
@@ -410,6 +427,8 @@ serve_on_member(Poll *poll)
 		poll_serve_write(request->write, &response);
 	else
 		serve_items(poll, &response);
+	if (request->call_case != CALL_NONE)
+		response.hang_up = poll_must_hang_up(poll);
 
 	/* without news from the leader, the list of members may be outdated */
 	leader_answered = response.revision != 0 || request->call_case == CALL_ONCE;

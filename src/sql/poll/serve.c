@@ -23,7 +23,6 @@
 #include "sql/poll/serve.h"
 #include "sql/poll/watch_items.h"
 #include "sql/role_prefix.h"
-#include "transaction/local_commit.h"
 
 /* Has a poll of this session passed check_role_prefix()? */
 static bool role_prefix_checked = false;
@@ -47,15 +46,30 @@ ensure_up_to_date(Poll *poll)
 }
 
 /*
- * Run a step that may take long, such as a write.  A poll from a pool begins it
+ * May a step begin that can take long, such as a write?  In a poll from a pool
  * only if the leader has just answered, so that an election blocks no pool.
  */
 static bool
-run_long_step(Poll *poll, LeaderStep step)
+may_begin_long_step(Poll *poll)
 {
-	if (!poll->direct && !ensure_up_to_date(poll))
+	return poll->own_session || ensure_up_to_date(poll);
+}
+
+/*
+ * The phases that write.  Writes wait for disks, and the other items do not.  So
+ * if they time out while the leader is heard, the poll goes on without them.
+ */
+static bool
+write_keys(Poll *poll)
+{
+	if (poll->writes_are_slow)
+		return true;
+	if (!may_begin_long_step(poll))
 		return false;
-	return leader_wait_long(poll, step);
+	if (leader_wait_long(poll, key_items_write))
+		return true;
+	poll->writes_are_slow = true;
+	return leader_was_heard(poll);
 }
 
 /* ---------- preparing ---------- */
@@ -66,6 +80,15 @@ check_role_prefix(Poll *poll)
 {
 	role_prefix_require(false);
 	role_prefix_checked = true;
+}
+
+static bool
+ensure_role_prefix(Poll *poll)
+{
+	if (role_prefix_checked)
+		return true;
+	return may_begin_long_step(poll) &&
+		leader_wait_long(poll, check_role_prefix);
 }
 
 static void
@@ -168,14 +191,9 @@ answer_items(Poll *poll)
 	poll_for_each(poll, items, answer_item);
 	close_source(poll);
 
-	key_items_undo_failed(items);
-
-	/*
-	 * who gets an event must see the rows that its SQL transaction has
-	 * written
-	 */
-	if (poll->event_bytes > 0)
-		local_commit_await();
+	/* a key that stays expires after its TTL */
+	if (key_items_need_undo(poll) && !poll->writes_are_slow)
+		(void) leader_wait_long(poll, key_items_undo_failed);
 }
 
 int64
@@ -184,9 +202,10 @@ poll_serve_items(Poll *poll)
 	PolledPhase phase;
 
 	poll->prefix = prefix_current();
+	poll->max_wait_ms = leader_wait_limit_ms(poll->request);
 	poll->polled.seen_revision = poll->request->seen;
 	poll->polled.cache = key_items_cache();
-	if (!role_prefix_checked && !run_long_step(poll, check_role_prefix))
+	if (!ensure_role_prefix(poll))
 		return 0;
 	if (!prepare_key_items(poll))
 		return 0;
@@ -202,7 +221,7 @@ poll_serve_items(Poll *poll)
 		else if (phase == POLLED_BARRIER)
 			leader_answered = leader_wait_short(poll, pass_read_barrier);
 		else
-			leader_answered = run_long_step(poll, key_items_write);
+			leader_answered = write_keys(poll);
 		if (!leader_answered)
 			return 0;
 	}

@@ -20,7 +20,6 @@
 #include "sql/notify/news.h"
 #include "sql/notify/session.h"
 #include "sql/notify/wake/subscriber.h"
-#include "transaction/local_commit.h"
 
 /* The state of one SubscriptionItem */
 typedef struct ItemWatch
@@ -59,24 +58,6 @@ close_subscription(Subscriber *subscriber)
 		end_watch(&subscriber->items[i]);
 }
 
-/*
- * local_commit_in_progress(), asked once for each batch of the hub.  It is
- * usually false, and then the sessions need not ask at all.
- */
-static bool
-commit_is_pending(uint64 batch)
-{
-	static uint64 checked_batch = 0;
-	static bool pending = false;
-
-	if (checked_batch != batch)
-	{
-		pending = local_commit_in_progress();
-		checked_batch = batch;
-	}
-	return pending;
-}
-
 /* Put the events of a watch into the mailbox.  Returns false unless all fit. */
 static bool
 forward_events(const ItemWatch *item, const HubEvents *events)
@@ -98,7 +79,6 @@ forward_events(const ItemWatch *item, const HubEvents *events)
 		message.revision = event->position.revision;
 		message.item = item->index;
 		message.json_len = json->len;
-		message.commit_pending = commit_is_pending(events->batch);
 		memcpy(buffer + len, &message, sizeof(WakeMessage));
 		len += sizeof(WakeMessage);
 		memcpy(buffer + len, json->data, json->len);

@@ -63,9 +63,6 @@ typedef struct WakeMessage
 	int64		revision;
 	int			item;			/* index in the subscription */
 	uint32		json_len;
-
-	/* Its SQL transaction may not be visible yet; see local_commit_await() */
-	bool		commit_pending;
 } WakeMessage;
 
 /* Where the bytes of all ranges begin */

@@ -15,14 +15,11 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "libpq/libpq.h"
 #include "libpq/pqformat.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
-#include "storage/latch.h"
 #include "utils/memutils.h"
-#include "utils/timeout.h"
 
 #include "member/member.h"
 #include "queue/keys.h"
@@ -32,7 +29,7 @@
 #include "sql/notify/wake/overflow.h"
 #include "sql/notify/wake/subscription.h"
 #include "sql/notify/wake/wake.h"
-#include "transaction/local_commit.h"
+#include "transaction/open_commits.h"
 
 #include "util/compat.h"
 
@@ -95,18 +92,27 @@ send_admission(SubscriptionItem *waiter)
 	waiter->revision = REVISION_ADMITTED;
 }
 
-/* local_commit_await() for a session that is in no transaction */
-static void
-await_local_commits(void)
+/*
+ * Are the rows visible that were committed with this revision?  The wait is
+ * short, because the client's next statement may be a renewal.  It counts from
+ * the time at which the messages were taken from the mailbox.
+ */
+static bool
+await_rows(int64 revision, ClockTime taken_at)
 {
-	MemoryContext context = CurrentMemoryContext;
+	for (;;)
+	{
+		List	   *commits = open_commits(taken_at);
+		bool		is_open = open_commit_of(commits, revision,
+											 revision) != NULL;
 
-	StartTransactionCommand();
-	pgq_stop_transaction_timeout();
-	local_commit_await();
-	CommitTransactionCommand();
-	MemoryContextSwitchTo(context);
-	SetLatch(MyLatch);			/* that wait may have reset it */
+		list_free_deep(commits);
+		if (!is_open)
+			return true;
+		if (clock_exceeds(taken_at, clock_now(), OPEN_COMMIT_BRIEF_MS))
+			return false;
+		open_commits_pause();
+	}
 }
 
 static WakeMessage
@@ -120,15 +126,15 @@ read_message(const char *next)
 
 /*
  * Send the message at "next", and those of the same watch that follow it, as one
- * notification.  Returns where they end.
+ * notification.  Returns where they end, or NULL if they must not be sent yet.
  */
 static const char *
-send_events(const char *next, const char *end)
+send_events(const char *next, const char *end, ClockTime taken_at)
 {
 	int			index = read_message(next).item;
 	SubscriptionItem *watch = &current->items[index];
 	unsigned long long cluster = current->cluster;
-	bool		commit_pending = false;
+	int64		revision = watch->revision;
 	char		separator = '[';
 	StringInfoData buf;
 
@@ -143,21 +149,23 @@ send_events(const char *next, const char *end)
 
 		if (message.item != index)
 			break;
+		if (!await_rows(message.revision, taken_at))
+		{
+			pfree(buf.data);
+			return NULL;
+		}
 		next += sizeof(WakeMessage);
 		appendStringInfoChar(&buf, separator);
 		appendBinaryStringInfo(&buf, next, (int) message.json_len);
 		next += message.json_len;
 		separator = ',';
-		watch->revision = message.revision;
-		if (message.commit_pending)
-			commit_pending = true;
+		revision = message.revision;
 	}
+	watch->revision = revision;
 	appendStringInfo(&buf,
 					 "],\"position\":\"" WAKE_POSITION "\",\"revision\":\"%lld\"}]}",
 					 cluster, (long long) watch->revision,
 					 (long long) watch->revision);
-	if (commit_pending)
-		await_local_commits();
 	end_notification(&buf);
 	return next;
 }
@@ -182,6 +190,7 @@ send_notifications(void)
 	Size		len;
 	bool		is_open = mailbox_take(buffer, &len, NULL);
 	bool		must_poll = !is_open;
+	ClockTime	taken_at = clock_now();
 	const char *next = buffer;
 	const char *end = buffer + len;
 
@@ -205,7 +214,14 @@ send_notifications(void)
 			next += sizeof(WakeMessage);
 		}
 		else if (is_news)
-			next = send_events(next, end);
+		{
+			next = send_events(next, end, taken_at);
+			if (next == NULL)
+			{
+				must_poll = true;
+				break;
+			}
+		}
 		else
 		{
 			/* a poll has returned this event */
