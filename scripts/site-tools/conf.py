@@ -94,6 +94,10 @@ def place_page(app: Sphinx, page: str, source: list[str]) -> None:
     elif not page.startswith("docs/") and page not in listed:
         app.env.metadata[page].update({"orphan": "", "no-search": ""})
 
+    # The index has a word of each page, and would be among the results of most searches.
+    if page == root_doc:
+        app.env.metadata[page]["no-search"] = ""
+
 
 def unlink_folders(app: Sphinx, page: str, source: list[str]) -> None:
     """Keep only the text of each link to a folder of the source, for which the site has no page."""
