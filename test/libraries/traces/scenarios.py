@@ -261,6 +261,8 @@ def random_case(seed):
 
     for _ in range(3):
         run(client, dice.randrange(ttl))
+        if dice.random() < 0.5:  # the worst moment
+            client.world.run_until(client.machine.machine.items.renewal_due_at() - 1)
         kinds = [w.SILENT, w.SILENT, w.DOWN, w.LEADERLESS, w.REFUSING]
         survivor = dice.choice(servers)
         for server in servers:
