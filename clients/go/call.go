@@ -1,20 +1,13 @@
-// Calls: requests without items, that is, transactions and Once.  This file repeats a call after a failure as far
-// as that is safe, and lets its caller cancel it.
+// Calls: requests without items, that is, transactions and Once.  The state machine sends a call again after each
+// failure.  This file ends it when that is not safe or has gone on for too long, and lets its caller cancel it.
 
 package pgquorum
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"sync/atomic"
 	"time"
-)
 
-// The response timeout of a call begins with the first of these.  It doubles whenever it has passed.
-const (
-	minCallTimeout = 5 * time.Second
-	maxCallTimeout = time.Minute
+	"pgquorum/internal/machine"
 )
 
 // An effect says what a call does to the store, and so whether it may be repeated.  A greater one is less safe.
@@ -26,67 +19,71 @@ const (
 	atMostOnceWrite        // a repetition could undo a later write
 )
 
+// A call is a request that the application waits for.  Until done is closed, its fields need the client's mutex.
+type call struct {
+	id         machine.CallID
+	request    request
+	effect     effect
+	giveUpAt   time.Time
+	retries    retryState
+	isInFlight bool
+
+	done     chan struct{}
+	response *response
+	err      *Error
+}
+
 // call sends a request until it gets a response, the failure is final, ctx ends or the client is closed.
 // An atMostOnceWrite is not repeated if it may have been executed.  Each error is an *Error.
 // The caller must not hold the client's mutex.
 func (c *Client) call(ctx context.Context, r request, kind effect) (*response, error) {
 	ctx, cancel := mergeCancel(ctx, c.lifetime)
 	defer cancel()
+	if ctx.Err() != nil {
+		return nil, &Error{Err: context.Cause(ctx)}
+	}
 
-	var retries retryState
-	timeout := minCallTimeout
-	giveUpAt := time.Now().Add(c.Timeout)
-	for {
-		resp, failure := c.cancellableExchange(ctx, r, timeout)
-		if failure == nil {
-			return resp, nil
-		}
+	pending := &call{request: r, effect: kind, giveUpAt: time.Now().Add(c.Timeout), done: make(chan struct{})}
+	c.withMutex(func() {
+		c.lastCallID++
+		pending.id = c.lastCallID
+		c.calls[pending.id] = pending
+		c.machine.Calls.Add(pending.id, kind != readOnly, r.callSize(), machineNow())
+	})
 
-		failure.MaybeExecuted = kind != readOnly && (failure.MaybeExecuted || retries.maybeExecuted)
-		cancelled := ctx.Err() != nil && errors.Is(failure, context.Cause(ctx))
-		unsafeToRepeat := kind == atMostOnceWrite && failure.MaybeExecuted
-		if cancelled || unsafeToRepeat {
-			return nil, failure
-		}
-		if final := retries.recordFailure(*failure, giveUpAt, c.source.members()); final != nil {
-			return nil, final
-		}
+	select {
+	case <-pending.done:
+	case <-ctx.Done():
+		// A statement that was sent runs on, because others need its connection afterwards.
+		c.withMutex(func() {
+			maybeExecuted := kind != readOnly && (pending.isInFlight || pending.retries.maybeExecuted)
+			c.endCall(pending, nil, pending.retries.cancellationError(context.Cause(ctx), maybeExecuted))
+		})
+	}
+	if pending.err != nil {
+		return nil, pending.err
+	}
+	return pending.response, nil
+}
 
-		if failure.timedOut {
-			// The link may be too slow for the response.
-			longer := min(2*timeout, time.Until(giveUpAt), maxCallTimeout)
-			timeout = max(minCallTimeout, longer)
-		}
-		c.Logger.Warn("trying again", "error", failure)
-		if !sleep(ctx, backoff(retries.failures)) {
-			failure.Err = fmt.Errorf("%w, after: %w", context.Cause(ctx), failure.Err)
-			return nil, failure
-		}
+// failCall counts a failure, and ends the call unless it is to be sent again.  It needs the client's mutex.
+func (c *Client) failCall(failed *call, err Error, isFinal bool) {
+	err.MaybeExecuted = err.MaybeExecuted && failed.effect != readOnly
+	goesOn := failed.retries.recordFailure(err, failed.giveUpAt, len(c.members.known))
+	unsafeToRepeat := failed.effect == atMostOnceWrite && failed.retries.maybeExecuted
+	if isFinal || unsafeToRepeat || !goesOn {
+		c.endCall(failed, nil, failed.retries.last)
 	}
 }
 
-// cancellableExchange tries a request once, and returns at once when ctx ends.  A statement that was sent by then
-// runs on in the background, because others need its connection afterwards.
-func (c *Client) cancellableExchange(ctx context.Context, r request, timeout time.Duration) (*response, *Error) {
-	// Sending and cancelling race for this flag.  If the cancellation sets it first, the request is never sent.
-	var decided atomic.Bool
-	confirmSend := func() bool { return decided.CompareAndSwap(false, true) }
-
-	var resp *response
-	var failure *Error
-	done := make(chan struct{})
-	if ctx.Err() == nil {
-		go func() {
-			defer close(done)
-			resp, failure = c.exchange(ctx, r, timeout, confirmSend)
-		}()
+// endCall gives a call its response or its error, unless it has ended already.  It needs the client's mutex.
+func (c *Client) endCall(ended *call, resp *response, err *Error) {
+	if c.calls[ended.id] == nil {
+		return
 	}
-
-	select {
-	case <-done:
-		return resp, failure
-	case <-ctx.Done():
-		wasSent := decided.Swap(true)
-		return nil, &Error{MaybeExecuted: wasSent, Err: context.Cause(ctx)}
-	}
+	delete(c.calls, ended.id)
+	c.machine.Calls.Remove(ended.id)
+	ended.response = resp
+	ended.err = err
+	close(ended.done)
 }

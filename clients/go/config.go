@@ -165,7 +165,7 @@ func (cfg *configState) publish(revision int64) {
 
 	if cfg.confirmation != nil {
 		cfg.confirmation.Value = strconv.AppendInt(nil, revision, 10)
-		cfg.confirmation.sendBy(time.Now())
+		cfg.confirmation.sendNow()
 	}
 }
 

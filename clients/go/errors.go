@@ -33,9 +33,6 @@ type Error struct {
 	SQLState string
 	// Err is the cause.
 	Err error
-
-	refusedBy *member // if not nil, this member cannot serve the client, but others may
-	timedOut  bool    // the timeout of the login or of the response has passed
 }
 
 // Error returns the message of the cause, after the name of the product.

@@ -1,6 +1,6 @@
 // Items: the things that a client holds or waits for, and their life cycle.
 //
-// An item is added to the poller, which sends it whenever it is due.  Its owner gets the answers, and marks it as
+// The state machine has an item sent whenever it is due, which plan.go tells it.  Its owner gets the answers, and marks it as
 // started when the application's call can return: the lock is acquired, the key written, the first state read.
 // An item that may have a key in the store must leave, by one more poll, before it ends.
 //
@@ -10,9 +10,7 @@ package pgquorum
 
 import (
 	"context"
-	"fmt"
 	"time"
-	"unique"
 )
 
 const (
@@ -29,46 +27,50 @@ type item struct {
 	itemRequest
 
 	// The owner sets these before the item is added.
-	queue           unique.Handle[lockQueue] // only for a lock item
-	renewalInterval time.Duration            // 0 for a watcher
+	queue           lockQueue     // only for a lock item
+	renewalInterval time.Duration // 0 for a watcher
 	// onAnswer gets each answer, with the time before its poll was sent, or a zero time for a notification.
 	onAnswer func(a *answer, sentAt time.Time)
 	// onError gets the errors after the start.  Like onAnswer, it is called with the client's mutex.
 	onError func(error)
 
-	client      *Client
-	poller      *poller   // the client's poller or loader; nil after the end
-	dueAt       time.Time // when it must be sent
+	client      *Client   // nil until the item is added
 	giveUpAt    time.Time // when it gives up starting or leaving
 	retries     retryState
-	lastFailure *Error        // of the polls since its last answer
 	startResult chan error    // gets nil at the start, or the error that prevents it
 	ended       chan struct{} // is closed at the end
 
-	possibleWrites int  // how many polls may have written its key
-	started        bool // the application's call has got its result
-	working        bool // it holds a lock, and the application's work was called
-	paused         bool // it is left out of polls
-	subscribed     bool // the last refresh has had it in the subscription, and has brought an answer
-	hadExpired     bool // its key was gone already when it left
+	// The item is due at these two times, unless they are zero.
+	renewAt    time.Time // its owner sets this
+	demandedAt time.Time // of the oldest call of sendNow that has no answer
+	demands    int       // counts the calls of sendNow
+
+	possibleWrites int   // how many polls may have written its key
+	place          int64 // among the client's waiters
+	started        bool  // the application's call has got its result
+	working        bool  // it holds a lock, and the application's work was called
+	paused         bool  // it is left out of polls
+	isSubscribed   bool  // it is sent with each refresh
+	isBehind       bool  // more pages of events are waiting for it
+	hadExpired     bool  // its key was gone already when it left
+	hasEnded       bool
 }
 
-// A lockQueue identifies the waiters that compete with each other.  Of these, only the first can be admitted next.
-type lockQueue struct {
-	name     string
-	capacity int
-}
-
-// addItem gives an item its id, and hands it to the poller.  The caller holds the client's mutex.
+// addItem gives an item its id, and makes it due.  The caller holds the client's mutex.
 func (c *Client) addItem(it *item, startTimeout time.Duration) {
 	assert(it.client == nil, "an item is added only once")
-	c.lastItemID = max(c.lastItemID+1, 1) // skips 0 when the counter wraps around
-	it.ID = c.lastItemID
+	p := &c.poller
+	// When the counter wraps around, it skips 0 and the items that are still there.
+	for it.ID == 0 || p.items[it.ID] != nil {
+		p.lastItemID++
+		it.ID = p.lastItemID
+	}
+	p.items[it.ID] = it
 	it.client = c
 	it.giveUpAt = time.Now().Add(min(startTimeout, forever))
 	it.startResult = make(chan error, 1)
 	it.ended = make(chan struct{})
-	c.poller.add(it)
+	it.sendNow()
 }
 
 // startItem adds an item, and waits until it has started.  It returns an error if the item fails first, if ctx ends
@@ -92,22 +94,12 @@ func (c *Client) startItem(ctx context.Context, it *item, startTimeout time.Dura
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil {
-		c.withMutex(func() { err = it.cancellationError(context.Cause(ctx)) })
+		c.withMutex(func() { err = it.retries.cancellationError(context.Cause(ctx), it.possibleWrites > 0) })
 	}
 	if err != nil && added {
 		it.leaveAndWait(interruptTimeout)
 	}
 	return err
-}
-
-// cancellationError returns the error of a start that was cancelled.  It names the outage, if there is one.
-func (it *item) cancellationError(cause error) *Error {
-	failure := &Error{MaybeExecuted: it.possibleWrites > 0, Err: cause}
-	if it.lastFailure != nil {
-		failure.SQLState = it.lastFailure.SQLState
-		failure.Err = fmt.Errorf("%w, after: %w", cause, it.lastFailure.Err)
-	}
-	return failure
 }
 
 // isLeased reports whether the item has a key with a lease, as a lock item or a leased key does.
@@ -121,6 +113,35 @@ func (it *item) isWaiter() bool { return it.Lock != nil && it.Token != 0 && !it.
 func (it *item) outlastsFailedPolls() bool {
 	watchesEvents := it.Watch != nil && !it.Watch.Latest
 	return it.started && !it.Leave && !watchesEvents
+}
+
+// deliver hands the item an answer.  sentAt is zero for a notification.
+func (it *item) deliver(a *answer, sentAt time.Time) {
+	defer it.plan()
+	if a.Error != nil {
+		it.fail(&Error{MaybeExecuted: it.retries.maybeExecuted, SQLState: a.Error.Code, Err: a.Error.asServerError()})
+		return
+	}
+
+	it.retries = retryState{}
+	it.Position = a.Position
+	if it.isLeased() && a.Token != 0 {
+		it.Token = a.Token
+	}
+	if it.Leave {
+		it.hadExpired = a.Lost
+		it.end()
+		return
+	}
+	it.onAnswer(a, sentAt)
+
+	hasCaughtUp := it.isBehind && !a.More
+	it.isBehind = a.More
+	if hasCaughtUp {
+		// The loads end, and a poll subscribes it again.
+		it.client.machine.Items.Remove(it.ID)
+		it.sendNow()
+	}
 }
 
 // markStarted lets startItem return nil.  Later calls do nothing.
@@ -152,37 +173,45 @@ func (it *item) fail(err error) {
 // retryLater is the onError of items that have nobody to report to.  It logs the error, and pauses the item.
 func (it *item) retryLater(err error) {
 	it.warn("trying again", err)
-	it.paused = true
+	it.pause()
 	time.AfterFunc(itemRetryDelay, func() { it.client.withMutex(it.resume) })
+}
+
+// pause leaves the item out of all requests.
+func (it *item) pause() {
+	it.paused = true
+	it.plan()
 }
 
 // resume ends a pause, and makes the item due.
 func (it *item) resume() {
 	it.paused = false
-	it.sendBy(time.Now())
+	it.sendNow()
 }
 
-// warn logs in another goroutine, so that a slow logger does not hold up the client's mutex.
 func (it *item) warn(message string, err error) {
 	name := string(it.Lock) + string(it.Key) + string(it.Leader) // at most one is set
 	if it.Watch != nil {
 		name = string(it.Watch.Key)
 	}
-	go it.client.Logger.Warn(message, "name", name, "error", err)
+	it.client.warn(message, "name", name, "error", err)
 }
 
-// sendBy makes the item due at this time at the latest.
-func (it *item) sendBy(dueAt time.Time) {
-	it.dueAt = earlier(it.dueAt, dueAt)
-	if it.poller != nil {
-		it.poller.wake()
+// sendNow makes the item due until a request that is sent from now on has an answer.
+func (it *item) sendNow() {
+	it.demands++
+	if it.demandedAt.IsZero() {
+		it.demandedAt = time.Now()
+	}
+	if it.client != nil {
+		it.plan()
 	}
 }
 
-// leave makes the poller remove the item's key from the store, and then end the item.  An item that has no key ends
+// leave makes a poll remove the item's key from the store, and then end the item.  An item that has no key ends
 // at once.  leave does not wait, and does nothing if the item is leaving or has ended.
 func (it *item) leave() {
-	if it.poller == nil || it.Leave {
+	if it.hasEnded || it.Leave {
 		return
 	}
 	if it.possibleWrites <= 0 {
@@ -190,19 +219,22 @@ func (it *item) leave() {
 		return
 	}
 	// After its TTL the key is gone anyway.
-	ttl := renewalsPerTTL * it.renewalInterval
+	ttl := max(time.Duration(it.TTL)*time.Millisecond, minTTL)
 	it.Leave = true
 	it.retries = retryState{}
 	it.giveUpAt = time.Now().Add(min(ttl, forever))
 	it.resume()
 }
 
-// end takes the item out of its poller, whatever it has in the store.  Later calls do nothing.
+// end sends the item no more, whatever it has in the store.  Later calls do nothing.
 func (it *item) end() {
-	if it.poller != nil {
-		it.poller.remove(it)
-		close(it.ended)
+	if it.hasEnded {
+		return
 	}
+	it.hasEnded = true
+	delete(it.client.poller.items, it.ID)
+	it.plan()
+	close(it.ended)
 }
 
 // leaveAndWait is leave and then awaitEnd.  After the timeout, the item goes on leaving in the background.

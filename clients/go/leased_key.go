@@ -9,7 +9,7 @@ type renewalMode int
 
 const (
 	renewAutomatically renewalMode = iota // the item itself, after each renewal interval
-	renewOnDemand                         // its owner, by sendBy
+	renewOnDemand                         // its owner, by renewNow
 )
 
 // newLeasedKey returns an item that has yet to be added.  It starts with its first write.  Each poll that has it
@@ -22,9 +22,19 @@ func newLeasedKey(key, value string, ttl time.Duration, mode renewalMode) *item 
 	it.onAnswer = func(_ *answer, sentAt time.Time) {
 		it.markStarted()
 		if mode == renewAutomatically {
-			it.sendBy(sentAt.Add(it.renewalInterval))
+			it.renewAt = later(it.renewAt, sentAt.Add(it.renewalInterval))
+		} else if !sentAt.Before(it.renewAt) {
+			it.renewAt = time.Time{}
 		}
 	}
 	it.onError = it.retryLater
 	return it
+}
+
+// renewNow makes a leased key due for a renewal, unless it is so already.  It needs the client's mutex.
+func (it *item) renewNow() {
+	if it.renewAt.IsZero() {
+		it.renewAt = time.Now()
+		it.plan()
+	}
 }

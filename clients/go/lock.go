@@ -10,9 +10,9 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
-	"unique"
 
 	"github.com/jackc/pgx/v5"
+	"pgquorum/internal/machine"
 )
 
 // fenceSQL sets the commit mode and checks the token in one statement.  The function in FROM runs first.
@@ -31,10 +31,13 @@ type Held struct {
 	Token int64
 
 	name string
+	ttl  time.Duration
 	item *item
 	// deadline is when the work must stop unless a renewal succeeds.  Check reads it without a mutex.
 	deadline      atomic.Pointer[time.Time]
 	deadlineTimer *time.Timer // calls Check at the deadline; is set before the work begins
+	// renewalErr is the error with which a member has answered since the last renewal, or nil.
+	renewalErr atomic.Pointer[error]
 	// lifetime ends when the lock is lost or released.  Its cause is ErrLost, with the first reason.
 	lifetime    context.Context
 	endLifetime context.CancelCauseFunc
@@ -102,7 +105,7 @@ func (c *Client) runWithLock(
 
 // newHeld prepares an acquisition, whose item has yet to be started.
 func (c *Client) newHeld(ctx context.Context, name string, capacity int, o options) *Held {
-	h := &Held{name: name}
+	h := &Held{name: name, ttl: o.ttl}
 	h.deadline.Store(&time.Time{})
 	// Renewals go on until the work has ended, also after the end of ctx.
 	h.lifetime, h.endLifetime = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -115,10 +118,10 @@ func (c *Client) newHeld(ctx context.Context, name string, capacity int, o optio
 			Address:  []byte(o.address),
 			Try:      o.wait <= 0,
 		},
-		queue:           unique.Make(lockQueue{name, capacity}),
+		queue:           lockQueue{name, capacity},
 		renewalInterval: renewalInterval(o.ttl),
 		onAnswer:        h.onAnswer,
-		onError:         func(err error) { h.end(err.Error()) },
+		onError:         h.onError,
 	}
 	return h
 }
@@ -140,32 +143,53 @@ func (h *Held) beginWork() error {
 
 // stopRenewing lets a lost lock expire.  Otherwise work that does not stop would keep it from all others.
 func (h *Held) stopRenewing() {
-	h.item.client.withMutex(func() { h.item.paused = !h.item.Leave })
+	h.item.client.withMutex(func() {
+		if !h.item.Leave {
+			h.item.pause()
+		}
+	})
 }
 
 // onAnswer moves the deadline after a renewal, and acts on the lock's state.  It is called with the client's mutex.
 func (h *Held) onAnswer(a *answer, sentAt time.Time) {
 	it := h.item
+	if it.started && a.Lost {
+		h.end("it has expired or was revoked")
+	}
 	if it.started && h.Check() != nil {
-		return // the work was told to stop, and a late renewal does not take that back
+		it.paused = true // the work was told to stop, and a late renewal does not take that back
+		return
 	}
 
-	granted := time.Duration(a.TTL) * time.Millisecond
-	if granted > 0 {
-		// The last fifth of the granted time is for the work to stop in.
-		fifth := granted / renewalsPerTTL
-		deadline := sentAt.Add(4 * fifth)
-		h.deadline.Store(&deadline)
-		it.sendBy(sentAt.Add(min(it.renewalInterval, fifth)))
+	if granted := time.Duration(a.TTL) * time.Millisecond; granted > 0 {
+		h.noteRenewal(granted, sentAt)
 	}
-
 	switch {
 	case !it.started:
 		h.advanceWaiter(a, sentAt)
-	case a.Lost:
-		h.end("it has expired or was revoked")
 	case it.working:
 		h.deadlineTimer.Reset(h.timeLeft())
+	}
+}
+
+// noteRenewal moves the deadline and the next renewal.  Responses can overtake each other, so neither moves back.
+// It needs the client's mutex.
+func (h *Held) noteRenewal(granted time.Duration, sentAt time.Time) {
+	it := h.item
+	// The last fifth of the granted time is for the work to stop in.
+	fifth := granted / machine.IntervalsPerTTL
+	deadline := later(*h.deadline.Load(), sentAt.Add(machine.IntervalsToDeadline*fifth))
+	h.deadline.Store(&deadline)
+	h.renewalErr.Store(nil)
+	it.renewalInterval = max(min(renewalInterval(h.ttl), fifth), time.Millisecond)
+	it.renewAt = later(it.renewAt, sentAt.Add(it.renewalInterval))
+}
+
+// onError keeps the error of a renewal as the reason for a loss.  The holder stays due, because another member may
+// accept it.  It is called with the client's mutex.
+func (h *Held) onError(err error) {
+	if previous := h.renewalErr.Swap(&err); previous == nil {
+		h.item.warn("trying again", err)
 	}
 }
 
@@ -174,7 +198,7 @@ func (h *Held) advanceWaiter(a *answer, sentAt time.Time) {
 	it := h.item
 	// The work begins only with time to spare before the deadline, or right after a renewal.
 	timeLeft := h.timeLeft()
-	hasTimeToWork := timeLeft >= 2*it.renewalInterval || (a.TTL > 0 && timeLeft > 0)
+	hasTimeToWork := timeLeft >= 2*renewalInterval(h.ttl) || (a.TTL > 0 && timeLeft > 0)
 	// Only a poll that was sent after the end of the wait shows that the lock was busy for all of it.
 	waitIsOver := !sentAt.Before(it.giveUpAt)
 
@@ -182,10 +206,11 @@ func (h *Held) advanceWaiter(a *answer, sentAt time.Time) {
 	case a.Admitted && hasTimeToWork:
 		h.Token = a.Token
 		it.Admitted = true
+		it.demandedAt = time.Time{}
 		it.markStarted()
 	case a.Admitted && a.TTL == 0:
 		// The last renewal was too long ago, so renew first.
-		it.sendBy(time.Now())
+		it.sendNow()
 	case waitIsOver:
 		if a.Lost && it.Token == 0 {
 			it.possibleWrites-- // this poll has found no room, and has written nothing
@@ -194,10 +219,7 @@ func (h *Held) advanceWaiter(a *answer, sentAt time.Time) {
 	case a.Lost:
 		// The waiter has no place in the queue, so it enters at the end.
 		it.Token = 0
-		it.sendBy(time.Now())
-	default:
-		// The waiter needs one more poll at the end of its wait.
-		it.sendBy(it.giveUpAt)
+		it.sendNow()
 	}
 }
 
@@ -224,7 +246,11 @@ func (h *Held) tokenWasRefused() error {
 // Check returns [ErrLost] if the lock may be lost.  It reads the clock, and uses no network.
 func (h *Held) Check() error {
 	if h.timeLeft() <= 0 {
-		h.end("it could not be renewed in time")
+		reason := "it could not be renewed in time"
+		if err := h.renewalErr.Load(); err != nil {
+			reason += ": " + (*err).Error()
+		}
+		h.end(reason)
 	}
 	return context.Cause(h.lifetime)
 }

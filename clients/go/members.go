@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -18,22 +17,65 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"pgquorum/internal/machine"
 )
 
 // lookupTimeout limits the resolution of a member's host name.
 const lookupTimeout = 5 * time.Second
 
-// A member is a server that the client can connect to.  A given one can also be a proxy or a pooler.
+// A member is a place that connections come from: a server, proxy or pooler, the application's pool, or a spare.
 type member struct {
-	config   *pgx.ConnConfig // is never changed; nil for the application's pool
-	cluster  string          // for a learned member, the cluster of its reporter; empty for a given one
-	failedAt time.Time       // of its last failure; needs the mutex of its source
+	id      machine.MemberID
+	origin  machine.Origin
+	source  source
+	config  *pgx.ConnConfig // of a given or learned member; is never changed
+	cluster string          // for a learned member, the cluster of its reporter
 
 	needsFallback atomic.Bool // its last response came from the fallback script
 }
 
+func newDirectMember(origin machine.Origin, config *pgx.ConnConfig, cluster string) *member {
+	return &member{origin: origin, source: memberSource{config}, config: config, cluster: cluster}
+}
+
 // isLearned reports whether another member has reported this one, and the application has not given it.
-func (m *member) isLearned() bool { return m.cluster != "" }
+func (m *member) isLearned() bool { return m.origin == machine.OriginLearned }
+
+// A memberList has the members behind the state machine's numbers.  It needs the client's mutex.
+type memberList struct {
+	byID       []*member // also those that are no longer known, because the machine may still work with one
+	known      []*member // is replaced and never changed
+	isLearning bool      // a goroutine resolves the names of a report
+}
+
+func newMemberList(members []*member) memberList {
+	for id, m := range members {
+		m.id = machine.MemberID(id)
+	}
+	return memberList{byID: slices.Clone(members), known: members}
+}
+
+func (l *memberList) origins() []machine.Origin {
+	var origins []machine.Origin
+	for _, m := range l.known {
+		origins = append(origins, m.origin)
+	}
+	return origins
+}
+
+// replaceLearned makes these the learned members, and returns their ids.
+func (l *memberList) replaceLearned(learned []*member) []machine.MemberID {
+	var ids []machine.MemberID
+	for _, m := range learned {
+		if !slices.Contains(l.known, m) {
+			m.id = machine.MemberID(len(l.byID))
+			l.byID = append(l.byID, m)
+		}
+		ids = append(ids, m.id)
+	}
+	l.known = append(slices.DeleteFunc(slices.Clone(l.known), (*member).isLearned), learned...)
+	return ids
+}
 
 // parseMembers returns a member for each host that the texts name, and at least one.  Without texts, it uses
 // libpq's environment variables.  Its error is that of pgx for a text that cannot be parsed.
@@ -47,7 +89,9 @@ func parseMembers(texts []string) ([]*member, error) {
 		if err != nil {
 			return nil, err
 		}
-		members = append(members, splitByHost(config)...)
+		for _, host := range splitByHost(config) {
+			members = append(members, newDirectMember(machine.OriginGiven, host, ""))
+		}
 	}
 	return members, nil
 }
@@ -72,9 +116,9 @@ func parseConnConfig(text string) (*pgx.ConnConfig, error) {
 	return poolConfig.ConnConfig, nil
 }
 
-// splitByHost returns a member for each host and port of a configuration.
-func splitByHost(config *pgx.ConnConfig) []*member {
-	var members []*member
+// splitByHost returns a configuration for each host and port of this one.
+func splitByHost(config *pgx.ConnConfig) []*pgx.ConnConfig {
+	var hosts []*pgx.ConnConfig
 	remaining := targetsOf(config)
 	for len(remaining) > 0 {
 		first := remaining[0]
@@ -82,10 +126,10 @@ func splitByHost(config *pgx.ConnConfig) []*member {
 		for count < len(remaining) && remaining[count].Host == first.Host && remaining[count].Port == first.Port {
 			count++
 		}
-		members = append(members, &member{config: withTargets(*config, remaining[:count])})
+		hosts = append(hosts, withTargets(*config, remaining[:count]))
 		remaining = remaining[count:]
 	}
-	return members
+	return hosts
 }
 
 // targetsOf returns what pgx tries in turn at a login: each a host and port, with or without TLS.  If sslmode leaves
@@ -115,7 +159,7 @@ func newLearnedMember(reporter *member, address memberAddress, cluster string) *
 			target.TLSConfig.ServerName = target.Host
 		}
 	}
-	return &member{config: withTargets(*config, targets), cluster: cluster}
+	return newDirectMember(machine.OriginLearned, withTargets(*config, targets), cluster)
 }
 
 // resolve returns the member's IP addresses and its host name, each with the port.  Two members that have one of
@@ -134,11 +178,9 @@ func (m *member) resolve() []string {
 	return addresses
 }
 
-// mergeReportedMembers returns the list of members after a response has reported those of its cluster, and the
-// ones that are new in it.  Given members always stay; learned ones stay if they are reported again.  It does not
-// change the old list.  It resolves names, so the caller should hold no mutex.
-func mergeReportedMembers(old []*member, report *response) (list, added []*member) {
-	reporter := report.from
+// reportedMembers returns the learned members after a response has reported those of its cluster.  The old ones stay
+// if they are reported again.  It resolves names, so the caller should hold no mutex.
+func reportedMembers(old []*member, reporter *member, report *response) []*member {
 	addressesOf := map[*member][]string{}
 	for _, m := range old {
 		// A member that was learned in another cluster matches nothing, and is replaced.
@@ -147,6 +189,7 @@ func mergeReportedMembers(old []*member, report *response) (list, added []*membe
 		}
 	}
 
+	var added []*member
 	isReported := map[*member]bool{}
 	for _, reported := range report.Members {
 		candidate := newLearnedMember(reporter, reported, report.Cluster)
@@ -167,12 +210,8 @@ func mergeReportedMembers(old []*member, report *response) (list, added []*membe
 	// If the client has reached the reporter at an address that is not in the report, it has come through a tunnel
 	// or from another network.  There, the reported addresses may be those of other servers.
 	if !isReported[reporter] {
-		return old, nil
+		return slices.DeleteFunc(slices.Clone(old), func(m *member) bool { return !m.isLearned() })
 	}
-	list = slices.DeleteFunc(slices.Clone(old), func(m *member) bool { return m.isLearned() && !isReported[m] })
-	for _, m := range added {
-		position := rand.N(len(list) + 1)
-		list = slices.Insert(list, position, m)
-	}
-	return list, added
+	kept := slices.DeleteFunc(slices.Clone(old), func(m *member) bool { return !m.isLearned() || !isReported[m] })
+	return append(kept, added...)
 }

@@ -5,6 +5,8 @@ package pgquorum
 import (
 	"context"
 	"time"
+
+	"pgquorum/internal/machine"
 )
 
 const (
@@ -12,8 +14,6 @@ const (
 	defaultKeep = 7 * 24 * time.Hour
 	// minTTL is the TTL to which the server raises a shorter one.
 	minTTL = 2 * time.Second
-	// renewalsPerTTL is how often a lock or a leased key is renewed within its TTL.
-	renewalsPerTTL = 5
 )
 
 // An Option changes a default of the calls that its comment names.
@@ -73,5 +73,5 @@ func applyOptions(list []Option) options {
 
 // renewalInterval returns the time between two renewals of a key with this TTL.  It is never 0.
 func renewalInterval(ttl time.Duration) time.Duration {
-	return max(ttl, minTTL) / renewalsPerTTL
+	return max(ttl, minTTL) / machine.IntervalsPerTTL
 }

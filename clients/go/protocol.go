@@ -5,9 +5,12 @@
 package pgquorum
 
 import (
+	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"pgquorum/internal/machine"
 )
 
 // pollChannel is the channel of the server's notifications.
@@ -15,15 +18,15 @@ const pollChannel = "quorum_poll"
 
 // A request is a PollRequest: either a poll with Items, or a call with Txn, Write or Once.
 type request struct {
-	Items   []itemRequest `json:"items,omitempty"`
-	Seen    int64         `json:"seen,omitempty"`    // the last revision that the client has received
-	PID     uint32        `json:"pid,omitempty"`     // lets the server recognize a direct connection
-	Bulk    bool          `json:"bulk,omitempty"`    // allows large pages of events
-	Members bool          `json:"members,omitempty"` // asks for the list of members
-	Cluster string        `json:"cluster,omitempty"` // a server of another cluster refuses the request
-	Txn     jsonObject    `json:"txn,omitempty"`
-	Write   *writeRequest `json:"write,omitempty"`
-	Once    *itemRequest  `json:"once,omitempty"`
+	Items   []itemRequest   `json:"items,omitempty"`
+	Seen    int64           `json:"seen,omitempty"`    // the last revision that the client has received
+	PID     uint32          `json:"pid,omitempty"`     // lets the server recognize a direct connection
+	Bulk    bool            `json:"bulk,omitempty"`    // allows large pages of events
+	Members bool            `json:"members,omitempty"` // asks for the list of members
+	Cluster string          `json:"cluster,omitempty"` // a server of another cluster refuses the request
+	Txn     json.RawMessage `json:"txn,omitempty"`
+	Write   *writeRequest   `json:"write,omitempty"`
+	Once    *itemRequest    `json:"once,omitempty"`
 
 	ChecksPrefix bool `json:"checks_prefix"` // the statement compares quorum.prefix, so the server need not
 
@@ -31,14 +34,18 @@ type request struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Learned   bool   `json:"learned,omitempty"` // the request goes to a learned member
 
-	prefix    *string // the client's quorum.prefix in hexadecimal; nil in the handshake
-	urgent    bool    // the request may have renewals, so it must not wait for a connection
-	subscribe bool    // the items are to replace the connection's subscription
+	prefix *string // the client's quorum.prefix in hexadecimal; nil in the handshake
 }
 
-// hasItemList reports whether the request is a poll with items, or the handshake with its empty list.
-// It is false for a call, and for a poll that only ends a subscription.
-func (r *request) hasItemList() bool { return r.Items != nil }
+func (r *request) isCall() bool { return r.hasTxn() || r.Once != nil }
+
+// callSize returns about how many bytes a call has.
+func (r *request) callSize() int {
+	if r.Write != nil {
+		return len(r.Write.Txn)
+	}
+	return len(r.Txn)
+}
 
 // hasTxn reports whether the request is a call with a transaction.
 func (r *request) hasTxn() bool { return r.Txn != nil || r.Write != nil }
@@ -47,30 +54,30 @@ type jsonObject = map[string]any
 
 // A writeRequest is a PollWrite: a transaction with the condition that a lock is held, or with a TTL for its puts.
 type writeRequest struct {
-	Txn   jsonObject `json:"txn"`
-	Lock  []byte     `json:"lock,omitempty"`
-	Token int64      `json:"token,omitempty"`
-	TTL   int64      `json:"ttl_ms,omitempty"`
+	Txn   json.RawMessage `json:"txn"`
+	Lock  []byte          `json:"lock,omitempty"`
+	Token int64           `json:"token,omitempty"`
+	TTL   int64           `json:"ttl_ms,omitempty"`
 }
 
 // An itemRequest is a PollItem.  One of Lock, Key, Leader and Watch is set, and gives its kind.
 type itemRequest struct {
-	ID       uint32        `json:"id,omitempty"`
-	Lock     []byte        `json:"lock,omitzero"`
-	Key      []byte        `json:"key,omitzero"`
-	Leader   []byte        `json:"leader,omitzero"`
-	Watch    *watchRequest `json:"watch,omitempty"`
-	Holder   []byte        `json:"holder,omitempty"`
-	Address  []byte        `json:"address,omitempty"`
-	Value    []byte        `json:"value,omitempty"`
-	TTL      int64         `json:"ttl_ms,omitempty"`
-	Capacity int           `json:"capacity,omitempty"`
-	Token    int64         `json:"token,omitempty"`    // from an earlier answer
-	Position string        `json:"position,omitempty"` // of a watch, from its last answer
-	Admitted bool          `json:"admitted,omitempty"` // an earlier answer has admitted the lock item
-	Peek     bool          `json:"peek,omitempty"`     // read the lock item, but do not renew it
-	Try      bool          `json:"try,omitempty"`      // enter the lock's queue only if there seems to be room
-	Leave    bool          `json:"leave,omitempty"`    // remove the item's key from the store
+	ID       machine.ItemID `json:"id,omitempty"`
+	Lock     []byte         `json:"lock,omitzero"`
+	Key      []byte         `json:"key,omitzero"`
+	Leader   []byte         `json:"leader,omitzero"`
+	Watch    *watchRequest  `json:"watch,omitempty"`
+	Holder   []byte         `json:"holder,omitempty"`
+	Address  []byte         `json:"address,omitempty"`
+	Value    []byte         `json:"value,omitempty"`
+	TTL      int64          `json:"ttl_ms,omitempty"`
+	Capacity int            `json:"capacity,omitempty"`
+	Token    int64          `json:"token,omitempty"`    // from an earlier answer
+	Position string         `json:"position,omitempty"` // of a watch, from its last answer
+	Admitted bool           `json:"admitted,omitempty"` // an earlier answer has admitted the lock item
+	Peek     bool           `json:"peek,omitempty"`     // read the lock item, but do not renew it
+	Try      bool           `json:"try,omitempty"`      // enter the lock's queue only if there seems to be room
+	Leave    bool           `json:"leave,omitempty"`    // remove the item's key from the store
 }
 
 // A watchRequest is a PollWatch.
@@ -97,9 +104,7 @@ type response struct {
 	Txn        *txnResponse    `json:"txn"`
 	LockLost   bool            `json:"lock_lost"` // in place of Txn: the lock of a write is not held, so nothing was done
 
-	from   *member
-	prefix string    // the session's quorum.prefix, in hexadecimal
-	sentAt time.Time // read from the clock before the request was sent
+	prefix string // the session's quorum.prefix, in hexadecimal
 }
 
 // checkAnswers returns an error if the server has ignored the request's transaction, as release 1.2 does with a
@@ -112,8 +117,9 @@ func (r *response) checkAnswers(to *request) error {
 	return &pgconn.PgError{Severity: "ERROR", Code: featureNotSupported, Message: message}
 }
 
-// pollDelay returns how long the server wants the client to wait before the next poll.
-func (r *response) pollDelay() time.Duration { return time.Duration(r.WaitMillis) * time.Millisecond }
+func (r *response) hasItemError() bool {
+	return slices.ContainsFunc(r.Items, func(a answer) bool { return a.Error != nil })
+}
 
 // A txnResponse has the fields of etcd's TxnResponse that the client reads.
 type txnResponse struct {
@@ -136,20 +142,20 @@ type memberAddress struct {
 
 // An answer is a PollAnswer: the part of a response that is for one item.
 type answer struct {
-	ID       uint32      `json:"id"`
-	Error    *itemError  `json:"error"`
-	Token    int64       `json:"token,string"`
-	TTL      int64       `json:"ttl_ms,string"` // the time that this poll has granted; 0 if it has not renewed
-	Admitted bool        `json:"admitted"`      // the lock item holds the lock
-	Lost     bool        `json:"lost"`          // the lock item has no key in the store
-	Holder   []byte      `json:"holder"`
-	Address  []byte      `json:"address"`
-	From     string      `json:"from"` // in a notification: the position at which its events begin
-	Position string      `json:"position"`
-	Revision int64       `json:"revision,string"`
-	Reset    bool        `json:"reset"` // the events begin a new copy of all keys
-	More     bool        `json:"more"`  // another page of events is waiting
-	Events   []wireEvent `json:"events"`
+	ID       machine.ItemID `json:"id"`
+	Error    *itemError     `json:"error"`
+	Token    int64          `json:"token,string"`
+	TTL      int64          `json:"ttl_ms,string"` // the time that this poll has granted; 0 if it has not renewed
+	Admitted bool           `json:"admitted"`      // the lock item holds the lock
+	Lost     bool           `json:"lost"`          // the lock item has no key in the store
+	Holder   []byte         `json:"holder"`
+	Address  []byte         `json:"address"`
+	From     string         `json:"from"` // in a notification: the position at which its events begin
+	Position string         `json:"position"`
+	Revision int64          `json:"revision,string"`
+	Reset    bool           `json:"reset"` // the events begin a new copy of all keys
+	More     bool           `json:"more"`  // another page of events is waiting
+	Events   []wireEvent    `json:"events"`
 }
 
 // A wireEvent is etcd's Event.  Its type is empty for a put.

@@ -8,8 +8,9 @@ package pgquorum
 // This file has the client: its state, its constructors and Close.
 //
 // The client sends everything through the SQL function quorum.poll().  What it holds or waits for is an item
-// (item.go), and a poller (poller.go) sends many items in one statement.  A request without items, such as a
-// transaction, is a call (call.go).  Both end in exchange.go, which borrows a connection from a source (source.go).
+// (item.go), and one statement has many of them (poller.go).  A request without items, such as a transaction, is a
+// call (call.go).  A state machine (internal/machine) decides what is sent when and where, and engine.go has the
+// connections (connections.go) do that.
 
 import (
 	"context"
@@ -17,20 +18,20 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"pgquorum/internal/machine"
 )
 
 const (
 	defaultRetryTimeout = 30 * time.Second
 	// closeTimeout is how long a Close waits until its keys are removed from the store.
 	closeTimeout = 5 * time.Second
-	// memberStatementSlots is how many calls and loads run at a time on the client's own connections.
-	memberStatementSlots = 2
 )
 
 // A Client is safe for concurrent use.  Change its fields only before the first call.
@@ -44,48 +45,46 @@ type Client struct {
 	// LearnMembers lets the client use members that it was not given, but has heard of: true by default.
 	LearnMembers bool
 
-	source   source
-	keyspace keyspace
-	// statementSlots is a semaphore for all statements but the poller's, so that a connection is left for renewals.
-	statementSlots chan struct{}
 	// lifetime ends at Close.  Its cause is the error of all later calls.
 	lifetime    context.Context
 	endLifetime context.CancelCauseFunc
 
-	// mutex protects the fields below, both pollers, and all items.
-	mutex        sync.Mutex
-	poller       *poller
-	loader       *poller // has the watchers that are far behind, and fetches large pages for them
-	lastItemID   uint32
-	seenRevision int64 // of the last response to a poll
+	// mutex protects the fields below, and all items and calls.
+	mutex       sync.Mutex
+	machine     *machine.Machine // nil before the first call
+	stepTimer   *time.Timer      // for the machine's next step
+	members     memberList
+	connections map[machine.ConnectionID]*connection
+	keyspace    keyspace
+	poller      poller
+	calls       map[machine.CallID]*call
+	lastCallID  machine.CallID
 }
 
-// newClient returns a client that still lacks its source.
-func newClient() *Client {
+func newClient(members []*member) *Client {
 	host, _ := os.Hostname()
 	c := &Client{
-		Name:           fmt.Sprintf("%s:%d", host, os.Getpid()),
-		Timeout:        defaultRetryTimeout,
-		Logger:         slog.Default(),
-		LearnMembers:   true,
-		statementSlots: make(chan struct{}, memberStatementSlots),
+		Name:         fmt.Sprintf("%s:%d", host, os.Getpid()),
+		Timeout:      defaultRetryTimeout,
+		Logger:       slog.Default(),
+		LearnMembers: true,
+		members:      newMemberList(members),
+		connections:  map[machine.ConnectionID]*connection{},
+		calls:        map[machine.CallID]*call{},
 	}
 	c.lifetime, c.endLifetime = context.WithCancelCause(context.Background())
-	c.poller = newPoller(c)
-	c.loader = newLoader(c)
+	c.poller = poller{client: c, items: map[machine.ItemID]*item{}, waiters: waiters{}}
+	c.stepTimer = time.AfterFunc(forever, func() { c.withMutex(func() {}) })
+	c.stepTimer.Stop()
 	return c
 }
 
 // New returns a client that uses the application's pool.  With nil, all its calls fail.
 func New(pool *pgxpool.Pool) *Client {
-	c := newClient()
-	c.source = &poolSource{pool: pool}
+	c := newClient(poolMembers(pool))
 	if pool == nil {
 		c.endLifetime(errors.New("the client has no pool"))
-		return c
 	}
-	slots := max(1, pool.Stat().MaxConns()-1)
-	c.statementSlots = make(chan struct{}, slots)
 	return c
 }
 
@@ -97,21 +96,22 @@ func Open(members ...string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newClient()
-	c.source = newMemberSource(given, c.poller.onNotification)
-	return c, nil
+	return newClient(given), nil
 }
 
 // Close ends all background work, and removes the client's waiters, registrations and confirmations.  It waits
 // at most five seconds for that.  A lock that is held counts as lost, and is released when its work has ended.
 func (c *Client) Close() {
-	c.endLifetime(fmt.Errorf("the client is %w", ErrClosed))
-
 	var leaving []*item
+	var connections []*connection
 	c.withMutex(func() {
-		for _, it := range slices.Concat(c.poller.items, c.loader.items) {
+		c.endLifetime(fmt.Errorf("the client is %w", ErrClosed))
+		connections = slices.Collect(maps.Values(c.connections))
+		for _, it := range c.poller.items {
 			protectsWork := it.working && !it.Leave
-			if !protectsWork {
+			if protectsWork {
+				it.pause()
+			} else {
 				it.leave()
 				leaving = append(leaving, it)
 			}
@@ -122,21 +122,14 @@ func (c *Client) Close() {
 	for _, it := range leaving {
 		it.awaitEnd(time.Until(giveUpAt))
 	}
-	c.source.close()
-}
-
-// withMutex calls f with the client's mutex held.
-func (c *Client) withMutex(f func()) {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	f()
-}
-
-// withoutMutex releases the client's mutex, which the caller holds, for as long as f runs.
-func (c *Client) withoutMutex(f func()) {
-	c.mutex.Unlock()
-	defer c.mutex.Lock()
-	f()
+	// The process may end next, and a server logs each connection that was not ended in order.
+	giveUpAt = earlier(giveUpAt, time.Now().Add(disconnectTimeout))
+	for _, conn := range connections {
+		select {
+		case <-conn.done:
+		case <-time.After(time.Until(giveUpAt)):
+		}
+	}
 }
 
 // uniqueName returns the client's name with a random suffix, to identify one acquisition or registration.

@@ -106,10 +106,10 @@ func (r *registration) runHealthChecks(ctx context.Context) {
 
 // applyHealth writes, renews or removes the key after a check.  It needs the client's mutex.
 func (r *registration) applyHealth(isHealthy bool) {
-	hasItem := r.item != nil && r.item.poller != nil
+	hasItem := r.item != nil && !r.item.hasEnded
 	switch {
 	case isHealthy && hasItem:
-		r.item.sendBy(time.Now())
+		r.item.renewNow()
 	case isHealthy:
 		r.item = r.newItem()
 		r.client.addItem(r.item, forever)

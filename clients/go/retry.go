@@ -1,63 +1,34 @@
-// When a call or an item gives up after failures, and how long the client waits between attempts.
+// When a call or an item gives up after failures.  Until then, the state machine sends it again.
 
 package pgquorum
 
 import (
-	"math/rand/v2"
+	"fmt"
 	"time"
-)
-
-const (
-	backoffPerFailure = 50 * time.Millisecond
-	maxBackoff        = 500 * time.Millisecond // before the jitter
-	minJitterRange    = 10 * time.Millisecond
 )
 
 // A retryState sums up the failures of a call, or those of an item since its last answer.  It has no mutex.
 type retryState struct {
 	failures      int
-	maybeExecuted bool             // true if any of the attempts may have been executed
-	refusedBy     map[*member]bool // the members that have refused
+	last          *Error // nil without a failure
+	maybeExecuted bool   // true if any of the attempts may have been executed
 }
 
-// recordFailure counts a failure.  It returns nil if there is to be another attempt, and otherwise the final *Error.
-//
-// Attempts go on until giveUpAt, and in any case until each member has had one.
-func (s *retryState) recordFailure(failure Error, giveUpAt time.Time, members []*member) error {
+// recordFailure counts a failure, and returns whether there is to be another attempt.  Attempts go on until giveUpAt,
+// and in any case until each member has had one.
+func (s *retryState) recordFailure(err Error, giveUpAt time.Time, memberCount int) (goesOn bool) {
 	s.failures++
-	s.maybeExecuted = s.maybeExecuted || failure.MaybeExecuted
-	failure.MaybeExecuted = s.maybeExecuted
-
-	maySucceed := isTransient(failure.SQLState)
-	if failure.refusedBy != nil {
-		// One member may lack a role or a new version for a while, so a refusal is final only when all have refused.
-		if s.refusedBy == nil {
-			s.refusedBy = map[*member]bool{}
-		}
-		s.refusedBy[failure.refusedBy] = true
-		maySucceed = s.failures < len(members) || !s.allGivenHaveRefused(members)
-	}
-
-	hasAttemptsLeft := time.Now().Before(giveUpAt) || s.failures <= len(members)
-	if maySucceed && hasAttemptsLeft {
-		return nil
-	}
-	return &failure
+	s.maybeExecuted = s.maybeExecuted || err.MaybeExecuted
+	err.MaybeExecuted = s.maybeExecuted
+	s.last = &err
+	return time.Now().Before(giveUpAt) || s.failures <= memberCount
 }
 
-// allGivenHaveRefused leaves out the learned members, which may be out of the client's reach for good.
-func (s *retryState) allGivenHaveRefused(members []*member) bool {
-	for _, m := range members {
-		if !m.isLearned() && !s.refusedBy[m] {
-			return false
-		}
+// cancellationError returns the error of a wait that was cancelled.  It names the outage, if there is one.
+func (s *retryState) cancellationError(cause error, maybeExecuted bool) *Error {
+	if s.last == nil {
+		return &Error{MaybeExecuted: maybeExecuted, Err: cause}
 	}
-	return true
-}
-
-// backoff returns a random delay for the attempt after so many failures in a row.  It is nearly 0 after the first.
-func backoff(failures int) time.Duration {
-	delay := min(time.Duration(failures-1)*backoffPerFailure, maxBackoff)
-	jitter := rand.N(delay + minJitterRange)
-	return delay + jitter
+	cause = fmt.Errorf("%w, after: %w", cause, s.last.Err)
+	return &Error{MaybeExecuted: maybeExecuted, SQLState: s.last.SQLState, Err: cause}
 }

@@ -1,47 +1,93 @@
-// Where a statement gets its connection.  The two sources are in connections.go and pool.go.
+// Where connections come from.  The client logs in itself at a member, or at a spare of a pool.  pool.go has the
+// application's pool.
 
 package pgquorum
 
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgconn/ctxwatch"
 )
 
 // disconnectTimeout is how long the orderly end of a connection may take.
 const disconnectTimeout = time.Second
 
-// A source provides connections, each for one statement.  Its methods are safe for concurrent use.
-// All but members can block or take the client's mutex, so their caller must not hold that.
+// A source provides the connections of one member.  It is safe for concurrent use.
 type source interface {
-	// borrow returns a connection, and fills in the fields of the request that depend on it.  The timeout is the
-	// one for the response.  With an error, the result has only the member, which the source may avoid from then on.
-	borrow(ctx context.Context, r *request, timeout time.Duration) (borrowedConn, error)
-	// avoid makes the next statement go to another member, if there is one.
-	avoid(*member)
-	// members returns all servers that the source can try.  The caller must not change the slice.
-	members() []*member
-	// randomize is called after the handshake.  Until then, members are tried in the given order, so that all
-	// clients get their keyspace from the same one.
-	randomize()
-	// close ends idle connections.  Later ones last for one statement.
-	close()
+	// open logs in, or borrows from the pool, until ctx ends.  Its errors are those of pgx or of the pool's hooks.
+	open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error)
 }
 
-// A borrowedConn is a connection for one statement.  The borrower must call either release or discard, once.
-type borrowedConn struct {
-	member *member
-	conn   *pgx.Conn
-	// isPrepared says whether the session has pollSQL as a prepared statement.  It is nil unless the session is known
-	// to be the client's own, so that it can keep one.
-	isPrepared *bool
-	// release gives back a connection that works.  It gets the response, or an empty one if there was none.
-	release func(*response)
-	// discard closes a connection that must not be used again.
-	discard func()
+// A session is the driver's side of a connection.  It belongs to the connection's goroutine.
+type session struct {
+	conn *pgx.Conn
+	// close ends the session or gives it back.  works is false if it must not be used again.
+	close func(works bool)
+
+	isBorrowed bool // from the application's pool
+	isDirect   bool // a server has found that no pooler is in between, so it can keep a prepared statement
+	isPrepared bool // it has pollSQL as a prepared statement
+}
+
+// waitWhileIdle reads notifications until ctx ends.  It returns an error if the connection fails first.
+func (s *session) waitWhileIdle(ctx context.Context) error {
+	if s.conn.IsClosed() {
+		return net.ErrClosed
+	}
+	if s.isBorrowed {
+		<-ctx.Done()
+		return nil
+	}
+	var err error
+	for err == nil {
+		err = s.conn.PgConn().WaitForNotification(ctx)
+	}
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// A memberSource logs in at one host.
+type memberSource struct{ config *pgx.ConnConfig }
+
+func (s memberSource) open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error) {
+	config := *s.config
+	config.StatementCacheCapacity = 0
+	config.DescriptionCacheCapacity = 0
+	conn, err := login(ctx, &config, onNotification)
+	if err != nil {
+		return nil, err
+	}
+	return &session{conn: conn, close: func(bool) { disconnect(conn) }}, nil
+}
+
+// login opens a connection of the client's own.  It changes the configuration.
+func login(ctx context.Context, config *pgx.ConnConfig, onNotification pgconn.NotificationHandler) (*pgx.Conn, error) {
+	config.OnNotification = onNotification
+	// The wait for notifications must end with its context, whatever the application prefers for its statements.
+	config.BuildContextWatcherHandler = func(conn *pgconn.PgConn) ctxwatch.Handler {
+		return &pgconn.DeadlineContextWatcherHandler{Conn: conn.Conn()}
+	}
+
+	var loginIsOver atomic.Bool
+	defer loginIsOver.Store(true)
+	dial := config.DialFunc
+	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		// After each failure of the connection, pgx would dial again to send a request to cancel.
+		if loginIsOver.Load() {
+			return nil, net.ErrClosed
+		}
+		return dial(ctx, network, address)
+	}
+	return pgx.ConnectConfig(ctx, config)
 }
 
 // socketOf returns the socket below a connection's TLS.  Closing it ends a statement at once, whatever the

@@ -43,26 +43,26 @@ func newResultRow(columns [][]byte) resultRow {
 //
 // A transaction never uses the script, which would put its values into a text that the server may log.
 func runStatement(
-	ctx context.Context, borrowed borrowedConn, requestJSON string, prefix *string, isTxn bool,
+	ctx context.Context, s *session, m *member, requestJSON string, prefix *string, isTxn bool,
 ) (resultRow, error) {
 	if isTxn {
-		return runPoll(ctx, borrowed, requestJSON, prefix)
+		return runPoll(ctx, s, requestJSON, prefix)
 	}
-	if !borrowed.member.needsFallback.Load() {
-		row, err := runPoll(ctx, borrowed, requestJSON, prefix)
+	if !m.needsFallback.Load() {
+		row, err := runPoll(ctx, s, requestJSON, prefix)
 		if !isPollUnavailable(sqlState(err)) {
 			return row, err
 		}
 	}
-	return runFallback(ctx, borrowed.conn, requestJSON, prefix)
+	return runFallback(ctx, s.conn, requestJSON, prefix)
 }
 
 // runPoll runs pollSQL in one round trip.
-func runPoll(ctx context.Context, borrowed borrowedConn, requestJSON string, prefix *string) (resultRow, error) {
-	if borrowed.isPrepared != nil {
-		return runPreparedPoll(ctx, borrowed.conn.PgConn(), borrowed.isPrepared, requestJSON, prefix)
+func runPoll(ctx context.Context, s *session, requestJSON string, prefix *string) (resultRow, error) {
+	if s.isDirect {
+		return runPreparedPoll(ctx, s, requestJSON, prefix)
 	}
-	rows, _ := borrowed.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, requestJSON, prefix) // rows.Err() has the error
+	rows, _ := s.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, requestJSON, prefix) // rows.Err() has the error
 	var row resultRow
 	for rows.Next() {
 		// Raw values bypass the codecs that the application may have registered.
@@ -73,15 +73,13 @@ func runPoll(ctx context.Context, borrowed borrowedConn, requestJSON string, pre
 
 // runPreparedPoll runs pollSQL as a prepared statement.  The first time, it prepares that in the same round trip, for
 // which the statement cache of pgx would take another.
-func runPreparedPoll(
-	ctx context.Context, conn *pgconn.PgConn, isPrepared *bool, requestJSON string, prefix *string,
-) (resultRow, error) {
+func runPreparedPoll(ctx context.Context, s *session, requestJSON string, prefix *string) (resultRow, error) {
 	parameters := [][]byte{[]byte(requestJSON), nil}
 	if prefix != nil {
 		parameters[1] = []byte(*prefix)
 	}
-	pipeline := conn.StartPipeline(ctx)
-	if !*isPrepared {
+	pipeline := s.conn.PgConn().StartPipeline(ctx)
+	if !s.isPrepared {
 		pipeline.SendPrepare(pollStatementName, pollSQL, nil)
 	}
 	pipeline.SendQueryPrepared(pollStatementName, parameters, nil, nil)
@@ -90,11 +88,11 @@ func runPreparedPoll(
 		return resultRow{}, err
 	}
 
-	if !*isPrepared {
+	if !s.isPrepared {
 		if _, err := pipeline.GetResults(); err != nil {
 			return resultRow{}, err
 		}
-		*isPrepared = true
+		s.isPrepared = true
 	}
 	result, err := pipeline.GetResults()
 	if err != nil {

@@ -4,6 +4,7 @@ package pgquorum
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 )
 
@@ -27,12 +28,12 @@ func (c *Client) Txn(ctx context.Context, compare []Compare, success, failure []
 }
 
 // encodeTxn fails if an operator is unknown.
-func encodeTxn(compare []Compare, success, failure []Op) (jsonObject, error) {
+func encodeTxn(compare []Compare, success, failure []Op) (json.RawMessage, error) {
 	comparisons, err := encodeComparisons(compare)
 	if err != nil {
 		return nil, err
 	}
-	return jsonObject{"compare": comparisons, "success": encodeOps(success), "failure": encodeOps(failure)}, nil
+	return json.Marshal(jsonObject{"compare": comparisons, "success": encodeOps(success), "failure": encodeOps(failure)})
 }
 
 // encodeComparisons fails if an operator is unknown.

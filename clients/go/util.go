@@ -1,10 +1,9 @@
-// Small helpers for times, contexts, slices and assertions.
+// Small helpers for times, contexts and assertions.
 
 package pgquorum
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 )
 
@@ -17,6 +16,14 @@ var never = time.Now().Add(forever)
 // earlier returns the earlier of two times.
 func earlier(a, b time.Time) time.Time {
 	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// later returns the later of two times.
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
 		return b
 	}
 	return a
@@ -51,9 +58,4 @@ func assert(holds bool, invariant string) {
 	if !holds {
 		panic("pgquorum: assertion failed: " + invariant)
 	}
-}
-
-// shuffle puts a slice into a random order.
-func shuffle[T any](list []T) {
-	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 }

@@ -5,6 +5,7 @@ package pgquorum
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 )
 
@@ -84,7 +85,7 @@ func (w Writer) Txn(ctx context.Context, compare []Compare, success, failure []O
 }
 
 // newRequest uses the field txn where that is enough, because servers of all releases know it.
-func (w Writer) newRequest(txn jsonObject) request {
+func (w Writer) newRequest(txn json.RawMessage) request {
 	if w.held == nil && w.ttl == 0 {
 		return request{Txn: txn}
 	}
