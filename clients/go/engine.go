@@ -127,7 +127,7 @@ func (c *Client) onResponse(conn *connection, resp *response) {
 	a := conn.attempt
 	conn.attempt = nil
 	c.keyspace.recordResponse(&a.request, resp)
-	isWanted := c.machine.Responded(conn.id, a.isServedBy(resp), machine.Millis(resp.WaitMillis), resp.HangUp, machineNow())
+	isWanted := c.machine.Responded(conn.id, a.summarize(resp), machineNow())
 	if len(resp.Members) > 0 {
 		c.learnMembers(conn.member, resp)
 	}
@@ -141,16 +141,24 @@ func (c *Client) onResponse(conn *connection, resp *response) {
 	c.poller.endAttempt(a)
 }
 
-// isServedBy returns what the machine calls "serves".
-func (a *attempt) isServedBy(resp *response) bool {
-	if a.call != nil {
-		return true
+// summarize returns what the machine needs of a response.
+func (a *attempt) summarize(resp *response) machine.Response {
+	summary := machine.Response{
+		Serves:     a.call != nil || resp.Revision != 0,
+		IsComplete: true,
+		Wait:       machine.Millis(resp.WaitMillis),
+		HangsUp:    resp.HangUp,
 	}
-	if a.kind == machine.KindRenewal && resp.hasItemError() {
-		return false
+	for _, sent := range a.items {
+		answer := resp.answers[sent.ID]
+		if answer == nil && sent.wasDue {
+			summary.IsComplete = false
+		}
+		if answer != nil && answer.Error != nil && sent.Lock != nil && a.kind == machine.KindRenewal {
+			summary.Serves = false
+		}
 	}
-	// Items without an answer stay due, which must not become a busy loop.
-	return resp.Revision != 0 && (len(resp.Items) > 0 || len(a.items) == 0)
+	return summary
 }
 
 // onFailure reports the failure of a login or a request, or the end of an idle connection.  The machine's verdict says
@@ -167,7 +175,10 @@ func (c *Client) onFailure(conn *connection, f *failure) {
 	}
 
 	isFinal := verdict.IsFinal || f.kind == machine.FailureRequest
-	if !isFinal {
+	// A busy pool is routine, and so is the silence of a member that was only tried.
+	isPoolBusy := conn.member.origin == machine.OriginPool && !conn.isOpen
+	isRoutine := f.kind == machine.FailureTimeout && (isPoolBusy || !verdict.TellsItems)
+	if !isFinal && !isRoutine {
 		c.warn("trying again", "error", &f.Error)
 	}
 	if verdict.IsClusterReplaced {
@@ -210,6 +221,10 @@ func timeoutFailure(conn *connection) *failure {
 
 // learnMembers tells the machine of the members that a response lists.  Their names are resolved in the background.
 func (c *Client) learnMembers(reporter *member, report *response) {
+	if !c.LearnMembers {
+		c.machine.Members.Learn(nil, machineNow())
+		return
+	}
 	if c.members.isLearning {
 		return
 	}

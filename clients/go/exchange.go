@@ -31,12 +31,13 @@ func exchange(s *session, m *member, r *request) (*response, *failure) {
 		err = json.Unmarshal(row.responseJSON, resp)
 	}
 	if err == nil {
-		err = resp.checkAnswers(r)
+		err = resp.checkTxn(r)
 	}
 	if err != nil {
 		return nil, statementFailure(err, r, m)
 	}
 
+	resp.indexAnswers()
 	resp.prefix = row.prefix
 	m.needsFallback.Store(resp.Fallback)
 	s.isDirect = s.isDirect || resp.Subscribed
@@ -72,7 +73,7 @@ func statementFailure(err error, r *request, m *member) *failure {
 		f.kind = machine.FailureOutage
 	case isExtensionMissing(state):
 		f.Err = fmt.Errorf("the database needs version 1.2 of the extension pg_quorum: %w", err)
-	case r.isCall() && !concernsMember(err, r, m):
+	case r.isCall() && !concernsMember(err, m):
 		// An item's error comes in its answer, so the failure of any other request is the member's.
 		f.kind = machine.FailureRequest
 	}
@@ -80,9 +81,7 @@ func statementFailure(err error, r *request, m *member) *failure {
 }
 
 // concernsMember reports whether another member may accept a call that this one has rejected.
-func concernsMember(err error, r *request, m *member) bool {
-	state := sqlState(err)
-	isTooOld := r.Write != nil && state == featureNotSupported
+func concernsMember(err error, m *member) bool {
 	// The application has not chosen a learned member, and its role may lack privileges only there.
-	return isOtherPrefix(err) || isTooOld || (m.isLearned() && isLoginRefusal(state))
+	return isOtherPrefix(err) || (m.isLearned() && isLoginRefusal(sqlState(err)))
 }

@@ -27,7 +27,8 @@ type poller struct {
 // A sentItem is an item in an attempt.
 type sentItem struct {
 	*item
-	demands int // the item's count when it was sent
+	demands int  // the item's count when it was sent
+	wasDue  bool // and not only subscribed
 }
 
 // hasWork reports whether any item may have to be sent.
@@ -58,7 +59,7 @@ func (p *poller) addItems(a *attempt, send machine.Send) {
 			it.possibleWrites++
 		}
 		a.request.Items = append(a.request.Items, it.itemRequest)
-		a.items = append(a.items, sentItem{it, it.demands})
+		a.items = append(a.items, sentItem{it, it.demands, isDue[id]})
 	}
 	a.request.Seen = p.seenRevision
 	a.request.Bulk = send.Kind == machine.KindLoad
@@ -70,12 +71,8 @@ func (p *poller) onResponse(a *attempt, resp *response) {
 	if resp.Revision != 0 {
 		p.seenRevision = resp.Revision
 	}
-	answers := map[machine.ItemID]*answer{}
-	for i := range resp.Items {
-		answers[resp.Items[i].ID] = &resp.Items[i]
-	}
 	for i, sent := range a.items {
-		answer := answers[sent.ID]
+		answer := resp.answers[sent.ID]
 		if answer == nil || sent.hasEnded {
 			continue
 		}

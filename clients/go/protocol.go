@@ -6,7 +6,6 @@ package pgquorum
 
 import (
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -104,12 +103,13 @@ type response struct {
 	Txn        *txnResponse    `json:"txn"`
 	LockLost   bool            `json:"lock_lost"` // in place of Txn: the lock of a write is not held, so nothing was done
 
-	prefix string // the session's quorum.prefix, in hexadecimal
+	answers map[machine.ItemID]*answer // the Items by their ids
+	prefix  string                     // the session's quorum.prefix, in hexadecimal
 }
 
-// checkAnswers returns an error if the server has ignored the request's transaction, as release 1.2 does with a
+// checkTxn returns an error if the server has ignored the request's transaction, as release 1.2 does with a
 // writeRequest.  The error looks as if the server had raised it.
-func (r *response) checkAnswers(to *request) error {
+func (r *response) checkTxn(to *request) error {
 	if !to.hasTxn() || r.Txn != nil || r.LockLost {
 		return nil
 	}
@@ -117,8 +117,12 @@ func (r *response) checkAnswers(to *request) error {
 	return &pgconn.PgError{Severity: "ERROR", Code: featureNotSupported, Message: message}
 }
 
-func (r *response) hasItemError() bool {
-	return slices.ContainsFunc(r.Items, func(a answer) bool { return a.Error != nil })
+// indexAnswers fills in the field answers.
+func (r *response) indexAnswers() {
+	r.answers = make(map[machine.ItemID]*answer, len(r.Items))
+	for i := range r.Items {
+		r.answers[r.Items[i].ID] = &r.Items[i]
+	}
 }
 
 // A txnResponse has the fields of etcd's TxnResponse that the client reads.

@@ -1,4 +1,4 @@
-// What the state machine tells the library to do, and the words in which the library reports failures.
+// What the state machine tells the library to do, and the words in which the library reports outcomes.
 
 package machine
 
@@ -54,6 +54,14 @@ func (Open) isAction()   {}
 func (Send) isAction()   {}
 func (Close) isAction()  {}
 func (Expire) isAction() {}
+
+// A Response is what the machine needs of a PollResponse.
+type Response struct {
+	Serves     bool // the member hears from the Raft leader, and has refused no lock its renewal
+	IsComplete bool // each item that was due has an answer
+	Wait       Millis
+	HangsUp    bool
+}
 
 // A Failure says why a login or a statement has failed.
 type Failure string

@@ -37,10 +37,7 @@ func (m *Machine) Opened(number ConnectionID, now Millis) {
 }
 
 // Responded reports that a request has its response.  It returns whether the items or the call are to get that.
-//
-// serves is false if the member does not hear from the Raft leader, or has failed to renew an item.  wait and hangsUp
-// are the response's wait_ms and hang_up.
-func (m *Machine) Responded(number ConnectionID, serves bool, wait Millis, hangsUp bool, now Millis) (isWanted bool) {
+func (m *Machine) Responded(number ConnectionID, response Response, now Millis) (isWanted bool) {
 	c := m.numbered(number)
 	kind := c.kind
 	assert(kind != noRequest, "only a request has a response")
@@ -53,17 +50,17 @@ func (m *Machine) Responded(number ConnectionID, serves bool, wait Millis, hangs
 	case c.call != nil:
 		m.Calls.noteResponse(c.call, now)
 	case kind == KindProbe:
-		m.noteProbe(c, serves, now)
+		m.noteProbe(c, response.Serves, now)
 	case isWanted:
-		m.noteItems(c, serves, wait, now)
+		m.noteItems(c, response, now)
 	}
 
-	if serves {
+	if response.Serves {
 		c.hasServed = true
 		c.member.servedAt = now
 		c.member.failedAt = longAgo
 	}
-	if hangsUp {
+	if response.HangsUp {
 		m.hangUp(c, now)
 	}
 	if c.member.origin == OriginSpare {
@@ -140,21 +137,25 @@ func (m *Machine) noteProbe(c *connection, serves bool, now Millis) {
 	}
 }
 
-func (m *Machine) noteItems(c *connection, serves bool, wait, now Millis) {
+func (m *Machine) noteItems(c *connection, response Response, now Millis) {
 	lane := m.lanes[c.kind]
-	lane.notBefore = 0
-	if !serves {
-		// Items without an answer stay due, so do not spin on them.
-		lane.notBefore = now + max(wait, minRetryDelay)
+	// Items without an answer stay due, so do not spin on them.
+	switch {
+	case !response.Serves:
+		lane.notBefore = now + max(response.Wait, minRetryDelay)
+	case !response.IsComplete:
+		lane.notBefore = now + response.Wait
+	default:
+		lane.notBefore = 0
 	}
 	if c.kind == KindPoll && c.isRefresh {
-		m.Items.refreshAt = min(m.Items.refreshAt, now+wait)
+		m.Items.refreshAt = min(m.Items.refreshAt, now+response.Wait)
 	}
 	if c.kind != KindRenewal {
 		return
 	}
-	c.isSpent = !serves
-	if !serves {
+	c.isSpent = !response.Serves
+	if !response.Serves {
 		c.member.triedAt = now
 		if m.idleTo(c.member) != nil {
 			c.isUnwanted = true

@@ -47,6 +47,7 @@ func (m *member) seemsReachable() bool { return m.origin != OriginLearned || m.s
 // Members has the current member, to which requests go.  The client moves to the target once a probe has shown that
 // it serves.
 type Members struct {
+	learns  bool
 	dice    *dice
 	known   []*member
 	current *member
@@ -54,12 +55,13 @@ type Members struct {
 	moveAt  Millis
 	// Until the client has its keyspace, members are tried in their order, so that all clients get the same.
 	isBound bool
+	// Also a client that does not learn asks for the list: only with that does release 1.2 name its cluster.
 	learnAt Millis
 }
 
-func newMembers(origins []Origin, dice *dice) *Members {
+func newMembers(origins []Origin, learns bool, dice *dice) *Members {
 	assert(len(origins) > 0 && !slices.Contains(origins, OriginLearned), "a client begins with members that it was given")
-	ms := &Members{dice: dice}
+	ms := &Members{learns: learns, dice: dice}
 	for number, origin := range origins {
 		ms.known = append(ms.known, newMember(MemberID(number), origin))
 	}
@@ -79,6 +81,9 @@ func (ms *Members) bind(now Millis) {
 // Learn replaces the learned members.  A new one gets its share of the clients, and the others stay.
 func (ms *Members) Learn(numbers []MemberID, now Millis) {
 	ms.learnAt = now + learnInterval
+	if !ms.learns {
+		return
+	}
 	before := map[MemberID]*member{}
 	for _, m := range ms.known {
 		before[m.number] = m

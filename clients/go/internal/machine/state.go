@@ -22,9 +22,8 @@ type state struct {
 	Calls   *Calls
 	Members *Members
 
-	dice   *dice
-	learns bool
-	lanes  map[Kind]*lane
+	dice  *dice
+	lanes map[Kind]*lane
 
 	connections  []*connection // the oldest is first
 	lastNumber   ConnectionID
@@ -40,7 +39,7 @@ type state struct {
 
 func newState(origins []Origin, isBound, learns bool, seed uint64) state {
 	dice := newDice(seed)
-	members := newMembers(origins, dice)
+	members := newMembers(origins, learns, dice)
 	if isBound {
 		members.bind(0)
 	}
@@ -49,7 +48,6 @@ func newState(origins []Origin, isBound, learns bool, seed uint64) state {
 		Calls:   newCalls(),
 		Members: members,
 		dice:    dice,
-		learns:  learns,
 		lanes: map[Kind]*lane{
 			KindRenewal: newLane(maxTimeout, 25),
 			KindPoll:    newLane(maxTimeout, 25),

@@ -311,8 +311,7 @@ func (s *step) send(c *connection, kind Kind, sent *call) {
 	}
 
 	send.HasPID = send.HasPID && c.member.isDirect()
-	mayAsk := send.HasPID && s.learns && (kind == KindRenewal || kind == KindPoll)
-	send.AsksMembers = mayAsk && s.now >= s.Members.learnAt
+	send.AsksMembers = send.HasPID && s.now >= s.Members.learnAt
 	c.kind = kind
 	c.call = sent
 	s.beginAttempt(c, t, t.duration+Millis(transferTime))
@@ -325,7 +324,7 @@ func (s *step) addItems(c *connection, send *Send) {
 	switch send.Kind {
 	case KindRenewal:
 		send.Due = items.dueItems(ClassHolding, s.now)
-		send.HasPID = items.subscribed.len() == 0
+		send.HasPID = items.subscribed.len() == 0 || c != s.subscription
 		c.isObsolete = false
 		c.member.triedAt = s.now
 	case KindLoad:

@@ -110,10 +110,9 @@ func (p *player) apply(name string, arguments []byte) any {
 		p.decode(arguments, &connection, &now)
 		m.Opened(connection, now)
 	case "responded":
-		var serves, hangsUp bool
-		var wait Millis
-		p.decode(arguments, &connection, &serves, &wait, &hangsUp, &now)
-		return m.Responded(connection, serves, wait, hangsUp, now)
+		var r Response
+		p.decode(arguments, &connection, &r.Serves, &r.IsComplete, &r.Wait, &r.HangsUp, &now)
+		return m.Responded(connection, r, now)
 	case "failed":
 		var failure Failure
 		p.decode(arguments, &connection, &failure, &now)
