@@ -56,7 +56,7 @@ def test_named_argument(engine: Engine) -> None:
 
 def test_library(engine: Engine) -> None:
     with Quorum(engine) as quorum:
-        with quorum.lock("flags") as held, Session(engine) as session, session.begin():
+        with quorum.lock("editor") as held, Session(engine) as session, session.begin():
             held.fence(session)
             set_flag(session, "beta", "on")
         assert quorum.config("flags/")["beta"] == "on"

@@ -32,7 +32,7 @@ class Flags(TransactionTestCase):
 
     def test_library(self) -> None:
         with Quorum(f"postgresql:///{connection.settings_dict['NAME']}") as quorum:
-            with quorum.lock("flags") as held, transaction.atomic(), connection.cursor() as cursor:
+            with quorum.lock("editor") as held, transaction.atomic(), connection.cursor() as cursor:
                 held.fence(cursor)
                 set_flag("beta", "on")
             self.assertEqual(dict(quorum.config("flags/")), {"beta": "on"})
