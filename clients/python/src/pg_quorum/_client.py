@@ -122,6 +122,12 @@ class BaseHeld:
         """The fencing token: greater than that of every holder before."""
         return self._lock.token
 
+    @property
+    def expires_in(self) -> timedelta:
+        """For how long no other holder can begin, unless the lock is revoked.  Negative when that is over."""
+        expires_at = self._lock.deadline + self._lock.renewal_interval
+        return timedelta(seconds=expires_at - monotonic())
+
     def check(self) -> None:
         """Raise LockLost if the work must stop.  This reads the clock, and uses no network."""
         self._lock.check()
