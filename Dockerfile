@@ -9,7 +9,7 @@ COPY --from=packages /packages/*.deb /packages/
 COPY docker/member /usr/local/bin/member
 # The package of PostgreSQL is not to create an instance beside the member.
 RUN mkdir -p /etc/postgresql-common/createcluster.d && echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/none.conf
-RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb && rm -rf /packages /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends /packages/postgresql-*.deb /packages/pg-quorum-common_*.deb && rm -rf /packages /var/lib/apt/lists/*
 # For manifests whose command is "etcd"
 RUN ln -s /usr/bin/pg_quorum /usr/local/bin/etcd
 VOLUME ["/etc/pg_quorum", "/etc/postgresql", "/var/lib/postgresql"]

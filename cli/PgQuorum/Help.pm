@@ -110,7 +110,9 @@ sub overview
 		"pg_quorum creates the members of a cluster, and looks after them.\n\n",
 		"Usage: pg_quorum COMMAND [OPTION...] [ARGUMENT...]\n",
 		@sections,
-		"\n\"pg_quorum help COMMAND\" lists the options of a command.\n");
+		"\n\"pg_quorum help COMMAND\" lists the options of a command.\n",
+		"\nTo run a command under a lock, on one of several machines, or when keys change,\n",
+		"use pg_quorum_run, of the package python3-pg-quorum (docs/reference/run.md).\n");
 }
 
 # Returns the help of one command, as a list of texts to print.
