@@ -10,6 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use ClientPrograms;
+use Programs ':all';
 use Recipes ':all';
 use Test::More;
 

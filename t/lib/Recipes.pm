@@ -1,8 +1,8 @@
 # Recipes - the programs of docs/use/recipes, as they are printed there.
 #
 #   my ($cluster, $proxy, $pooler, $folder) = start_servers();
-#   my $program = start('bash', program('run-once', 'bash'), 'nightly', 'echo', 'done');
-#   prints($program, qr/done/, 'it runs');
+#   my $program = start('/usr/bin/python3', program('run-once', 'python'));    # Programs.pm
+#   prints($program, qr/sending/, 'it runs');
 #   stop_servers();
 #
 # The programs connect as a quorum_writer, through a transaction pooler and a proxy.
@@ -23,16 +23,17 @@ use File::Basename 'dirname';
 use IPC::Run;
 use Pooler;
 use PostgreSQL::Test::Utils;
+use Programs qw(output stop stop_all use_python_source);
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
 
 our @EXPORT_OK =
-  qw(start_servers stop_servers code program start output stop prints psql await_clients report_hang each_leads);
+  qw(start_servers stop_servers code program psql await_clients report_hang each_leads);
 our %EXPORT_TAGS = (all => \@EXPORT_OK);
 
 my $pages = abs_path(dirname(__FILE__) . '/../../docs/use/recipes');
-my ($cluster, $proxy, $pooler, $folder, @running);
+my ($cluster, $proxy, $pooler, $folder);
 
 sub start_servers
 {
@@ -59,14 +60,14 @@ sub start_servers
 
 	## no critic (RequireLocalizedPunctuationVars): for the rest of the test
 	@ENV{qw(PGHOST PGPORT PGUSER PGDATABASE)} = ('127.0.0.1', $pooler->port, 'app', 'postgres');
-	@ENV{qw(PYTHONPATH PYTHONDONTWRITEBYTECODE)} = ("$pages/../../../clients/python/src", 1);
 	## use critic
+	use_python_source();
 	return ($cluster, $proxy, $pooler, $folder);
 }
 
 sub stop_servers
 {
-	stop($_) for @running;
+	stop_all();
 	$proxy->stop;
 	$cluster->stop;
 	return;
@@ -87,34 +88,6 @@ sub program
 	my $file = "$folder/" . ($name // "$page.$language");
 	append_to_file($file, $code) unless -e $file;
 	return $file;
-}
-
-# Start a program with its output in a file.
-sub start
-{
-	my (@command) = @_;
-	my $self = { log => "$folder/log" . @running };
-	$self->{run} = IPC::Run::start(\@command, '<', \undef, '>', $self->{log}, '2>&1');
-	push @running, $self;
-	return $self;
-}
-
-sub output { my ($program) = @_; return slurp_file($program->{log}) }
-
-sub stop
-{
-	my ($program) = @_;
-	$program->{run}->kill_kill(grace => 5) if $program->{run};
-	delete $program->{run};
-	return;
-}
-
-sub prints
-{
-	my ($program, $pattern, $name) = @_;
-	ok($cluster->wait_until($name, sub { output($program) =~ $pattern }), $name)
-	  or diag(output($program));
-	return;
 }
 
 # What psql prints for a script, with these variables
@@ -189,7 +162,7 @@ sub each_leads
 		my ($token) = output($candidates{$leader}) =~ /^leads with token (\d+)$/m;
 		like(
 			psql($who_leads),
-			qr/\b$candidates{$leader}{run}{KIDS}[0]{PID}#.*\|$token$/,
+			qr/\b$candidates{$leader}{pid}#.*\|$token$/,
 			"$leader leads, as a process and not as a host");
 		cmp_ok($token, '>', $previous, 'with a greater token than the leader before');
 		my @others = grep { $_ ne $leader && output($candidates{$_}) =~ /leads/ } keys %candidates;

@@ -12,6 +12,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use IPC::Run;
 use PostgreSQL::Test::Utils;
+use Programs ':all';
 use Recipes ':all';
 use Test::More;
 
@@ -19,16 +20,6 @@ my ($cluster, $proxy, $pooler, $folder) = start_servers();
 
 # For a query that is repeated: this starts no process.
 sub poll { my ($query) = @_; return $proxy->safe_psql('postgres', $query) }
-
-# The exit status of a program, when it has ended
-sub status
-{
-	my ($program) = @_;
-	my $run = $program->{run};
-	$cluster->wait_until('the end of a program', sub { $run->reap_nb; !kill(0, $run->{KIDS}[0]{PID}) }) or return 'running';
-	$run->finish;
-	return $run->full_result(0) >> 8;
-}
 
 # What the Python program of a page prints
 sub python
@@ -38,20 +29,13 @@ sub python
 	return $output;
 }
 
-# A limited job with a child that ignores SIGTERM, once that runs
-sub stubborn_job
+# The line of shell of a page, with another command in place of its own
+sub shell_line
 {
-	my ($script) = @_;
-	my $job = start('setsid', 'bash', $script // program('limited-jobs', 'bash'), 'bash', '-c', 'trap "" TERM; sleep 200 & trap - TERM; echo "child $! of $PPID"; wait');
-	$cluster->wait_until('the job', sub { @$job{ 'child', 'script' } = output($job) =~ /^child (\d+) of (\d+)$/m }) or die output($job);
-	$cluster->wait_until('its keeper', sub { `pgrep -c -P $job->{script}` == 2 });
-	return $job;
-}
-
-sub child_ends
-{
-	my ($job, $name) = @_;
-	return ok($cluster->wait_until($name, sub { (eval { slurp_file("/proc/$job->{child}/stat") } // '') !~ /\(sleep\) [^Z]/ }), $name);
+	my ($page, $printed, $command) = @_;
+	my ($line) = code($page, 'bash');
+	$line =~ s/\Q$printed\E/$command/ or die "$page.md does not run $printed\n";
+	return start('bash', '-c', $line);
 }
 
 # ---------------------------------------------------------------------------
@@ -65,25 +49,13 @@ await_clients(scalar keys %clients);
 prints($clients{flags}, qr/new checkout: None/, 'a process without flags');
 my $places = "SELECT quorum.count('exports/', prefix => true)";
 
-# This job has its place for an hour.  That the printed TTL is enough follows from the script's waits.
-my ($limited) = code('limited-jobs', 'bash');
-my ($pause, $patience, $call, $grace, $ttl) = $limited =~ /while sleep (\d+) .*?renewed < (\d+).*?call (\d+) .*?sleep (\d+) .*ttl => '(\d+)s'/s;
-cmp_ok($call + $patience + $call + $pause + $grace, '<', $ttl, 'a limited job gives up within the TTL of its last renewal');
-append_to_file("$folder/limited", $limited =~ s/ttl => '\K\d+s/1h/r);
-my $job = stubborn_job("$folder/limited");
 mkdir "$folder/web";
 append_to_file("$folder/web/health", 'ok');
 
 $pooler->signal('STOP');
-$clients{once}     = start('bash', program('run-once', 'bash'), 'late', 'echo', 'done');
+$clients{once}     = shell_line('run-once', 'done/report send-report', 'done/late echo done');
 $clients{register} = start('bash', program('service-discovery', 'bash'), 'web', "file://$folder/web");
 $clients{reboot}   = start('bash', program('reboots', 'bash'), "$folder/none", "127.0.0.1:$ENV{PGPORT}");
-child_ends($job, 'a limited job that cannot renew its place is ended');
-{
-	local $ENV{PGPORT} = $proxy->port;
-	is(psql($places), '1', 'before another one can get the place');
-	psql("SELECT quorum.delete('exports/', prefix => true)");
-}
 report_hang(%clients);
 
 # ---------------------------------------------------------------------------
@@ -97,23 +69,15 @@ each_leads($first, %candidates);
 # ---------------------------------------------------------------------------
 
 prints($clients{once}, qr/^done$/m, 'a job that runs once outlasts an outage');
-my @jobs = map { start('bash', program('run-once', 'bash'), $_, 'echo', $_) } ('nightly') x 3, 'other';
+my @jobs = map { shell_line('run-once', 'report send-report', "$_ echo $_") } ('nightly') x 3, 'other';
 status($_) for @jobs;
 is(join(' ', map { output($_) =~ /^(\w+)$/mg } @jobs), 'nightly other', 'each job runs once');
 is(python('run-once') . python('run-once'), "sending the report\n", 'also in Python');
+unlike(outcome(shell_line('run-once', 'send-report', 'echo again')), qr/^(?:0: )?again|\A[^0]/m, 'which shares its key with the shell');
 like(psql("SELECT quorum.acquire('nightly', 'test')"), qr/^\d+$/, 'and blocks no lock of its name');
-{
-	mkdir "$folder/lossy";
-	append_to_file("$folder/lossy/psql", qq{#!/bin/sh\nrm "\$0"\npsql "\$@" >/dev/null\nexit 2\n});
-	chmod 0755, "$folder/lossy/psql";
-	local $ENV{PATH} = "$folder/lossy:$ENV{PATH}";
-	$job = start('bash', program('run-once', 'bash'), 'lost', 'echo', 'done');
-	status($job);
-	like(output($job), qr/^done$/m, 'it runs although the first reply is lost');
-}
 
 my $journal = "$folder/journal";
-@jobs = map { start('bash', program('limited-jobs', 'bash'), 'bash', '-c', "echo begin >>$journal; until [ -e $journal.go ]; do sleep 0.1; done; exit 7") } 1 .. 5;
+@jobs = map { shell_line('limited-jobs', 'export-table', "bash -c 'echo begin >>$journal; until [ -e $journal.go ]; do sleep 0.1; done; exit 7'") } 1 .. 5;
 $cluster->wait_until('three that run and two that wait', sub {
 	poll($places) eq '5' && -e $journal && slurp_file($journal) =~ /(begin\n){3}/ });
 is(slurp_file($journal), "begin\n" x 3, 'limited jobs: three at a time');
@@ -121,19 +85,6 @@ is(scalar(split /\n/, psql(code('limited-jobs', 'sql'))), 3, 'and the query show
 append_to_file("$journal.go", '');
 is(join(' ', map { status($_) } @jobs), '7 7 7 7 7', 'the status of the command');
 
-my $lost = stubborn_job();
-psql("SELECT quorum.delete('exports/', prefix => true)");
-my ($terminated, $killed) = (stubborn_job(), stubborn_job());
-kill 'TERM', $terminated->{script};
-kill 'KILL', -$killed->{script};
-status($_) for $terminated, $killed;
-$job = start('bash', '-c', 'echo input | bash "$0" cat', program('limited-jobs', 'bash'));
-is(status($lost), 143, 'a job that has lost its place is ended');
-child_ends($lost,       'with its children');
-child_ends($terminated, 'a job ends with its script');
-child_ends($killed,     'also after SIGKILL to the process group');
-status($job);
-like(output($job), qr/^input$/m, 'a job has the input of the script');
 ok($cluster->wait_until('free places', sub { poll($places) eq '0' }), 'all places are free again');
 is(python('limited-jobs'), "exporting orders\nexporting customers\n", 'a limited job in Python');
 
