@@ -27,6 +27,7 @@ from tap import eventually, in_event_loop, run_tests
 
 PORT = int(os.environ["PGPORT"])
 EMPTY_POLL = Statement("{}", None, uses_fallback=False)
+POOL_TIMEOUT = 0.2  # seconds after which a pool gives up waiting
 SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 SET_PREFIX = "SET quorum.prefix = 'hook/'"
 HOOK_PREFIX = b"hook/".hex()
@@ -82,10 +83,12 @@ async def pools(ports: list[int], size: int = 1) -> AsyncIterator[dict[str, tupl
     url = f"postgresql://{','.join(hosts)}"
     query = "&".join(f"host={host}" for host in hosts)
     engine = sqlalchemy.create_engine(
-        f"postgresql+psycopg:///?{query}", pool_size=size, max_overflow=0
+        f"postgresql+psycopg:///?{query}", pool_size=size, max_overflow=0, pool_timeout=POOL_TIMEOUT
     )
     sqlalchemy.event.listen(engine, "connect", configure)
-    with ConnectionPool(url, min_size=size, configure=configure, open=True) as pool:
+    with ConnectionPool(
+        url, min_size=size, configure=configure, timeout=POOL_TIMEOUT, open=True
+    ) as pool:
         async with asyncpg.create_pool(url, min_size=0, max_size=size, setup=setup) as aio_pool:
             yield {
                 "psycopg": (pool, _psycopg.sources_of(pool)[0]),
@@ -220,6 +223,19 @@ async def test_a_statement_takes_one_round_trip() -> None:
 
 
 @in_event_loop
+async def test_a_session_waits_for_an_exhausted_pool() -> None:
+    async with pools([PORT]) as kinds:
+        for kind, (_, source) in kinds.items():
+            first = await borrow(source)
+            second = Probe(source)
+            await asyncio.sleep(3 * POOL_TIMEOUT)
+            assert second.events.empty(), kind
+            await first.close()
+            assert await second.expect("open") == first.pid, kind
+            await second.close()
+
+
+@in_event_loop
 async def test_a_pool_gets_back_a_connection_that_arrives_late() -> None:
     async with pools([PORT]) as kinds:
         for kind, (_, source) in kinds.items():
@@ -233,6 +249,22 @@ async def test_a_pool_gets_back_a_connection_that_arrives_late() -> None:
             assert last.pid == first.pid, kind
             await last.close()
             assert late.events.empty(), kind
+
+
+@in_event_loop
+async def test_a_slow_hook_of_asyncpg_outlasts_the_session() -> None:
+    async def setup(connection: asyncpg.Connection) -> None:
+        pids.append(connection.get_server_pid())
+        await may_go_on.wait()
+
+    pids = []
+    may_go_on = asyncio.Event()
+    async with asyncpg.create_pool(min_size=1, max_size=1, setup=setup) as pool:
+        impatient = Probe(_asyncpg.sources_of(pool)[0])
+        await asyncio.to_thread(eventually, lambda: pids)
+        await impatient.close()
+        may_go_on.set()
+        assert await pool.fetchval("SELECT pg_backend_pid()") == pids[0]
 
 
 @in_event_loop

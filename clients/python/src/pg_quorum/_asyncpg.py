@@ -15,9 +15,16 @@ from urllib.parse import unquote, urlsplit
 
 import asyncpg
 
-from ._asyncpg_session import Session
+from ._asyncpg_session import Session, abort_task
 from ._conninfo import to_asyncpg_url
-from ._driver import POOL_TIMEOUT, Address, SessionListener, Source, pair_addresses, source_per_host
+from ._driver import (
+    MAX_LOGIN_TIMEOUT,
+    Address,
+    SessionListener,
+    Source,
+    pair_addresses,
+    source_per_host,
+)
 from ._errors import QuorumError, log
 from ._loop import Loop
 
@@ -32,28 +39,43 @@ POOL_MEMBERS = ("_connect_args", "_connect_kwargs", "_get_new_connection", "_set
 
 
 class Pool:
-    """Borrows connections from the application's asyncpg.Pool, and opens its own while that is exhausted."""
+    """Borrows connections from the application's asyncpg.Pool, and opens its spares."""
 
     def __init__(self, pool: Any) -> None:
         self.pool = pool
+        self.tasks: set[asyncio.Task[None]] = set()  # the loop has only weak references to them
 
     def open_session(self, loop: Loop, listener: SessionListener) -> Session:
         """Return a session for one statement."""
         return Session(listener, self._borrow, release=self.release)
 
     async def _borrow(self) -> Any:
-        """Return a connection of the pool, or an overflow connection if the pool stays exhausted."""
+        """Return a connection of the pool.
+
+        If this is cancelled, the pool's login or hook goes on for a while.  Otherwise, on a slow link, the pool would
+        lose a connection with each attempt, and never gain one.
+        """
         pool = self.pool
-        # Only a wait for an exhausted pool gets the short timeout.  It would also end each login on a slow link.
-        is_exhausted = pool.get_size() >= pool.get_max_size() and pool.get_idle_size() == 0
-        if is_exhausted:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(POOL_TIMEOUT):
-                    return await pool.acquire()
-            # If the server is full too, wait for the pool.
-            with suppress(OSError, asyncpg.PostgresError):
-                return await self._connect_spare()
-        return await pool.acquire()
+
+        async def acquire() -> Any:
+            return await pool.acquire()
+
+        acquisition = asyncio.create_task(acquire(), name="pg_quorum")
+        try:
+            return await asyncio.shield(acquisition)
+        except asyncio.CancelledError:
+            acquisition.add_done_callback(self._give_back)
+            is_exhausted = pool.get_size() >= pool.get_max_size() and pool.get_idle_size() == 0
+            delay = 0 if is_exhausted else MAX_LOGIN_TIMEOUT
+            acquisition.get_loop().call_later(delay, abort_task, acquisition)
+            raise
+
+    def _give_back(self, acquisition: asyncio.Task[Any]) -> None:
+        """Release a connection that has arrived late, if one has."""
+        if not acquisition.cancelled() and acquisition.exception() is None:
+            task = asyncio.create_task(self.release(acquisition.result()), name="pg_quorum")
+            self.tasks.add(task)
+            task.add_done_callback(self.tasks.discard)
 
     def spares(self) -> tuple[Source, ...]:
         """Return the pool's spares, or none with a version of asyncpg that hides its settings elsewhere."""
@@ -110,11 +132,7 @@ class Pool:
         return connection
 
     async def release(self, connection: Any) -> None:
-        """Give a connection back to the pool, or close an overflow connection.  Errors are ignored."""
-        is_overflow = not isinstance(connection, asyncpg.pool.PoolConnectionProxy)
-        if is_overflow:
-            connection.terminate()
-            return
+        """Give a connection back to the pool.  Errors are ignored."""
         # The pool resets the connection, and drops it if that fails.  Only the timeout can end the reset: it is
         # shielded from cancellation.
         with suppress(Exception):

@@ -17,6 +17,12 @@ from ._wire import NOTIFICATION_CHANNEL, POLL_NOW
 DELAY_AFTER_CANCELLATION = 0.25
 
 
+def abort_task(task: asyncio.Task[Any]) -> None:
+    """Cancel a task twice.  If a hook of a pool is cancelled, asyncpg waits for the server to end the connection."""
+    if task.cancel():
+        task.get_loop().call_later(DELAY_AFTER_CANCELLATION, task.cancel)
+
+
 class Session:
     """A connection of asyncpg.  `connect` opens it, or borrows it if `release` is given.
 
@@ -57,10 +63,8 @@ class Session:
         self.is_closed = True
         if self.task is None:
             self._end_idle()
-            return
-        self.task.cancel()
-        # If a hook of the pool is cancelled, asyncpg closes the connection in order, which waits for the server.
-        self.task.get_loop().call_later(DELAY_AFTER_CANCELLATION, self.task.cancel)
+        else:
+            abort_task(self.task)
 
     def fileno(self) -> int | None:
         try:

@@ -17,10 +17,6 @@ BAD_MEMBER = "a member must be a host, host:port, a URL or a connection string"
 DEFAULT_PORT = 5432
 MAX_LOGIN_TIMEOUT = 15  # seconds
 
-# Those who have all connections of the application's pool may be waiting for this client.  So after this many
-# seconds, it opens an overflow connection: one with the pool's settings, but outside of the pool.
-POOL_TIMEOUT = 0.5
-
 
 class SessionListener(Protocol):
     """Gets the events of one session."""
@@ -44,7 +40,8 @@ class SessionListener(Protocol):
 class Session(Protocol):
     """A connection of the driver, which begins to log in when it is created.
 
-    A session from a pool runs one statement.  Then it gives its connection back, and ends by itself.
+    A session from a pool runs one statement.  Then it gives its connection back, and ends by itself.  While
+    the pool is exhausted, the session waits until close().
     """
 
     def send(self, statement: Statement) -> None:

@@ -2,9 +2,8 @@
 
 import os
 import re
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache, partial
 from typing import Any
@@ -16,7 +15,6 @@ from ._driver import (
     APPLICATION_NAME,
     BAD_MEMBER,
     MAX_LOGIN_TIMEOUT,
-    POOL_TIMEOUT,
     Address,
     SessionListener,
     Source,
@@ -27,8 +25,6 @@ from ._driver import (
 from ._errors import QuorumError
 from ._loop import Loop
 from ._psycopg_session import Borrow, Connection, Session
-
-POOL_CHECK_INTERVAL = POOL_TIMEOUT / 20
 
 # From this version on, a listener of SQLAlchemy's event do_connect gets a copy of the options, and may change it.
 SQLALCHEMY_COPIES_OPTIONS = (2, 0, 48)
@@ -78,22 +74,22 @@ def _member_sources(member: str) -> list[Source]:
 
 
 def _pool_source(
-    borrow: Borrow, replace_after_fork: Callable[[], Source], spares: Sequence[Source] = ()
+    borrow: Borrow,
+    replace_after_fork: Callable[[], Source],
+    spares: Sequence[Source] = (),
+    exhaustion: tuple[type[Exception], ...] = (),
 ) -> Source:
-    """Return the source for a pool.
+    """Return the source for a pool.  `exhaustion` has the errors with which the pool gives up waiting.
 
     A child process needs a replacement: the pool's connections are still those of the parent, and its threads are gone.
     """
-    return Source(
-        partial(Session, borrow=borrow, is_pool=True),
-        replace_after_fork=replace_after_fork,
-        spares=tuple(spares),
-    )
+    open_session = partial(Session, borrow=borrow, is_pool=True, exhaustion=exhaustion)
+    return Source(open_session, replace_after_fork=replace_after_fork, spares=tuple(spares))
 
 
 def _psycopg_pool_source(pool: Any) -> Source:
     """Return the source for a ConnectionPool of psycopg_pool.  A child process connects with the pool's settings."""
-    from psycopg_pool import PoolClosed, PoolTimeout, TooManyRequests
+    from psycopg_pool import PoolClosed, PoolTimeout
 
     def connect(**address: Any) -> Connection:
         """Open a connection as the pool would, but outside of it."""
@@ -123,19 +119,6 @@ def _psycopg_pool_source(pool: Any) -> Source:
             check_usable=check_open,
         )
 
-    @contextmanager
-    def borrow() -> Iterator[Connection]:
-        with ExitStack() as stack:
-            try:
-                connection = stack.enter_context(pool.connection(POOL_TIMEOUT))
-            except (PoolTimeout, TooManyRequests):
-                try:
-                    connection = stack.enter_context(closing(connect()))  # an overflow connection
-                except psycopg.OperationalError:
-                    # The server may be full, so wait.
-                    connection = stack.enter_context(pool.connection())
-            yield connection
-
     def replace_after_fork() -> Source:
         return Source(partial(_open_member, connect))
 
@@ -144,7 +127,8 @@ def _psycopg_pool_source(pool: Any) -> Source:
     if not callable(pool.conninfo) and not callable(pool.kwargs):
         with suppress(psycopg.ProgrammingError):  # the login will tell what is wrong
             addresses = _addresses_of(conninfo_to_dict(pool.conninfo or "") | (pool.kwargs or {}))
-    return _pool_source(borrow, replace_after_fork, source_per_host(open_spare, addresses))
+    spares = source_per_host(open_spare, addresses)
+    return _pool_source(pool.connection, replace_after_fork, spares, (PoolTimeout,))
 
 
 def _wrapped_pool_source(pool: Any) -> Source:
@@ -161,6 +145,8 @@ def _sqlalchemy_source(engine: Any, get_pool: Callable[[], Any]) -> Source:
 
     `get_pool` returns the pool to borrow from: the Engine's present one, or a new one in a child process.
     """
+    from sqlalchemy import exc
+
     if engine.driver != "psycopg":
         raise TypeError(
             "the engine must use psycopg 3, with a URL that begins with postgresql+psycopg://"
@@ -168,29 +154,17 @@ def _sqlalchemy_source(engine: Any, get_pool: Callable[[], Any]) -> Source:
 
     @contextmanager
     def borrow() -> Iterator[Connection]:
-        pool = get_pool()
-        # SQLAlchemy has no timeout for a single checkout, so wait before it.
-        give_up_at = time.monotonic() + POOL_TIMEOUT
-        while _is_exhausted(pool) and time.monotonic() < give_up_at:
-            time.sleep(POOL_CHECK_INTERVAL)
-
-        overflow = None
-        if _is_exhausted(pool):
-            with suppress(psycopg.OperationalError):  # the server may be full, so wait for the pool
-                # recreate() makes an empty pool with the same settings and hooks.
-                overflow = pool.recreate().connect()
-        borrowed = pool.connect() if overflow is None else overflow
-        with closing(borrowed):
+        with closing(get_pool().connect()) as borrowed:
             try:
                 yield borrowed.driver_connection
             finally:
-                if overflow is not None or borrowed.driver_connection.closed:
-                    borrowed.invalidate()  # close it, instead of keeping it in a pool
+                if borrowed.driver_connection.closed:
+                    borrowed.invalidate()
 
     def replace_after_fork() -> Source:
         return _sqlalchemy_source(engine, cache(engine.pool.recreate))
 
-    return _pool_source(borrow, replace_after_fork, _sqlalchemy_spares(engine))
+    return _pool_source(borrow, replace_after_fork, _sqlalchemy_spares(engine), (exc.TimeoutError,))
 
 
 def _sqlalchemy_spares(engine: Any) -> list[Source]:
@@ -228,12 +202,6 @@ def _choose_spare_host(
     address = _spare_address.get(None)
     if address and (address["host"], address["port"]) in _addresses_of(options):
         options.update(address)
-
-
-def _is_exhausted(pool: Any) -> bool:
-    """Return whether a checkout from a pool of SQLAlchemy would wait."""
-    max_overflow = getattr(pool, "_max_overflow", -1)  # negative for no limit
-    return max_overflow >= 0 and bool(pool.checkedout() >= pool.size() + max_overflow)
 
 
 def sources_of(database: Any) -> Sequence[Source]:

@@ -11,7 +11,7 @@ import selectors
 import socket
 import threading
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, ExitStack, suppress
 from functools import partial
 from time import monotonic
 from typing import Any
@@ -21,7 +21,7 @@ from psycopg.pq import ExecStatus
 from psycopg.pq.abc import PGconn
 
 from ._driver import SessionListener
-from ._loop import Callback, Loop, halt_if_forked, start_thread
+from ._loop import Callback, Latch, Loop, halt_if_forked, start_thread
 from ._statement import POLL_SQL, Row, Statement
 from ._wire import NOTIFICATION_CHANNEL
 
@@ -31,6 +31,7 @@ Borrow = Callable[[], AbstractContextManager[Connection]]
 
 # Durations, in seconds
 EXIT_TIMEOUT = 1.0  # from close(), for which the end of the process waits for a session's thread
+BORROW_RETRY_DELAY = 0.05
 
 _sessions: set["Session"] = set()  # whose threads run
 
@@ -49,12 +50,14 @@ class Session:
         borrow: Borrow,
         is_pool: bool,
         check_usable: Callback = lambda: None,
+        exhaustion: tuple[type[Exception], ...] = (),
     ) -> None:
         self.loop = loop
         self.listener = listener
         self.borrow = borrow
         self.is_pool = is_pool
         self.check_usable = check_usable  # raises if the session must not log in or send
+        self.exhaustion = exhaustion  # the errors after which it asks the pool again
         self.pid = os.getpid()
         self.pgconn: PGconn | None = None
         self.next_statement: Statement | None = None  # until the thread takes it
@@ -113,9 +116,8 @@ class Session:
         pool_row = None
         cause = None
         try:
-            halt_if_forked(self.pid)
-            self.check_usable()
-            with self.borrow() as connection:
+            with ExitStack() as stack:
+                connection = self._log_in(stack)
                 halt_if_forked(self.pid)
                 is_reporter = self.reporter.acquire(blocking=False)
                 if is_reporter:
@@ -127,6 +129,16 @@ class Session:
         if is_reporter or self.reporter.acquire(blocking=False):
             self._post(self._report_end, cause)
         _sessions.discard(self)
+
+    def _log_in(self, stack: ExitStack) -> Connection:
+        """Return a connection that the stack closes or gives back.  Raises ConnectionAbortedError after close()."""
+        while not self.is_closed:
+            halt_if_forked(self.pid)
+            self.check_usable()
+            with suppress(*self.exhaustion):
+                return stack.enter_context(self.borrow())
+            Latch().wait(monotonic() + BORROW_RETRY_DELAY)  # the pool's timeout may be zero
+        raise ConnectionAbortedError
 
     def _use(self, connection: Connection) -> Row | None:
         """Call _serve(), and discard the connection if that fails."""
