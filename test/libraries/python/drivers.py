@@ -47,6 +47,9 @@ class Probe:
     def on_row(self, row: Row) -> None:
         self.events.put_nowait(("row", row))
 
+    def on_rejection(self, cause: BaseException) -> None:
+        self.events.put_nowait(("rejection", cause))
+
     def on_notification(self, payload: str) -> None:
         pass
 
@@ -223,6 +226,29 @@ async def test_a_statement_takes_one_round_trip() -> None:
 
 
 @in_event_loop
+async def test_a_rejected_statement_costs_no_connection() -> None:
+    for uses_fallback in False, True:
+        wrong = Statement("[", None, uses_fallback)
+        for source in member_sources(f"127.0.0.1:{PORT}"):
+            probe = await borrow(source)
+            for _ in range(2):
+                probe.session.send(wrong)
+                assert (await probe.expect("rejection")).sqlstate.startswith("22")
+                await probe.poll()
+            await probe.close()
+
+        async with pools([PORT]) as kinds:
+            for kind, (_, source) in kinds.items():
+                first = await borrow(source)
+                first.session.send(wrong)
+                await first.expect("rejection")
+                await first.expect("close")
+                second = await borrow(source)
+                assert second.pid == first.pid, kind
+                await second.close()
+
+
+@in_event_loop
 async def test_a_session_waits_for_an_exhausted_pool() -> None:
     async with pools([PORT]) as kinds:
         for kind, (_, source) in kinds.items():
@@ -304,19 +330,27 @@ async def test_stuck_logins_hold_nothing_up_and_are_silent_after_close() -> None
 
 
 def test_the_process_waits_for_the_thread_of_a_closed_session() -> None:
-    program = """import contextlib, datetime, time, types, psycopg, pg_quorum._psycopg_session
+    program = """import contextlib, threading, time, types, psycopg, pg_quorum._psycopg_session
 pg_quorum._psycopg_session.EXIT_TIMEOUT = 3600
+is_asked, is_closed = threading.Event(), threading.Event()
 
 @contextlib.contextmanager
 def connection():
+    is_asked.set()
+    is_closed.wait()
     time.sleep(0.3)
     with psycopg.connect() as opened:
         yield opened
     print("given back")
 
+def get():
+    with contextlib.suppress(pg_quorum.QuorumError):
+        quorum.get("a")
+
 with pg_quorum.Quorum(types.SimpleNamespace(getconn=None, connection=connection)) as quorum:
-    with contextlib.suppress(TimeoutError):
-        quorum.get("a", timeout=datetime.timedelta(seconds=0.1))"""
+    threading.Thread(target=get).start()
+    is_asked.wait()
+is_closed.set()"""
     assert "given back" in subprocess.check_output([sys.executable, "-c", program], text=True)
 
 

@@ -13,6 +13,9 @@ from ._loop import Callback
 from ._statement import POLL_SQL, Row, Statement
 from ._wire import NOTIFICATION_CHANNEL, POLL_NOW
 
+# The last row of a statement, or the error with which the server has rejected it
+Outcome = Row | Exception
+
 # Durations, in seconds
 DELAY_AFTER_CANCELLATION = 0.25
 
@@ -55,7 +58,7 @@ class Session:
         self._start_task(self._log_in(connect), listener.on_open)
 
     def send(self, statement: Statement) -> None:
-        self._start_task(self._execute(statement), self._on_row)
+        self._start_task(self._execute(statement), self._on_outcome)
 
     def close(self) -> None:
         if self.is_closed:
@@ -95,11 +98,14 @@ class Session:
             self.is_sent = False
             on_result(task.result())
 
-    def _on_row(self, row: Row) -> None:
+    def _on_outcome(self, outcome: Outcome) -> None:
         # The pool resets a connection that comes back.  That takes a round trip, for which the row does not wait.
         if self.release is not None:
             self.close()
-        self.listener.on_row(row)
+        if isinstance(outcome, Row):
+            self.listener.on_row(outcome)
+        else:
+            self.listener.on_rejection(outcome)
 
     def _end_idle(self) -> None:
         """End a closed session whose connection runs no statement, so that a pool can have it back."""
@@ -115,9 +121,26 @@ class Session:
             self.connection.add_termination_listener(self._on_termination)
         return int(self.connection.get_server_pid())
 
-    async def _execute(self, statement: Statement) -> Row:
+    async def _execute(self, statement: Statement) -> Outcome:
+        """Run a statement.  Raises an error that leaves the connection unfit."""
         self.check_usable()
         connection = self.connection
+        try:
+            row = await self._fetch(connection, statement)
+        except asyncpg.PostgresError as error:
+            if getattr(error, "severity_en", None) != "ERROR":
+                raise
+            if statement.uses_fallback:
+                await connection.execute("ROLLBACK")
+            rejection: Exception = error
+            return rejection
+        statement.check_prefix(row)
+
+        if self.release is None and not self.is_direct and '"subscribed"' in row.response:
+            await self._set_up_direct(connection)
+        return row
+
+    async def _fetch(self, connection: Any, statement: Statement) -> Row:
         if self.reparses and self.prepared_poll is None and not statement.uses_fallback:
             # fetch() would ask for the statement's types each time, in a round trip of its own.
             self.prepared_poll = await connection.prepare(POLL_SQL, name="")
@@ -132,12 +155,7 @@ class Session:
             [columns] = await self.prepared_poll.fetch(statement.request, statement.prefix)
         else:
             [columns] = await connection.fetch(POLL_SQL, statement.request, statement.prefix)
-        row = Row(*columns)
-        statement.check_prefix(row)
-
-        if self.release is None and not self.is_direct and '"subscribed"' in row.response:
-            await self._set_up_direct(connection)
-        return row
+        return Row(*columns)
 
     async def _set_up_direct(self, connection: Any) -> None:
         """Take notifications, and prepare the poll.  That is state of the session, which a pooler would lose.

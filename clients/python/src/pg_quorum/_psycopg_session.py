@@ -17,7 +17,7 @@ from time import monotonic
 from typing import Any
 
 import psycopg
-from psycopg.pq import ExecStatus
+from psycopg.pq import ExecStatus, TransactionStatus
 from psycopg.pq.abc import PGconn
 
 from ._driver import SessionListener
@@ -28,6 +28,8 @@ from ._wire import NOTIFICATION_CHANNEL
 Connection = psycopg.Connection[Any]
 # Opens or borrows a connection for a block, and closes or releases it afterwards
 Borrow = Callable[[], AbstractContextManager[Connection]]
+# The last row of a statement, or the error with which the server has rejected it
+Outcome = Row | psycopg.Error
 
 # Durations, in seconds
 EXIT_TIMEOUT = 1.0  # from close(), for which the end of the process waits for a session's thread
@@ -66,7 +68,12 @@ class Session:
         self.reporter = threading.Lock()
         self.is_sent = False  # a statement is in flight
         self.wakeup_writer, self.wakeup_reader = socket.socketpair()
-        self.thread = start_thread(self._run)
+        _sessions.add(self)
+        try:
+            self.thread = start_thread(self._run)
+        except RuntimeError:
+            _sessions.discard(self)
+            raise
 
     @property
     def is_closed(self) -> bool:
@@ -110,10 +117,13 @@ class Session:
     def _post(self, method: Callable[[Any], None], argument: object) -> None:
         self.loop.call_soon_threadsafe(partial(method, argument))
 
+    def _post_outcome(self, outcome: Outcome) -> None:
+        is_row = isinstance(outcome, Row)
+        self._post(self.listener.on_row if is_row else self.listener.on_rejection, outcome)
+
     def _run(self) -> None:
-        _sessions.add(self)
         is_reporter = False
-        pool_row = None
+        pool_outcome = None
         cause = None
         try:
             with ExitStack() as stack:
@@ -121,11 +131,11 @@ class Session:
                 halt_if_forked(self.pid)
                 is_reporter = self.reporter.acquire(blocking=False)
                 if is_reporter:
-                    pool_row = self._use(connection)
+                    pool_outcome = self._use(connection)
         except Exception as error:
             cause = error
-        if pool_row is not None:
-            self._post(self.listener.on_row, pool_row)
+        if pool_outcome is not None:
+            self._post_outcome(pool_outcome)
         if is_reporter or self.reporter.acquire(blocking=False):
             self._post(self._report_end, cause)
         _sessions.discard(self)
@@ -140,7 +150,7 @@ class Session:
             Latch().wait(monotonic() + BORROW_RETRY_DELAY)  # the pool's timeout may be zero
         raise ConnectionAbortedError
 
-    def _use(self, connection: Connection) -> Row | None:
+    def _use(self, connection: Connection) -> Outcome | None:
         """Call _serve(), and discard the connection if that fails."""
         self.pgconn = connection.pgconn
         try:
@@ -152,8 +162,8 @@ class Session:
         finally:
             self.pgconn = None
 
-    def _serve(self, connection: Connection) -> Row | None:
-        """Run statements until close(), and return None.  In a pool, run only one, and return its row unreported."""
+    def _serve(self, connection: Connection) -> Outcome | None:
+        """Run statements until close(), and return None.  In a pool, run one, and return its outcome unreported."""
         self._post(self.listener.on_open, connection.pgconn.backend_pid)
         while not self.is_closed:
             # Read all input before sending.  If the server has ended the connection, that fails here, and not
@@ -166,15 +176,15 @@ class Session:
             statement = self.next_statement
             self.next_statement = None
             self.check_usable()
-            row = self._execute(connection, statement)
+            outcome = self._execute(connection, statement)
             if self.is_pool:
-                return row
-            self._post(self.listener.on_row, row)
+                return outcome
+            self._post_outcome(outcome)
             self._post_notifications(connection.pgconn)
         return None
 
-    def _execute(self, connection: Connection, statement: Statement) -> Row:
-        """Run a statement, and return its last row.  Raises its error, or ConnectionAbortedError after close()."""
+    def _execute(self, connection: Connection, statement: Statement) -> Outcome:
+        """Run a statement.  Raises if that leaves the connection unfit: ConnectionAbortedError after close()."""
         pgconn = connection.pgconn
         self.is_sent = True
         if statement.uses_fallback:
@@ -184,12 +194,18 @@ class Session:
             pgconn.send_query_params(POLL_SQL.encode(), [statement.request.encode(), prefix])
 
         columns: list[str] = []
+        rejection = None
         while not self.is_closed:
             has_unsent_data = bool(pgconn.flush())
             if has_unsent_data or pgconn.is_busy():
                 self._wait(pgconn, for_writing=has_unsent_data)
                 continue
             result = pgconn.get_result()
+            if result is None and rejection is not None:
+                if pgconn.transaction_status != TransactionStatus.IDLE:
+                    raise rejection
+                self.is_sent = False
+                return rejection
             if result is None:
                 row = Row(*columns)
                 statement.check_prefix(row)
@@ -201,7 +217,11 @@ class Session:
                     for column in range(result.nfields)
                 ]
             elif result.status != ExecStatus.COMMAND_OK:
-                raise psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
+                rejection = psycopg.errors.error_from_result(
+                    result, encoding=connection.info.encoding
+                )
+                if rejection.diag.severity_nonlocalized != "ERROR":
+                    raise rejection
         raise ConnectionAbortedError
 
     def _wait(
