@@ -42,4 +42,11 @@ SKIP:
 	succeeds('Go: all traces', "$program_folder/libraries/go/package/traces");
 }
 
+SKIP:
+{
+	my $reason = missing('libraries/node');
+	skip("Node: $reason", 1) if $reason;
+	succeeds('Node: all traces', 'node', "$program_folder/libraries/node/package/traces.js");
+}
+
 done_testing();

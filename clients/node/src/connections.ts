@@ -1,266 +1,287 @@
-// The source of a client that was given members: it opens, reuses and closes its own connections,
-// and passes on their notifications. members.ts chooses the member for a new connection.
+// Runs the state machine (machine/): carries out its actions with the driver, and reports their
+// outcomes to it. The contents of requests come from the poller (poller.ts) and the caller
+// (calls.ts). Nothing here decides what is sent when, or where.
 
-import { Client, type Notification } from 'pg';
+import { randomInt } from 'node:crypto';
+import type { Client, ClientBase, Notification } from 'pg';
 import { backendPidOf, socketOf } from './driver';
-import { classifyFailure, isOtherCluster, QuorumError, SQLSTATE, sqlstate } from './errors';
-import { type Member, Members } from './members';
+import { classifyFailure, isOtherCluster, QuorumError, ResponseTimeout } from './errors';
+import { Exchange } from './exchange';
+import { Keyspace } from './keyspace';
+import { type Failure, Machine, type Send, type Verdict } from './machine';
+import { NEVER } from './machine/constants';
+import type { Members } from './members';
 import { POLL_CHANNEL, type PollResponse } from './protocol';
-import {
-    type BorrowedConnection,
-    breaksConnection,
-    IDLE_TIMEOUT,
-    LOGIN_TIMEOUT,
-    type Outcome,
-    RESPONSE_TIMEOUT,
-    type Source,
-    withTimeout,
-} from './source';
-import { Condition, ignore } from './waiting';
+import { MemberSource, type Session, type Source, unref } from './source';
+import { ignore, timerAt } from './waiting';
 
-/** Milliseconds for which a statement waits for a busy connection, to save a login */
-const REUSE_TIMEOUT = 100;
-/** Milliseconds after which a connection asks for the list of members again */
-const MEMBER_LIST_INTERVAL = 30_000;
-/**
- * The idle timeout on a member that is nearly full. It is not 0, so that a statement that is ready
- * to go needs no new login.
- */
-const HANG_UP_TIMEOUT = 5;
+const SEED_BOUND = 2 ** 31;
 
-interface Connection {
-    client: Client;
-    member: Member;
-    state: 'opening' | 'busy' | 'idle';
-    /** When a response on it last had the list of members */
-    memberListAt: number;
-    idleTimer?: NodeJS.Timeout;
+/** The poller or the caller */
+export interface Sender {
+    /** Whether it has something for which the process must keep running */
+    readonly keepsProcessAlive: boolean;
+    /** Returns the fields of a request, which is sent at once. */
+    build(send: Send): object;
+    /** Takes the response to such a request, unless the state machine has dropped that. */
+    onResponse(send: Send, response: PollResponse): void;
+    /**
+     * Learns of any failure, and of the request that was in flight if that was its own. Returns
+     * whether something that the failure concerns goes on, so that no call may report it.
+     */
+    onFailure(error: Error, verdict: Verdict, send?: Send): boolean;
 }
 
-/** Source describes the public members. */
-export class MemberSource implements Source {
-    readonly statementSlots = 2;
-    onNotification?: (notification: PollResponse) => void;
-    onClusterReplaced?: () => void;
+export interface ItemSender extends Sender {
+    onNotification(notification: PollResponse): void;
+}
 
-    private readonly members: Members;
+interface Connection {
+    readonly number: number;
+    readonly source: Source;
+    readonly session: Session;
+    /** Undefined during the login */
+    client?: ClientBase;
+    /** The request in flight */
+    send?: Send;
+    /** When the login or that request began */
+    since: number;
+    /** Why the driver has given the connection up */
+    error?: Error;
+    stopListening: () => void;
+}
+
+/** Returns the time for the state machine, which counts whole milliseconds. */
+export function machineTime(): number {
+    return Math.floor(performance.now());
+}
+
+/** Returns the state machine's word for a result of classifyFailure(). */
+function failureOf(error: Error, send?: Send): Failure {
+    const isCall = send?.kind === 'call';
+    if (!(error instanceof QuorumError) || !error.transient) return isCall ? 'request' : 'refusal';
+    if (error.cause instanceof ResponseTimeout) return 'timeout';
+    if (isOtherCluster(error)) return 'other_cluster';
+    return error.refusal ? 'refusal' : 'outage';
+}
+
+function serves({ kind }: Send, { revision, items = [] }: PollResponse): boolean {
+    if (kind === 'call') return true;
+    const hasFailedRenewal = kind === 'renewal' && items.some((answer) => answer.error);
+    return revision !== undefined && !hasFailedRenewal;
+}
+
+/** Begins a login. If the driver rejects the settings at once, that is a failed login too. */
+function openSession(source: Source): Session {
+    try {
+        return source.open();
+    } catch (cause) {
+        return { opened: Promise.reject(classifyFailure(cause, 'login')), close: ignore };
+    }
+}
+
+export class Connections {
+    /** Whoever changes its items or calls must call wake(). */
+    readonly machine: Machine;
+    /** These two set themselves, before the first step. */
+    poller!: ItemSender;
+    caller!: Sender;
+
+    private readonly keyspace = new Keyspace((error) => this.warn(error));
+    private readonly exchange = new Exchange(this.keyspace);
     /** The cluster of the last list of members */
     private learnedCluster?: string;
-    private isRandomized = false;
+    /** By number. The events of a connection that is not in here are ignored. */
+    private readonly open = new Map<number, Connection>();
+    private timer?: NodeJS.Timeout;
+    private pendingStep?: NodeJS.Immediate;
 
-    /** Oldest first. A connection that is not in here is closed. */
-    private readonly connections = new Set<Connection>();
-    /** The one on which the server sends notifications */
-    private subscribed?: Connection;
-    /** Statements that wait until a connection is released or closed */
-    private readonly waiters = { urgent: new Condition(), other: new Condition() };
-
-    /** Throws what urlsOf() does for a member that cannot be parsed. */
     constructor(
-        given: readonly string[],
-        private readonly learnsMembers: boolean,
+        readonly members: Members,
+        learnsMembers: boolean,
+        private readonly onError: (error: Error) => void,
     ) {
-        this.members = new Members(given);
+        const origins = members.sources.map((source) => source.origin);
+        this.machine = new Machine(origins, false, learnsMembers, randomInt(SEED_BOUND));
     }
 
-    get serverCount(): number {
-        return this.members.count;
+    /** Passes an error to the application's handler; later, so that its throw ends no renewal. */
+    warn(error: Error): void {
+        queueMicrotask(() => this.onError(error));
     }
 
-    async borrow(
-        signal: AbortSignal,
-        timeoutFactor: number,
-        urgent: boolean,
-    ): Promise<BorrowedConnection> {
-        const connection = await this.takeConnection(signal, timeoutFactor, urgent);
-        const { client, member, memberListAt } = connection;
-        const memberListIsStale = performance.now() > memberListAt + MEMBER_LIST_INTERVAL;
-        return {
-            client,
-            directFields: {
-                pid: backendPidOf(client),
-                members: this.learnsMembers && memberListIsStale,
-            },
-            learnedCluster: member.learned ? this.learnedCluster : undefined,
-            release: (outcome) => this.release(connection, outcome),
-        };
-    }
-
-    randomize(): void {
-        this.isRandomized = true;
-        this.members.randomize();
-        for (const { member } of this.connections) {
-            if (member !== this.members.next) this.closeIdle(member);
-        }
-    }
-
-    switchMember(): void {
-        for (const { member } of this.connections) this.members.failed(member, false);
-        this.closeIdle();
-    }
-
-    /** With a member, it closes only the idle connections to that one. */
-    closeIdle(member?: Member): void {
-        for (const connection of this.connections) {
-            const isMeant = !member || connection.member === member;
-            if (isMeant && connection.state === 'idle') this.close(connection);
-        }
-    }
-
-    /** Returns a connection that is marked as busy: an idle one if possible, or else a new one. */
-    private async takeConnection(
-        signal: AbortSignal,
-        timeoutFactor: number,
-        urgent: boolean,
-    ): Promise<Connection> {
-        const waiters = urgent ? this.waiters.urgent : this.waiters.other;
-        let openAt = performance.now() + REUSE_TIMEOUT;
-        for (;;) {
-            signal.throwIfAborted();
-            const idle = this.findIdle();
-            if (idle) {
-                idle.state = 'busy';
-                clearTimeout(idle.idleTimer);
-                return idle;
-            }
-
-            // While the first login to a member is under way, a second would be no faster.
-            const [oldest] = this.connections;
-            if (oldest?.state === 'opening' && oldest.member === this.members.next) {
-                openAt = performance.now() + 2 * REUSE_TIMEOUT;
-            }
-            if (!oldest || performance.now() >= openAt) {
-                return await this.open(signal, timeoutFactor);
-            }
-            await waiters.wait(signal, REUSE_TIMEOUT);
-        }
-    }
-
-    /** All statements prefer the same connection, so that the others stay idle and are closed. */
-    private findIdle(): Connection | undefined {
-        if (this.subscribed?.state === 'idle') return this.subscribed;
-        return [...this.connections].find((connection) => connection.state === 'idle');
-    }
-
-    /** Logs in at the next member, and returns the busy connection. Throws a classified error. */
-    private async open(signal: AbortSignal, timeoutFactor: number): Promise<Connection> {
-        const member = this.members.next;
-        let connection: Connection | undefined;
-        try {
-            const config = { ...member.config, fallback_application_name: 'pg-quorum-node' };
-            const client = new Client(config);
-            connection = { client, member, state: 'opening', memberListAt: -Infinity };
-            this.track(connection);
-
-            // A server that is busy needs time for a login, but its machine accepts at once.
-            const login = client.connect();
-            const accepted = new Promise((resolve) => socketOf(client)?.once('connect', resolve));
-            const signOfLife = Promise.race([login, accepted]);
-            await withTimeout(signOfLife, RESPONSE_TIMEOUT * timeoutFactor, signal);
-            await withTimeout(login, LOGIN_TIMEOUT * timeoutFactor, signal);
-
-            // The timer of a statement keeps the process running; an idle connection must not.
-            socketOf(client)?.unref();
-            connection.state = 'busy';
-            return connection;
-        } catch (cause) {
-            const error = classifyFailure(cause, 'login');
-            if (connection) this.close(connection);
-            this.recordFailure(member, error);
-            throw error;
-        }
-    }
-
-    /** Adds a new connection, and listens to its events. */
-    private track(connection: Connection): void {
-        this.connections.add(connection);
-        connection.client.on('error', (error) => {
-            if (sqlstate(error) === SQLSTATE.idleSessionTimeout && connection === this.subscribed) {
-                // Keep close() from asking for a poll at once. Its new connection would only meet
-                // idle_session_timeout again.
-                this.subscribed = undefined;
-            }
-            this.close(connection);
+    /** Asks for a step after this turn of the event loop, so that its changes share a poll. */
+    wake(): void {
+        this.pendingStep ??= setImmediate(() => {
+            this.pendingStep = undefined;
+            this.step();
         });
-        connection.client.on('notification', (message) => this.handleNotification(message));
     }
 
-    private handleNotification({ channel, payload, processId }: Notification): void {
+    /** Ends all statements, and closes all connections. Later requests open new ones. */
+    closeAll(): void {
+        for (const connection of this.open.values()) this.close(connection);
+        this.machine.closedAll();
+        clearTimeout(this.timer);
+    }
+
+    // Actions
+
+    private step(): void {
+        const { actions, wakeAt } = this.machine.step(machineTime());
+        const expired: Connection[] = [];
+        for (const action of actions) {
+            if (action.type === 'open') {
+                this.logIn(action.connection, this.members.sources[action.member]);
+                continue;
+            }
+            const connection = this.open.get(action.connection)!;
+            if (action.type === 'send') this.send(connection, action);
+            if (action.type === 'close') this.close(connection);
+            if (action.type === 'expire') expired.push(connection);
+        }
+        for (const connection of expired) {
+            this.onFailure(connection, new ResponseTimeout(performance.now() - connection.since));
+        }
+
+        clearTimeout(this.timer);
+        if (wakeAt === NEVER) return;
+        // The timer only wakes: after a standstill, responses that have arrived are read first.
+        this.timer = timerAt(wakeAt, () => this.wake());
+        if (!this.poller.keepsProcessAlive && !this.caller.keepsProcessAlive) this.timer.unref();
+    }
+
+    private logIn(number: number, source: Source): void {
+        const session = openSession(source);
+        const since = performance.now();
+        const connection: Connection = { number, source, session, since, stopListening: ignore };
+        this.open.set(number, connection);
+        session.opened.then(
+            (client) => this.onOpened(connection, client),
+            (cause) => this.onFailure(connection, cause),
+        );
+    }
+
+    private send(connection: Connection, send: Send): void {
+        const client = connection.client!;
+        connection.send = send;
+        connection.since = performance.now();
+        const fields = {
+            ...(this.senderOf(send)?.build(send) ?? { items: [] }),
+            pid: send.hasPid ? backendPidOf(client) : undefined,
+            members: send.asksMembers || undefined,
+        };
+        const cluster = connection.source.origin === 'learned' ? this.learnedCluster : undefined;
+        this.exchange.run(client, fields, cluster).then(
+            (response) => this.onResponse(connection, send, response),
+            (cause) => this.onFailure(connection, cause),
+        );
+    }
+
+    private close(connection: Connection): void {
+        this.open.delete(connection.number);
+        connection.session.close(!connection.send && !connection.error);
+        // Until a pool has it back, the connection needs a listener for errors.
+        queueMicrotask(connection.stopListening);
+    }
+
+    private senderOf({ kind }: Send): Sender | undefined {
+        if (kind === 'probe') return undefined;
+        return kind === 'call' ? this.caller : this.poller;
+    }
+
+    // Outcomes
+
+    private onOpened(connection: Connection, client: ClientBase): void {
+        if (!this.open.has(connection.number)) return;
+        connection.client = client;
+        if (connection.source.origin !== 'pool') unref(client);
+
+        const onError = (error: Error) => {
+            connection.error ??= error;
+            // A request in flight has an outcome of its own, which can be a response.
+            if (!connection.send) this.onFailure(connection, error);
+        };
+        client.on('error', onError);
+        connection.stopListening = () => client.off('error', onError);
+        if (connection.source instanceof MemberSource) {
+            client.on('notification', (message) => this.onNotification(message));
+        }
+
+        this.machine.opened(connection.number, machineTime());
+        this.wake();
+    }
+
+    private onNotification({ channel, payload, processId }: Notification): void {
         // Any role can NOTIFY the channel, but only the extension can do so without a sender's pid.
         if (channel === POLL_CHANNEL && processId === 0) {
-            this.onNotification?.(JSON.parse(payload!) as PollResponse);
+            this.poller.onNotification(JSON.parse(payload!) as PollResponse);
         }
     }
 
-    /** Takes a connection back, and obeys what the response says about it and the members. */
-    private release(connection: Connection, outcome: Outcome): void {
-        const { member } = connection;
-        if (breaksConnection(outcome)) {
-            this.recordFailure(member, outcome);
-            this.closeIdle(member);
-            this.close(connection);
-            return;
-        }
-        if (!this.connections.has(connection)) return;
+    private onResponse(connection: Connection, send: Send, response: PollResponse): void {
+        if (!this.open.has(connection.number)) return;
+        const { wait_ms: wait = 0, hang_up: hangsUp = false } = response;
+        connection.send = undefined;
+        const isWanted = this.machine.responded(
+            connection.number,
+            serves(send, response),
+            wait,
+            hangsUp,
+            machineTime(),
+        );
+        this.wake();
 
-        const response: PollResponse = outcome instanceof Error ? {} : outcome;
-        this.members.served(member);
-        if (response.subscribed) this.subscribed = connection;
-        const movesToNewMember = this.learnMembers(connection, response);
-        if (movesToNewMember) {
-            this.close(connection);
-            return;
-        }
-        if (response.hang_up) this.members.moveToEnd(member);
-
-        const idleTimeout = response.hang_up ? HANG_UP_TIMEOUT : IDLE_TIMEOUT;
-        connection.state = 'idle';
-        connection.idleTimer = setTimeout(() => this.close(connection), idleTimeout).unref();
-        this.wakeWaiters();
+        if (send.asksMembers) this.learnMembers(connection, response);
+        if (isWanted) this.senderOf(send)?.onResponse(send, response);
+        if (connection.error) this.onFailure(connection, connection.error);
     }
 
-    /** Takes over a response's list of members. Returns whether the client moves to a new one. */
-    private learnMembers(connection: Connection, response: PollResponse): boolean {
-        if (!response.members || !this.isRandomized) return false;
-        const { client, member } = connection;
+    private learnMembers({ source, client }: Connection, response: PollResponse): void {
+        if (!response.members || !(source instanceof MemberSource)) return;
         this.learnedCluster = response.cluster;
-        connection.memberListAt = performance.now();
-        const peerAddress = `${socketOf(client)?.remoteAddress} ${client.port}`;
-        return this.members.learn(response.members, member, peerAddress);
+        const peerAddress = `${socketOf(client)?.remoteAddress} ${(client as Client).port}`;
+        this.members.learn(response.members, source, peerAddress);
+        this.machine.members.learn(this.members.learned, machineTime());
     }
 
-    /**
-     * Avoids a member after a transient error. One member may lack a role for a while, so a refusal
-     * stays transient until all have refused. Then this makes the error final.
-     */
-    private recordFailure(member: Member, error: Error): void {
-        if (!(error instanceof QuorumError) || !error.transient) return;
-        this.members.failed(member, error.refusal);
-        if (error.refusal && this.members.allHaveRefused) error.transient = false;
+    /** Takes the failure of a login or a request, or the end of an idle connection. */
+    private onFailure(connection: Connection, cause: unknown): void {
+        if (!this.open.has(connection.number)) return;
+        const { client, send } = connection;
+        const during = send?.kind === 'call' ? 'call' : 'poll';
+        const error = classifyFailure(cause, send ? during : 'login');
+        const failure = client && !send ? 'outage' : failureOf(error, send);
 
-        const clusterReplaced = this.members.recordCluster(member, isOtherCluster(error));
-        if (clusterReplaced) this.onClusterReplaced?.();
-    }
-
-    /** Does nothing for a connection that is closed. Asks for a poll if it was subscribed. */
-    private close(connection: Connection): void {
-        if (!this.connections.has(connection)) return;
-        this.connections.delete(connection);
-        clearTimeout(connection.idleTimer);
-        connection.client.end().catch(ignore);
-        // The driver would wait for the other side to close.
-        socketOf(connection.client)?.destroy();
-        this.wakeWaiters();
-
-        if (connection === this.subscribed) {
-            this.subscribed = undefined;
-            this.onNotification?.({ poll: true });
+        if (failure === 'request') {
+            connection.send = undefined;
+        } else {
+            this.close(connection);
         }
+        const verdict = this.machine.failed(connection.number, failure, machineTime());
+        this.wake();
+
+        if (verdict.isClusterReplaced) this.keyspace.forgetCluster();
+        if (verdict.isFinal && error instanceof QuorumError) error.transient = false;
+        const isWorthAWarning = this.tellSenders(error, verdict, failure, send);
+        if (isWorthAWarning && !this.isPoolBusy(connection, failure)) this.warn(error);
+        if (failure === 'request' && connection.error) this.onFailure(connection, connection.error);
     }
 
-    /** Urgent statements are woken first, and so get the connection. */
-    private wakeWaiters(): void {
-        this.waiters.urgent.wakeAll();
-        this.waiters.other.wakeAll();
+    /** Returns whether only a warning can tell the application of this failure. */
+    private tellSenders(error: Error, verdict: Verdict, failure: Failure, send?: Send): boolean {
+        const owner = send && this.senderOf(send);
+        const goOn = [this.poller, this.caller].map((sender) =>
+            sender.onFailure(error, verdict, sender === owner ? send : undefined),
+        );
+        // A member that a move or a search tries may be out of reach, but should not be set up wrong.
+        const isSetUpWrong = failure === 'refusal' || failure === 'other_cluster';
+        return goOn.includes(true) || (isSetUpWrong && !verdict.isFinal);
+    }
+
+    /** Returns whether a failure only says that the application has exhausted or ended its pool. */
+    private isPoolBusy({ source, client }: Connection, failure: Failure): boolean {
+        if (source.origin !== 'pool' || client) return false;
+        return failure === 'timeout' || this.members.isPoolEnded;
     }
 }

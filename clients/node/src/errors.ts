@@ -159,7 +159,7 @@ export function isOtherCluster(error: unknown): boolean {
 }
 
 /** Returns whether a request was not executed because the session has another quorum.prefix. */
-export function isOtherPrefix(error: unknown): boolean {
+function isOtherPrefix(error: unknown): boolean {
     return (
         error instanceof QuorumError &&
         error.sqlstate === SQLSTATE.objectNotInPrerequisiteState &&

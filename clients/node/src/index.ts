@@ -3,23 +3,22 @@
 //
 // The client sends everything through the SQL function quorum.poll(). What it holds or waits for is
 // an item (item.ts), and the poller (poller.ts) sends many items in one statement. A request
-// without items, such as a transaction, is a call. Both go through calls.ts, which borrows a
-// connection from a source (source.ts).
+// without items, such as a transaction, is a call (calls.ts). A state machine (machine/) decides what
+// is sent when and where, and connections.ts does that.
 
 import { hostname } from 'node:os';
 import type { Pool } from 'pg';
 import { Caller } from './calls';
 import { Config, type ConfigOptions } from './config';
-import { MemberSource } from './connections';
+import { Connections } from './connections';
 import { LockLost } from './errors';
 import { type LeaderOptions, LockItem, type LockOptions, type Work } from './lock';
+import { Members } from './members';
 import { Observer } from './observer';
 import { refuseUnknown, warnOfUnknown } from './options';
 import { Poller } from './poller';
-import { PoolSource } from './pool';
 import { encode } from './protocol';
 import { register, type RegisterOptions, type Registration, servicePrefix } from './register';
-import type { Source } from './source';
 import {
     type Compare,
     ifModRevision,
@@ -86,18 +85,6 @@ function logToConsole({ message, cause }: Error): void {
     console.warn(`pg-quorum: ${message}${detail}`);
 }
 
-function sourceOf(database: string | readonly string[] | Pool, learnMembers: boolean): Source {
-    // The application's Pool can come from another copy of the driver, so instanceof would not do.
-    const isPool = typeof database !== 'string' && 'idleCount' in database;
-    if (isPool) return new PoolSource(database);
-
-    const members = [database].flat();
-    if (members.length === 0 || members.some((member) => typeof member !== 'string')) {
-        throw new TypeError('expected a member, a list of members, or a Pool');
-    }
-    return new MemberSource(members, learnMembers);
-}
-
 /**
  * A client of pg_quorum. It connects at the first call. A call fails with a QuorumError, with the
  * reason of its option `signal`, or with a TypeError or RangeError for a wrong argument.
@@ -115,9 +102,9 @@ export class Quorum {
             onError = logToConsole,
             learnMembers = true,
         } = options;
-        const source = sourceOf(database, learnMembers);
+        const connections = new Connections(new Members(database), learnMembers, onError);
         const retryTimeout = checkDuration('timeoutMs', timeoutMs);
-        this.caller = new Caller(source, name, retryTimeout, onError);
+        this.caller = new Caller(connections, name, retryTimeout);
         this.poller = new Poller(this.caller);
     }
 
@@ -236,7 +223,7 @@ export class Quorum {
         // By the unique holder, the server recognizes a repetition, and gives it the same result.
         const holder = encode('name', this.caller.uniqueName());
         const once = { key: encode('key', key), holder, ttl_ms: checkDuration('keepMs', keepMs) };
-        const response = await this.caller.call(() => ({ once }), 'idempotent write', signal);
+        const response = await this.caller.call({ once }, 'idempotent write', { cancel: signal });
         return response.first ?? false;
     }
 

@@ -1,36 +1,27 @@
-// Items: the things that a client holds or waits for. The poller (poller.ts) sends them, and reads
-// their fields to decide when. The kinds are in lock.ts, leased-key.ts and watcher.ts. An item that
-// may have a key in the store ends by a LeaveItem, which removes that key.
+// Items: the things that a client holds or waits for. The poller (poller.ts) passes their fields on
+// to the state machine. The kinds are in lock.ts, leased-key.ts and watcher.ts. An item that may
+// have a key in the store ends by a LeaveItem, which removes that key.
 
+import type { ItemClass } from './machine';
+import { INTERVALS_PER_TTL } from './machine/constants';
 import type { Answer } from './protocol';
 import { Condition } from './waiting';
 
 export const DEFAULT_TTL = 15_000;
-/** How often a lock or a leased key is renewed within its TTL */
-export const RENEWALS_PER_TTL = 5;
 /** The TTL to which the server raises a shorter one */
 const MIN_TTL = 2000;
 
 /** Returns the milliseconds between two renewals of a key with this TTL. */
 export function renewalIntervalOf(ttl: number): number {
-    return Math.max(ttl, MIN_TTL) / RENEWALS_PER_TTL;
+    return Math.floor(Math.max(ttl, MIN_TTL) / INTERVALS_PER_TTL);
 }
-
-/**
- * Why an item is sent when it is due. Each class has its own quota in a poll.
- * - new: it has yet to be written or read
- * - waiting: a waiter for a lock, or a watcher that is up to date
- * - holding: a holder of a lock, or a leased key that was written
- * - leaving: the removal of a key
- * - loading: a watcher that is behind. Only the loader sends these.
- */
-export type ItemClass = 'new' | 'waiting' | 'holding' | 'leaving' | 'loading';
 
 /** Times are those of performance.now(), and durations are milliseconds. */
 export abstract class Item {
-    // The item sets these, for the poller to read.
+    // The item sets these, and calls Poller.update() unless the poller has called it.
 
-    itemClass: ItemClass = 'new';
+    /** A watcher that is behind is 'loading'. */
+    itemClass: ItemClass | 'loading' = 'new';
     /** When it must be sent; 0 for at once */
     dueAt = 0;
     /** 0 for an item without a key of its own in the store */
@@ -40,6 +31,8 @@ export abstract class Item {
     /** For a lock item. Of the waiters in one queue, only the first by queueOrder subscribes. */
     queue?: string;
     queueOrder = 0;
+    /** Whether the next waiter of that queue can be admitted beside this one */
+    admitsSeveral = false;
     /** After this time, an outage ends it. */
     giveUpAt = Infinity;
 
@@ -54,11 +47,17 @@ export abstract class Item {
     maybeExecuted = false;
     /** The failed polls since its last answer */
     failures = 0;
-    keepsProcessAlive = true;
+    /** Whether the state machine loads pages for it */
+    isLoading = false;
     /** Why it has ended. waitFor() throws this. */
     error?: Error;
     /** Is woken after each answer, and at the end */
     readonly updated = new Condition();
+
+    /** The renewal interval for what the last renewal has granted, in whole milliseconds */
+    get interval(): number {
+        return this.renewalInterval;
+    }
 
     /**
      * Returns the PollItem for the poll that is about to be sent, without its id. `isDue` is false

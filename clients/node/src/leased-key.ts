@@ -2,6 +2,7 @@
 // such keys. Each poll that has one renews it, or writes it if it is gone or has another value.
 
 import { Item, renewalIntervalOf } from './item';
+import { INTERVALS_TO_DEADLINE } from './machine/constants';
 import type { Poller } from './poller';
 import { type Answer, encode } from './protocol';
 
@@ -13,6 +14,9 @@ export class LeasedKey extends Item {
     /** In base64; undefined before the first put() */
     private encodedValue?: string;
     private putAt = 0;
+    private changedAt = 0;
+    /** When the last request with an answer was sent */
+    private writtenAt = -Infinity;
 
     /** Adds the item, but sends nothing before put(). Throws if the client is closed. */
     constructor(
@@ -28,16 +32,22 @@ export class LeasedKey extends Item {
 
     /** Has the key written, or renewed if it has this value. It does not wait for that. */
     put(value: string): void {
-        this.encodedValue = encode('value', value);
+        const encodedValue = encode('value', value);
         this.putAt = performance.now();
+        if (encodedValue !== this.encodedValue) {
+            // A write is no renewal, and must not delay those.
+            this.itemClass = 'new';
+            this.encodedValue = encodedValue;
+            this.changedAt = this.putAt;
+        }
         this.dueAt = Math.min(this.dueAt, this.putAt);
-        this.poller.wake();
+        this.poller.update(this);
     }
 
     /** Waits for the first write. Throws its error, or the reason of the signal. */
     async waitUntilWritten(signal?: AbortSignal): Promise<void> {
         this.giveUpAt = performance.now() + this.poller.caller.retryTimeout;
-        await this.waitFor(() => this.itemClass === 'holding', signal);
+        await this.waitFor(() => this.writtenAt > -Infinity, signal);
         this.giveUpAt = Infinity;
     }
 
@@ -53,7 +63,8 @@ export class LeasedKey extends Item {
     }
 
     receive(_answer: Answer, sentAt = 0): void {
-        this.itemClass = 'holding';
+        this.writtenAt = Math.max(this.writtenAt, sentAt);
+        if (sentAt >= this.changedAt) this.itemClass = 'holding';
         // After a put() during the poll, the item stays due.
         if (sentAt >= this.putAt) this.planRenewal(sentAt);
     }
@@ -65,7 +76,12 @@ export class LeasedKey extends Item {
             super.fail(error);
             return;
         }
+        // While the key lasts, its renewal stays due, because another member may accept it.
+        const deadline = this.writtenAt + INTERVALS_TO_DEADLINE * this.renewalInterval;
+        if (this.itemClass === 'holding' && performance.now() < deadline) return;
+
         this.poller.caller.warn(error);
+        this.itemClass = 'new';
         this.planRenewal(performance.now());
     }
 

@@ -11,7 +11,8 @@ import {
     SQLSTATE,
     sqlstate,
 } from './errors';
-import { DEFAULT_TTL, Item, renewalIntervalOf, RENEWALS_PER_TTL } from './item';
+import { DEFAULT_TTL, Item, renewalIntervalOf } from './item';
+import { INTERVALS_PER_TTL, INTERVALS_TO_DEADLINE } from './machine/constants';
 import type { Poller } from './poller';
 import { type Answer, encode } from './protocol';
 import { abortable, checkDuration, linkedController, onAbort, timerAt } from './waiting';
@@ -80,7 +81,9 @@ function noTransactionError(options?: ErrorOptions): QuorumError {
     return errorWithState(SQLSTATE.noActiveSqlTransaction, message, options);
 }
 
-/** The acquisition behind each Held. The interface lacks it, as applications have their own mocks. */
+/**
+ * The acquisition behind each Held. The interface lacks it, as applications have their own mocks.
+ */
 const itemsOfHeld = new WeakMap<Held, LockItem>();
 
 /** Returns the acquisition behind the application's option `lock`, or throws a TypeError. */
@@ -104,6 +107,10 @@ export class LockItem extends Item {
     /** When the work must stop unless a renewal succeeds */
     private deadline = -Infinity;
     private deadlineTimer?: NodeJS.Timeout;
+    /** A fifth of the time that the last renewal has granted */
+    private grantedInterval = Infinity;
+    /** Why a member has refused the last renewal */
+    private renewalError?: Error;
     /** Whether the last request was sent after the timeout, so that its answer decides */
     private isLastTry = false;
     /** The requests that have got no answer, and so may have written a key */
@@ -125,6 +132,7 @@ export class LockItem extends Item {
 
         this.renewalInterval = renewalIntervalOf(this.ttl);
         this.queue = `${this.capacity} ${name}`;
+        this.admitsSeveral = this.capacity > 1;
         if (options.timeoutMs !== undefined) {
             this.giveUpAt = performance.now() + checkDuration('timeoutMs', options.timeoutMs);
         }
@@ -188,15 +196,27 @@ export class LockItem extends Item {
         }
     }
 
+    /** A holder stays due, because another member may accept it. */
     override fail(error: Error): void {
-        super.fail(error);
-        if (this.isHolder) this.end(error.message);
+        if (this.isHolder) {
+            this.renewalError = error;
+        } else {
+            super.fail(error);
+        }
     }
 
-    /** Returns the fields by which a write depends on the hold. Throws LockLost if that has ended. */
-    condition(): { lock: string; token?: string } {
+    override get interval(): number {
+        return Math.min(this.grantedInterval, this.renewalInterval);
+    }
+
+    /** Is aborted, with a LockLost, when the hold has ended. This reads the clock. */
+    get endSignal(): AbortSignal {
         this.checkDeadline();
-        this.ended.signal.throwIfAborted();
+        return this.ended.signal;
+    }
+
+    /** Returns the fields by which a write depends on the hold. */
+    condition(): { lock: string; token?: string } {
         return { lock: this.encodedName, token: this.token };
     }
 
@@ -212,9 +232,14 @@ export class LockItem extends Item {
 
     private recordRenewal(sentAt: number, grantedTtl: number): void {
         // The last fifth of the granted time is for the work to stop in.
-        const fifth = grantedTtl / RENEWALS_PER_TTL;
-        this.deadline = sentAt + 4 * fifth;
-        this.dueAt = sentAt + Math.min(fifth, this.renewalInterval);
+        const fifth = grantedTtl / INTERVALS_PER_TTL;
+        const deadline = sentAt + INTERVALS_TO_DEADLINE * fifth;
+        this.grantedInterval = Math.ceil(fifth);
+        this.renewalError = undefined;
+        const dueAt = sentAt + this.interval;
+        // The response to one of a holder's renewals can overtake that to another.
+        this.deadline = this.isHolder ? Math.max(this.deadline, deadline) : deadline;
+        this.dueAt = this.isHolder ? Math.max(this.dueAt, dueAt) : dueAt;
     }
 
     /** Decides whether a waiter becomes the holder, goes on, or gives up. */
@@ -294,7 +319,7 @@ export class LockItem extends Item {
     private checkDeadline(): void {
         clearTimeout(this.deadlineTimer);
         if (performance.now() >= this.deadline) {
-            this.end('it could not be renewed in time');
+            this.end(this.renewalError?.message ?? 'it could not be renewed in time');
         } else if (!this.ended.signal.aborted) {
             this.deadlineTimer = timerAt(this.deadline, () => this.checkDeadline());
         }

@@ -1,132 +1,113 @@
-// The source of a client that uses the application's pool. While the application has all of its
-// connections, the poller gets an overflow connection, so that renewals go on.
+// The sources of a client that uses the application's pool: the pool itself, and its spare. A pool
+// of node-postgres has one host, and so one spare.
 
-import { Pool, type PoolClient } from 'pg';
-import { socketOf } from './driver';
-import { classifyFailure, isOtherCluster, QuorumError } from './errors';
 import {
-    type BorrowedConnection,
-    breaksConnection,
-    IDLE_TIMEOUT,
-    LOGIN_TIMEOUT,
-    type Outcome,
-    type Source,
-    withTimeout,
-} from './source';
+    Client,
+    type ClientBase,
+    type ClientConfig,
+    Pool,
+    type PoolClient,
+    type PoolConfig,
+} from 'pg';
+import { settingsOf, socketOf } from './driver';
+import { type Session, type Source, unref } from './source';
 import { ignore } from './waiting';
 
-/** Milliseconds for which a poll waits for an exhausted pool before it tries the overflow too */
-const OVERFLOW_DELAY = 500;
+/** The application's listeners of these may set a role or a prefix, or count connections. */
+const POOL_EVENTS = ['connect', 'acquire', 'release', 'remove'] as const;
 
-/** With a pool there is no other member to ask, so a refusal is not transient. */
-function makeRefusalFinal(outcome: Outcome): void {
-    if (outcome instanceof QuorumError && outcome.refusal) outcome.transient = false;
+function giveBack(client: PoolClient, isReusable: boolean): void {
+    if (!isReusable) client.on('error', ignore);
+    client.release(!isReusable);
+    // The pool would wait for the other side to close.
+    if (!isReusable) socketOf(client)?.destroy();
 }
 
-/** Source describes the public members. */
-export class PoolSource implements Source {
-    readonly serverCount = 1;
-    readonly statementSlots: number;
-    onClusterReplaced?: () => void;
-    /** Has the overflow connection; is made when that is first needed */
-    private overflowPool?: Pool;
+/** Lends the connections of the application's pool */
+class PoolSource implements Source {
+    readonly origin = 'pool';
+    /** Requests that nobody waits for. A pool cannot withdraw one, so it goes back on arrival. */
+    private readonly abandoned = new Set<Promise<PoolClient>>();
 
-    constructor(private readonly pool: Pool) {
-        this.statementSlots = pool.options?.max <= 2 ? 1 : 2;
-    }
+    constructor(private readonly pool: Pool) {}
 
-    async borrow(
-        signal: AbortSignal,
-        timeoutFactor: number,
-        urgent: boolean,
-    ): Promise<BorrowedConnection> {
-        const client = await this.takeConnection(signal, timeoutFactor, urgent);
-        // The statement gets the error too. Without a listener, the event would end the process.
-        client.on('error', ignore);
-        return { client, release: (outcome) => this.release(client, outcome) };
-    }
-
-    closeIdle(): void {
-        void this.overflowPool?.end();
-        this.overflowPool = undefined;
-    }
-
-    private get isExhausted(): boolean {
-        return this.pool.idleCount === 0 && this.pool.totalCount >= this.pool.options?.max;
-    }
-
-    /** Returns the first connection that the pool or the overflow offers. */
-    private async takeConnection(
-        signal: AbortSignal,
-        timeoutFactor: number,
-        urgent: boolean,
-    ): Promise<PoolClient> {
-        if (this.pool.ending && !urgent) throw new QuorumError('the pool has been ended');
-        // A program may end its pool without waiting for close(), which still has keys to remove.
-        const overflowIsReady = Boolean(this.overflowPool?.idleCount);
-        const skipsPool = urgent && (this.pool.ending || (this.isExhausted && overflowIsReady));
-        const firstPool = skipsPool ? this.ensureOverflowPool() : this.pool;
-        const firstOffer = firstPool.connect();
-
-        const offers = [firstOffer];
-        let taken: PoolClient | undefined;
-        try {
-            if (urgent && !skipsPool) {
-                const prompt = await withTimeout(firstOffer, OVERFLOW_DELAY, signal).catch(ignore);
-                if (!prompt && this.isExhausted) {
-                    signal.throwIfAborted();
-                    offers.push(this.ensureOverflowPool().connect());
+    open(): Session {
+        const opened = this.request();
+        let borrowed: PoolClient | undefined;
+        opened.then((client) => (borrowed = client), ignore);
+        return {
+            opened,
+            close: (isReusable) => {
+                const client = borrowed;
+                if (client) {
+                    // The pool calls the application, which must not happen in the midst of a step.
+                    queueMicrotask(() => giveBack(client, isReusable));
+                } else {
+                    this.abandon(opened);
                 }
-            }
-            // If all offers fail, the error is that of the first.
-            const fastest = Promise.any(offers).catch(() => firstOffer);
-            taken = await withTimeout(fastest, LOGIN_TIMEOUT * timeoutFactor, signal);
-            return taken;
-        } catch (cause) {
-            const error = classifyFailure(cause, 'login');
-            makeRefusalFinal(error);
-            throw error;
-        } finally {
-            // A request to a pool cannot be withdrawn, so unused offers go back when they arrive.
-            const releaseIfUnused = (client: PoolClient) => {
-                if (client !== taken) client.release();
-            };
-            for (const offer of offers) offer.then(releaseIfUnused, ignore);
+            },
+        };
+    }
+
+    /** Takes up an abandoned request if the pool is exhausted, so that its queue does not grow. */
+    private request(): Promise<PoolClient> {
+        const [oldest] = this.abandoned;
+        if (!oldest || this.pool.waitingCount === 0) return this.pool.connect();
+        this.abandoned.delete(oldest);
+        return oldest;
+    }
+
+    private abandon(request: Promise<PoolClient>): void {
+        this.abandoned.add(request);
+        request.then(
+            (client) => this.abandoned.delete(request) && client.release(),
+            () => this.abandoned.delete(request),
+        );
+    }
+}
+
+/** Opens connections with the settings and hooks of the application's pool, but outside of it */
+class SpareSource implements Source {
+    readonly origin = 'spare';
+
+    constructor(private readonly pool: Pool) {}
+
+    /** Each connection has a pool of its own, so that the driver runs all of its hooks. */
+    open(): Session {
+        const settings = settingsOf(this.pool)!;
+        const logins: ClientBase[] = [];
+        const ownPool = new Pool({ ...settings, Client: recording(settings, logins), max: 1 });
+        ownPool.on('error', ignore);
+        for (const event of POOL_EVENTS) {
+            ownPool.on(event, (...args: unknown[]) => this.pool.emit(event, ...args));
         }
+
+        const opened = ownPool.connect();
+        unref(logins.at(0));
+        return {
+            opened,
+            close() {
+                opened.then((client) => giveBack(client, false), ignore);
+                // This also ends a login that is under way.
+                socketOf(logins.at(0))?.destroy();
+            },
+        };
     }
+}
 
-    private release(client: PoolClient, outcome: Outcome): void {
-        if (isOtherCluster(outcome)) this.onClusterReplaced?.();
-        makeRefusalFinal(outcome);
-
-        const isBroken = breaksConnection(outcome);
-        client.release(isBroken);
-        if (isBroken) {
-            // The pool would wait for the other side to close.
-            socketOf(client)?.destroy();
-        } else {
-            client.off('error', ignore);
+/** Returns a pool's class of clients, extended to list its instances before they log in. */
+function recording(settings: PoolConfig, instances: ClientBase[]): PoolConfig['Client'] {
+    return class extends ((settings.Client ?? Client) as typeof Client) {
+        constructor(config?: ClientConfig) {
+            super(config);
+            this.on('error', ignore);
+            instances.push(this);
         }
-    }
+    };
+}
 
-    /** Returns a pool of one connection, with the settings of the application's pool. */
-    private ensureOverflowPool(): Pool {
-        if (this.overflowPool) return this.overflowPool;
-        const { pool } = this;
-        const overflowPool = new Pool({
-            ...pool.options,
-            password: pool.options.password, // is not enumerable
-            Client: (pool as Pick<Pool['options'], 'Client'>).Client,
-            max: 1,
-            min: 0,
-            idleTimeoutMillis: IDLE_TIMEOUT,
-            connectionTimeoutMillis: LOGIN_TIMEOUT,
-            allowExitOnIdle: true,
-        });
-        overflowPool.on('error', ignore);
-        // The application's listeners may set a role or a prefix.
-        overflowPool.on('connect', (client) => pool.emit('connect', client));
-        this.overflowPool = overflowPool;
-        return overflowPool;
-    }
+/** Returns the sources for the application's pool, in the order that the state machine expects. */
+export function sourcesOfPool(pool: Pool): Source[] {
+    const hasSpare = settingsOf(pool) !== undefined;
+    return hasSpare ? [new PoolSource(pool), new SpareSource(pool)] : [new PoolSource(pool)];
 }

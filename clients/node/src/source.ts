@@ -1,106 +1,72 @@
-// Where a statement gets its connection, and for how long it waits. The two sources are in
-// connections.ts and pool.ts.
+// Where connections come from. A source opens them, and the state machine says when. This file has
+// the source for a member; those for the application's pool are in pool.ts.
 
-import type { ClientBase } from 'pg';
+import { Client, type ClientBase, type ClientConfig } from 'pg';
 import { socketOf } from './driver';
-import { isOtherPrefix, QuorumError, ResponseTimeout } from './errors';
-import type { PollResponse } from './protocol';
-import { ignore, onAbort, timerAt } from './waiting';
+import type { Origin } from './machine';
+import { ignore } from './waiting';
 
-/** Milliseconds without any data after which a server's machine counts as dead */
-export const RESPONSE_TIMEOUT = 2000;
-/** Milliseconds that a login may take */
-export const LOGIN_TIMEOUT = 5000;
-/** Milliseconds after which an unused connection is closed */
-export const IDLE_TIMEOUT = 10_000;
-
-/** How a statement has ended. The response is empty if nothing was sent. */
-export type Outcome = PollResponse | Error;
-
-/** A connection, for one statement */
-export interface BorrowedConnection {
-    client: ClientBase;
-    /**
-     * Fields of a request by which the server recognizes a direct connection; undefined for a pool.
-     * The items of a poll with these fields replace the connection's subscription.
-     */
-    directFields?: { pid?: number; members: boolean };
-    /** For a learned member, the cluster that it must be in; undefined for a given one */
-    learnedCluster?: string;
-    /** Gives the connection back; must be called once. It can make an error no longer transient. */
-    release(outcome: Outcome): void;
+/** The driver's side of a connection, from the beginning of its login */
+export interface Session {
+    /** Is rejected with the driver's error if the login fails */
+    readonly opened: Promise<ClientBase>;
+    /** Ends the login or the connection; is called once. A pool gets back one that is reusable. */
+    close(isReusable: boolean): void;
 }
 
-/** Provides connections: the client's own, or those of the application's pool */
 export interface Source {
-    /** The number of servers to try */
-    readonly serverCount: number;
-    /** How many statements may run at a time beside the poller's */
-    readonly statementSlots: number;
-    /** Gets the server's notifications, and `{ poll: true }` when a subscription is lost */
-    onNotification?: (notification: PollResponse) => void;
-    /** Is called when all given servers are in another cluster, and no learned one serves */
-    onClusterReplaced?: () => void;
-    /**
-     * Is called after the handshake. Until then, servers are tried in the given order, so that all
-     * clients get their keyspace from the same one.
-     */
-    randomize?(): void;
-    /**
-     * Returns a connection, or throws a classified error. Timeouts are multiplied by the factor.
-     * An urgent statement may have renewals, and so goes before others.
-     */
-    borrow(
-        signal: AbortSignal,
-        timeoutFactor: number,
-        urgent: boolean,
-    ): Promise<BorrowedConnection>;
-    /** Avoids the members that are in use, so that the next statement goes to another. */
-    switchMember?(): void;
-    /** Closes the connections that no statement uses. Later statements open new ones. */
-    closeIdle(): void;
+    readonly origin: Origin;
+    /** Begins a login. It can also throw at once. */
+    open(): Session;
 }
 
-/**
- * Waits for a promise. Throws a ResponseTimeout after so many milliseconds, or the reason of the
- * signal. The timeout begins anew whenever the client gets data, so that a slow link is not taken
- * for a dead one.
- */
-export function withTimeout<T>(
-    promise: PromiseLike<T>,
-    timeout: number,
-    signal: AbortSignal,
-    client?: ClientBase,
-): Promise<T> {
-    let stopListening = ignore;
-    let timer: NodeJS.Timeout;
-    let pendingRejection: NodeJS.Immediate | undefined;
-
-    const restartTimer = () => {
-        clearImmediate(pendingRejection);
-        timer.refresh();
-    };
-    const socket = socketOf(client);
-    socket?.on('data', restartTimer);
-
-    const result = new Promise<T>((resolve, reject) => {
-        timer = timerAt(performance.now() + timeout, () => {
-            // After the process has stood still, timers run before sockets are read. So a response
-            // that has arrived meanwhile gets one more turn of the event loop.
-            pendingRejection = setImmediate(reject, new ResponseTimeout(timeout));
-        });
-        stopListening = onAbort(signal, reject);
-        promise.then(resolve, reject);
-    });
-    return result.finally(() => {
-        clearTimeout(timer);
-        stopListening();
-        socket?.off('data', restartTimer);
-    });
+/** Keeps a connection from holding the process. The state machine's timer does that if need be. */
+export function unref(client?: ClientBase): void {
+    socketOf(client)?.unref?.();
 }
 
-/** Returns whether a connection must be closed after a statement with this outcome. */
-export function breaksConnection(outcome: Outcome): outcome is QuorumError {
-    if (!(outcome instanceof QuorumError)) return false;
-    return outcome.transient || outcome.maybeExecuted || isOtherPrefix(outcome);
+/** A server that the client connects to itself. A given one can also be a proxy or a pooler. */
+export class MemberSource implements Source {
+    constructor(
+        readonly config: ClientConfig,
+        readonly origin: 'given' | 'learned',
+    ) {}
+
+    /** The host and the port with a space between, or undefined if the driver rejects the URL */
+    get address(): string | undefined {
+        try {
+            // Only the driver knows all forms of a URL, and the defaults. This does not connect.
+            const { host, port } = new Client(this.config);
+            return `${host} ${port}`;
+        } catch {
+            return undefined;
+        }
+    }
+
+    /** Returns a learned member at this address, with the same login and checks of TLS. */
+    withAddress(host: string, port: number): MemberSource {
+        // For the driver, a URL overrides the other fields, and its query overrides its host.
+        let connectionString = this.config.connectionString?.replace(/#.*/s, '');
+        if (connectionString) {
+            const separator = connectionString.includes('?') ? '&' : '?';
+            connectionString += `${separator}host=${host}&port=${port}`;
+        }
+        return new MemberSource({ connectionString, host, port }, 'learned');
+    }
+
+    open(): Session {
+        const client = new Client({ ...this.config, fallback_application_name: 'pg-quorum-node' });
+        // Without a listener, an error after close() would end the process.
+        client.on('error', ignore);
+        const opened = client.connect().then(() => client);
+        unref(client);
+        return {
+            opened,
+            close() {
+                client.end().catch(ignore);
+                // The driver would wait for the other side to close.
+                socketOf(client)?.destroy();
+            },
+        };
+    }
 }

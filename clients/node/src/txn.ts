@@ -200,18 +200,17 @@ export async function runTxn(
         success: copyList('success', success, isOp, 'opPut'),
         failure: copyList('failure', failure, isOp, 'opPut'),
     };
-    const onlyReads = [...success, ...failure].every((op) => 'request_range' in op);
-    const effect = onlyReads ? 'read only' : 'at most once write';
     if (lock === undefined && ttlMs === undefined) {
-        return decodeResult(await caller.call(() => ({ txn }), effect, signal));
+        const onlyReads = [...success, ...failure].every((op) => 'request_range' in op);
+        const effect = onlyReads ? 'read only' : 'at most once write';
+        return decodeResult(await caller.call({ txn }, effect, { cancel: signal }));
     }
 
     const holder = lock === undefined ? undefined : lockItemOf(lock);
     const ttl = ttlMs === undefined ? undefined : checkDuration('ttlMs', ttlMs);
-    // A hold that has ended fails the call at once, and also before each further attempt.
-    holder?.condition();
-    const fields = () => ({ write: { txn, ...holder?.condition(), ttl_ms: ttl } });
-    const response = await caller.call(fields, effect, signal);
+    const write = { txn, ...holder?.condition(), ttl_ms: ttl };
+    const signals = { cancel: signal, lapse: holder?.endSignal };
+    const response = await caller.call({ write }, 'at most once write', signals);
     if (holder && response.lock_lost) throw holder.refuse();
     if (!response.txn) {
         // An older server ignores the field, and answers as if to an empty poll.

@@ -144,14 +144,6 @@ export class Condition {
         });
     }
 
-    /** Wakes the oldest waiter. Returns false if there is none. */
-    wakeOne(): boolean {
-        const [wakeOldest] = this.waiters;
-        if (!wakeOldest) return false;
-        wakeOldest();
-        return true;
-    }
-
     /** Wakes all waiters. None of them goes on during this call. */
     wakeAll(): void {
         for (const wake of this.waiters) wake();

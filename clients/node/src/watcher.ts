@@ -1,6 +1,6 @@
 // Watchers: items that only read. Config, Watch and Observer each have one, which passes them the
-// answers in order. A watcher subscribes while it is up to date, and goes to the loader while more
-// pages are waiting.
+// answers in order. A watcher subscribes while it is up to date, and loads while more pages are
+// waiting.
 //
 // A watcher refers to its view only weakly, and ends when the application has dropped that. A call
 // that waits on the view keeps it alive.
@@ -82,7 +82,7 @@ export class Watcher extends Item {
         this.planNextPoll();
         // Notifications were dropped during the pause.
         if (!isPaused) this.dueAt = 0;
-        this.poller.wake();
+        this.poller.update(this);
     }
 
     request(): object {
@@ -95,6 +95,7 @@ export class Watcher extends Item {
         if (isNotification && (!this.subscribes || answer.from !== this.position)) return;
 
         const isUpToDate = !answer.more;
+        const hasCaughtUp = isUpToDate && this.itemClass === 'loading';
         this.position = answer.position;
         this.itemClass = isUpToDate ? 'waiting' : 'loading';
         if (isUpToDate && !isNotification) this.verifiedAt = sentAt;
@@ -104,6 +105,8 @@ export class Watcher extends Item {
         const { retryTimeout } = this.poller.caller;
         this.giveUpAt = this.hasStarted ? Infinity : performance.now() + retryTimeout;
         this.planNextPoll();
+        // Only a poll makes the server notify of it.
+        if (hasCaughtUp && this.subscribes) this.dueAt = 0;
         this.view.deref()?.consume(answer);
     }
 

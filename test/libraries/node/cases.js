@@ -48,6 +48,11 @@ function revoke(lock) {
     return sql('SELECT quorum.lease_revoke(holder) FROM quorum.locks WHERE name = $1', lock);
 }
 
+// An assertion that fails in the work under a lost lock would be the cause of the LockLost.
+function isPlainLoss(error) {
+    return error instanceof LockLost && !error.cause;
+}
+
 // Runs a program in a process of its own until that ends by itself, and returns its output.
 async function runProgram(program, ...flags) {
     const { stdout } = await promisify(execFile)(process.execPath, [...flags, '-e', program], {
@@ -82,10 +87,17 @@ function waitForKeys(prefix, count) {
     return waitUntil(async () => (await countKeys(prefix)) === count);
 }
 
-// Starts a TCP relay to the member, which counts its connections.  If losesReplyTo() returns true
-// for the data of a request, the member gets that, but its reply only ends the connection.
+// Starts a TCP relay to the member, which counts its connections and keeps what clients send.  If
+// losesReplyTo() returns true for the data of a request, the member gets that, but its reply only
+// ends the connection.
 async function startRelay() {
-    const relay = { address: undefined, open: 0, maxOpen: 0, losesReplyTo: () => false };
+    const relay = {
+        address: undefined,
+        open: 0,
+        maxOpen: 0,
+        requests: [],
+        losesReplyTo: () => false,
+    };
     const server = createServer({ noDelay: true }, (client) => {
         const { PGHOST, PGPORT } = process.env;
         const member = connect({ host: PGHOST, port: PGPORT, noDelay: true });
@@ -93,6 +105,7 @@ async function startRelay() {
         relay.maxOpen = Math.max(relay.maxOpen, relay.open);
 
         client.on('data', (data) => {
+            relay.requests.push(data);
             if (!relay.losesReplyTo(data)) return;
             member.unpipe();
             member.once('data', () => client.destroy());
@@ -168,21 +181,29 @@ const cases = {
 
     'members are learned with the options of the URL, but not through a tunnel'() {
         const members = new Members(['postgresql://app:secret@127.0.0.1:1/db?sslmode=verify-full']);
-        const given = members.next;
         const report = (...ports) => {
             const list = ports.map((port) => ({ host: btoa('127.0.0.1'), port }));
-            members.learn(list, given, '127.0.0.1 1');
+            members.learn(list, members.sources[0], '127.0.0.1 1');
+            return members.learned.map((number) => members.sources[number]);
         };
         // The client has reached port 1.  If that is not in the list, it is a tunnel.
-        report(2, 3);
-        assert.equal(members.count, 1);
+        assert.deepEqual(report(2, 3), []);
 
-        report(1, 2, 3);
-        report(1, 3);
-        members.failed(given, false);
-        assert.equal(members.count, 2);
-        assert.equal(members.next.address, '127.0.0.1 3');
-        assert.match(members.next.config.connectionString, /app:secret.*verify-full/);
+        const [, third] = report(1, 2, 3);
+        assert.deepEqual(report(1, 3), [third]);
+        assert.equal(third.address, '127.0.0.1 3');
+        assert.match(third.config.connectionString, /app:secret.*verify-full/);
+    },
+
+    async 'a client asks for members unless that is turned off'() {
+        for (const learnMembers of [undefined, false]) {
+            const relay = await startRelay();
+            const quorum = new Quorum(relay.address, { learnMembers });
+            await quorum.observe('learning');
+            await quorum.close();
+            const hasAsked = relay.requests.some((data) => data.includes('"members":true'));
+            assert.equal(hasAsked, learnMembers ?? true);
+        }
     },
 
     async 'connection strings and URLs can have several hosts'() {
@@ -295,6 +316,66 @@ const cases = {
         await waitForKeys('services/busy/', 0);
     },
 
+    async 'a spare runs the hooks of its pool, and gives way to the pool again'() {
+        const pool = new Pool({ max: 1 });
+        const users = [];
+        pool.on('connect', (client) => client.query("SET quorum.prefix = 'hooked/'"));
+        pool.on('acquire', (client) => users.push(client));
+        const quorum = newClient(pool);
+        const onlyConnection = await pool.connect();
+        await quorum.put('key', 'x');
+        assert.equal(await countKeys('hooked/key'), 1);
+        assert.notEqual(users.at(-1), onlyConnection);
+        assert.equal(pool.waitingCount, 1);
+
+        onlyConnection.release();
+        await waitUntil(async () => {
+            users.length = 0;
+            await quorum.get('key');
+            await quorum.get('key');
+            return users.filter((client) => client === onlyConnection).length >= 2;
+        });
+        await Promise.all([quorum.close(), pool.end()]);
+    },
+
+    async 'a write can depend on a lock, and have a TTL'(quorum) {
+        const writeBeforeAndAfterLoss = async (lock) => {
+            await quorum.put('if/leased', 'x', { lock, ttlMs: HOUR });
+            assert.equal(await quorum.cas('if/plain', 0, 'x', { lock }), true);
+            assert.equal(await quorum.cas('if/plain', 0, 'y', { lock }), false);
+            await revoke('writer');
+            // The server refuses the first of these, which ends the hold.
+            const lost = { name: 'LockLost', maybeExecuted: false };
+            await assert.rejects(quorum.delete('if/', { prefix: true, lock }), lost);
+            assert.ok(lock.signal.aborted);
+            await assert.rejects(quorum.txn([], [opPut('if/late', 'x')], [], { lock }), lost);
+        };
+        await assert.rejects(quorum.lock('writer', writeBeforeAndAfterLoss, LONG), isPlainLoss);
+
+        const { responses } = await quorum.txn([], [opGet('if/', { prefix: true })]);
+        const found = responses[0].kvs.map(({ key, lease }) => [key, lease > 0]);
+        assert.deepEqual(found, [
+            ['if/leased', true],
+            ['if/plain', false],
+        ]);
+        await assert.rejects(quorum.put('if/never', 'x', { ttlMs: 0 }), { sqlstate: '22023' });
+    },
+
+    async 'such a write fails on a server that ignores it'() {
+        // This pool renames the field, so that the member does not know it.
+        const pool = new Pool();
+        pool.on('connect', (connection) => {
+            const query = connection.query.bind(connection);
+            connection.query = ({ values: [request, prefix], ...config }) =>
+                query({ ...config, values: [request.replace('"write"', '"other"'), prefix] });
+        });
+        const quorum = newClient(pool);
+        const expected = { sqlstate: '0A000', maybeExecuted: false };
+        await assert.rejects(quorum.put('ignored', 'x', LONG), expected);
+        assert.equal(await countKeys('ignored'), 0);
+        await Promise.all([quorum.close(), pool.end()]);
+    },
+
     async 'a crowd is served in order on three connections'() {
         const relay = await startRelay();
         const quorum = newClient(relay.address);
@@ -309,7 +390,7 @@ const cases = {
         const enqueueAll = async () => {
             allServed = Promise.all(numbers.map(enqueue));
             // Calls compete with the polls for the connections.
-            await Promise.all(numbers.slice(0, 50).map(() => quorum.get('crowd')));
+            for (let i = 0; i < 25; i++) await Promise.all([quorum.get('a'), quorum.get('b')]);
             await waitUntil(async () => (await countKeys('crowd/')) > waiterCount);
             await assert.rejects(quorum.lock('crowd', assert.fail, { timeoutMs: 50 }), LockTimeout);
         };
@@ -475,8 +556,7 @@ const cases = {
             await revoke('waiting');
             await Promise.all(ends);
         };
-        const lostWithoutOtherError = (error) => error instanceof LockLost && !error.cause;
-        await assert.rejects(quorum.lock('waiting', waitInVain), lostWithoutOtherError);
+        await assert.rejects(quorum.lock('waiting', waitInVain), isPlainLoss);
 
         await quorum.put('waits/later', 'x');
         const { value: event } = await watch.next({ timeoutMs: WAIT_TIMEOUT });

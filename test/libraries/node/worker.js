@@ -29,7 +29,7 @@ const OPTIONS = {
         { types: { types: { getTypeParser: () => () => null } } },
         { pipeline: { pipeline: true } },
         { keep_alive: { keepAlive: true, keepAliveInitialDelayMillis: 1000 } },
-        { pool_of_1: { max: 1 }, pool_of_2: { max: 2, min: 2 } },
+        { pool_of_1: { max: 1 }, pool_of_2: { max: 2, min: 2 }, filled: { max: 10, min: 10 } },
         {
             max_uses: { maxUses: 20 },
             lifetime: { maxLifetimeSeconds: 3 },
@@ -317,8 +317,15 @@ function openDatabase() {
     return pool;
 }
 
-function serveCommands() {
+// Opens all connections of a pool.  On a proxy, each then has its own connection to a member.
+function fill(pool) {
+    const use = () => pool.query('SELECT quorum.revision()');
+    return Promise.allSettled(Array.from({ length: pool.options.max }, use));
+}
+
+async function serveCommands() {
     const database = openDatabase();
+    if (optionNames.includes('filled')) await fill(database);
     const learnMembers = !optionNames.includes('nolearn');
     quorum = new Quorum(database, { timeoutMs: LONG_TIMEOUT, learnMembers });
     const running = [];
@@ -352,5 +359,5 @@ function serveCommands() {
 if (mode === 'options') {
     for (const group of OPTIONS[urls[0]]) console.log(Object.keys(group).join(' '));
 } else {
-    serveCommands();
+    void serveCommands();
 }

@@ -1,0 +1,47 @@
+// What the state machine knows of a connection.
+
+import type { Kind } from './actions';
+import type { Call } from './calls';
+import type { Member } from './members';
+import type { Timeout } from './timeout';
+
+/** It logs in, and is then idle or busy with one request. A login or a request is an attempt. */
+export class Connection {
+    /** The one that the attempt's outcome adapts */
+    timeout?: Timeout;
+    /** When the attempt or the idle time began */
+    since = 0;
+    /** Of the attempt */
+    expiresAt = 0;
+    isOpen = false;
+    hasServed = false;
+    /** Its last renewal did not serve. */
+    isSpent = false;
+    /** The next step closes it. */
+    isUnwanted = false;
+
+    // About the request in flight
+
+    kind?: Kind;
+    call?: Call;
+    isRefresh = false;
+    /** Said of a renewal that another has overtaken */
+    isObsolete = false;
+
+    /** @param isForRenewal whether the login was begun for one */
+    constructor(
+        readonly number: number,
+        readonly member: Member,
+        readonly isForRenewal: boolean,
+    ) {}
+
+    /** Returns whether it has a renewal in flight, or logs in for one. */
+    isRenewing(): boolean {
+        return this.isOpen ? this.kind === 'renewal' : this.isForRenewal;
+    }
+
+    /** Returns whether it can take a request. */
+    isIdle(): boolean {
+        return this.isOpen && !this.kind && !this.isUnwanted;
+    }
+}

@@ -1,0 +1,66 @@
+// The constants of the state machine. Times and durations are whole milliseconds, and divisions
+// round down.
+
+export const NEVER = 2 ** 52;
+export const LONG_AGO = -(2 ** 52);
+
+// A lease, in renewal intervals after its last successful renewal was sent
+export const INTERVALS_PER_TTL = 5;
+export const INTERVALS_TO_DEADLINE = 4;
+
+// Items of one request
+export const QUOTA_HOLDING = 2000;
+export const QUOTA_LEAVING = 200;
+export const QUOTA_WAITING = 2000;
+export const QUOTA_NEW = 200;
+/** If there are more, they are sent only when a refresh is due */
+export const MAX_SUBSCRIBED_IN_EVERY_POLL = 100;
+export const MAX_SUBSCRIBED_PER_POLL = 10_000;
+export const MAX_ITEMS_PER_LOAD = 100;
+
+// Delays of requests
+/** After a poll that was no refresh */
+export const MAX_REFRESH_DELAY = 250;
+/** After a response that did not serve */
+export const MIN_RETRY_DELAY = 100;
+/** After all members have refused */
+export const REFUSAL_DELAY = 500;
+
+// The search for a member that renews
+/** A step of the search is this fraction of the time to the deadline */
+export const SEARCH_STEPS = 6;
+export const MIN_SEARCH_STEP = 100;
+export const MAX_SEARCH_STEP = 1000;
+export const MAX_ATTEMPTS_PER_MEMBER = 3;
+
+// Timeouts of one attempt
+export const LOGIN_TIMEOUT = 3000;
+export const POOL_TIMEOUT = 500;
+export const RESPONSE_TIMEOUT = 2000;
+export const WRITE_TIMEOUT = 5000;
+export const MAX_TIMEOUT = 15_000;
+export const MAX_CALL_TIMEOUT = 80_000;
+export const MAX_LOAD_TIMEOUT = 320_000;
+export const ITEMS_PER_MILLISECOND = 2;
+export const BYTES_PER_MILLISECOND = 32;
+/** Between steps while an attempt is under way */
+export const TICK = 100;
+
+// Connections
+export const MIN_CALL_LIMIT = 2;
+export const MAX_CALL_LIMIT = 64;
+/** A call that has waited so long while others were served is in a backlog */
+export const BACKLOG_DELAY = 10;
+/** A request waits so long for a busy connection before another is worth it */
+export const EXTRA_LOGIN_DELAY = 50;
+export const IDLE_TIMEOUT = 10_000;
+export const EXTRA_IDLE_TIMEOUT = 3000;
+export const BACKOFF_PER_FAILURE = 100;
+export const MAX_BACKOFF = 1000;
+
+// Members
+/** For which the others are preferred to one that has failed */
+export const AVOID_DURATION = 30_000;
+export const LEARN_INTERVAL = 30_000;
+/** Between probes of a pool that has failed */
+export const RETURN_DELAY = 2000;

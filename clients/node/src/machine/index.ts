@@ -1,0 +1,10 @@
+// The client's state machine, which decides what is sent when, and where. clients/MACHINE.md in
+// pg_quorum's repository describes it.
+//
+// It does no I/O and reads no clock. The libraries for Python and Go have the same one, and pass
+// the same traces.
+
+export type { Action, Failure, Kind, Send, Verdict } from './actions';
+export { Machine } from './machine';
+export type { Origin } from './members';
+export type { ItemClass } from './schedule';

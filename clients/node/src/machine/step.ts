@@ -1,0 +1,378 @@
+// One step of the machine: it looks at the state and the time, and decides what the library does
+// next.
+
+import type { Action, Kind, Send } from './actions';
+import type { Call } from './calls';
+import { Connection } from './connection';
+import * as c from './constants';
+import type { Member } from './members';
+import { POLLED_CLASSES } from './schedule';
+import { divide, least, take } from './sequences';
+import type { State } from './state';
+import type { Timeout } from './timeout';
+
+/** A request that waits for a connection to the current member */
+interface Need {
+    kind: Kind;
+    since: number;
+    call?: Call;
+}
+
+/** Collects the actions, and the time of the next step if nothing happens before. */
+export class Step {
+    readonly actions: Action[] = [];
+    wakeAt = c.NEVER;
+
+    constructor(
+        private readonly state: State,
+        private readonly now: number,
+    ) {}
+
+    /** Applies the rules in the order of their priority. */
+    run(): void {
+        this.closeUnwanted();
+        if (this.expireAttempts()) {
+            this.wakeAt = this.now; // the library reports these failures first
+            return;
+        }
+
+        const needs = this.findNeeds();
+        if (this.state.members.isBound) {
+            this.serve(needs);
+            this.move();
+        } else if (needs.length > 0) {
+            this.shakeHands();
+        }
+        this.closeIdle();
+
+        for (const { expiresAt } of this.state.where((each) => !each.isIdle())) {
+            this.wakeAt = Math.min(this.wakeAt, expiresAt, this.now + c.TICK);
+        }
+    }
+
+    /** Returns whether a time has come. If not, it arranges for a step at that time. */
+    private hasCome(time: number): boolean {
+        if (time > this.now) this.wakeAt = Math.min(this.wakeAt, time);
+        return time <= this.now;
+    }
+
+    private closeUnwanted(): void {
+        for (const connection of this.state.where((each) => each.isUnwanted)) {
+            this.close(connection);
+        }
+    }
+
+    /**
+     * Ends the attempts that have taken too long, and returns whether there were any. The time in
+     * which the process stood still does not count.
+     */
+    private expireAttempts(): boolean {
+        let hasExpired = false;
+        const standstill = Math.max(this.now - this.state.steppedAt - 2 * c.TICK, 0);
+        this.state.steppedAt = this.now;
+        for (const connection of this.state.where((each) => !each.isIdle())) {
+            connection.expiresAt += standstill;
+            if (connection.expiresAt <= this.now) {
+                this.actions.push({ type: 'expire', connection: connection.number });
+                hasExpired = true;
+            }
+        }
+        return hasExpired;
+    }
+
+    // What is needed
+
+    /**
+     * Returns the requests for the current member: a renewal, then those that have waited longest.
+     */
+    private findNeeds(): Need[] {
+        const { items, calls, lanes } = this.state;
+        const needs: Need[] = [];
+        if (this.isNeeded('poll', items.pollDueAt())) {
+            needs.push({ kind: 'poll', since: lanes.poll.waitsSince });
+        }
+        if (this.isNeeded('load', items.loadDueAt())) {
+            needs.push({ kind: 'load', since: lanes.load.waitsSince });
+        }
+        const room = calls.limit - this.state.inFlight('call').length;
+        for (const call of take(calls.waiting.values(), room)) {
+            needs.push({ kind: 'call', since: call.waitsSince, call });
+        }
+        needs.sort((a, b) => a.since - b.since); // stable
+        if (this.needsRenewal())
+            needs.unshift({ kind: 'renewal', since: lanes.renewal.waitsSince });
+        return needs;
+    }
+
+    /** Returns whether a poll or a load is to be sent. Only one of each is in flight. */
+    private isNeeded(kind: 'poll' | 'load', dueAt: number): boolean {
+        const lane = this.state.lanes[kind];
+        const isInFlight = this.state.inFlight(kind).length > 0;
+        if (isInFlight || !this.hasCome(Math.max(dueAt, lane.notBefore))) {
+            lane.waitsSince = c.NEVER;
+            return false;
+        }
+        lane.waitsSince = Math.min(lane.waitsSince, this.now);
+        return true;
+    }
+
+    /** Returns whether the current member is to get a renewal. If it is overdue, this searches. */
+    private needsRenewal(): boolean {
+        const { state } = this;
+        const lane = state.lanes.renewal;
+        if (!this.hasCome(state.items.renewalDueAt())) {
+            lane.waitsSince = c.NEVER;
+            return false;
+        }
+        lane.waitsSince = Math.min(lane.waitsSince, this.now);
+
+        // While renewals are served, however late, a search would only add to the load.
+        const urgent = state.items.mostUrgent(this.now);
+        const dueAt = urgent.at - (c.INTERVALS_TO_DEADLINE - 1) * urgent.interval;
+        const searchAt = Math.max(dueAt, lane.waitsSince) + divide(urgent.interval, 2);
+        if (state.members.isBound && this.hasCome(searchAt)) {
+            this.search(urgent.at);
+            return false;
+        }
+
+        const connections = state.to(state.members.current);
+        if (connections.some((each) => each.kind === 'renewal' && !each.isObsolete)) return false;
+        return this.hasCome(lane.notBefore);
+    }
+
+    // Where it is sent
+
+    /**
+     * Tries to renew at all members. The steps are slow at first, as most outages end by
+     * themselves.
+     */
+    private search(deadline: number): void {
+        const { state } = this;
+        let step = divide(Math.abs(deadline - this.now), c.SEARCH_STEPS);
+        step = Math.min(Math.max(step, c.MIN_SEARCH_STEP), c.MAX_SEARCH_STEP);
+        const candidates: Member[] = [];
+        for (const member of state.members.known) {
+            const pause = this.attemptsAt(member).length > 0 ? 2 * step : step;
+            if (!this.hasCome(member.triedAt + pause)) continue;
+            const idle = state.idleTo(member);
+            if (idle) {
+                this.makeRoomAt(member);
+                this.send(idle, 'renewal');
+            }
+            // Behind a balancer or a proxy, a new connection may lead to another server than a
+            // spent one.
+            if (!idle || idle.isSpent) candidates.push(member);
+        }
+
+        // Logins cost the servers most, so they begin one by one.
+        const member = least(candidates, (candidate) => candidate.openedAt);
+        if (member && this.hasCome(state.searchLoginAt + step)) {
+            state.searchLoginAt = this.now;
+            this.makeRoomAt(member);
+            this.open(member, true);
+        }
+        this.wakeAt = Math.min(this.wakeAt, this.now + step);
+    }
+
+    /** Returns the attempts to renew at a member, the oldest connection first. */
+    private attemptsAt(member: Member): Connection[] {
+        return this.state.to(member).filter((each) => each.isRenewing());
+    }
+
+    /** Ends the newest of too many attempts. On a slow link, the older ones can still succeed. */
+    private makeRoomAt(member: Member): void {
+        const attempts = this.attemptsAt(member);
+        if (attempts.length >= c.MAX_ATTEMPTS_PER_MEMBER) this.close(attempts.at(-1)!);
+    }
+
+    /**
+     * Sends requests on the idle connections to the current member, and opens more for the rest.
+     */
+    private serve(needs: Need[]): void {
+        for (const [index, need] of needs.entries()) {
+            const idle = this.state.idleTo(this.state.members.current);
+            if (!idle) {
+                this.openFor(needs.slice(index));
+                return;
+            }
+            this.send(idle, need.kind, need.call);
+        }
+    }
+
+    /**
+     * Begins logins for requests that have found no idle connection. At most doubles the open ones.
+     */
+    private openFor(needs: Need[]): void {
+        const { state } = this;
+        const member = state.members.current;
+        const connections = state.to(member);
+        const openCount = connections.filter((each) => each.isOpen).length;
+        const loginCount = connections.length - openCount;
+
+        for (const need of needs.slice(loginCount, Math.max(openCount, 1))) {
+            let { loginAt } = state;
+            if (openCount > 0) {
+                loginAt = Math.max(loginAt, state.extraLoginAt, need.since + this.patience(need));
+            }
+            if (this.hasCome(loginAt)) this.open(member, need.kind === 'renewal');
+        }
+    }
+
+    /** Returns how long a request waits for a busy connection. */
+    private patience(need: Need): number {
+        if (this.state.members.current.origin === 'pool') return 0;
+        return need.call ? this.state.calls.loginDelay() : c.EXTRA_LOGIN_DELAY;
+    }
+
+    /** Gets the client's keyspace from the current member. All other requests wait for that. */
+    private shakeHands(): void {
+        const { state } = this;
+        const idle = state.idleTo(state.members.current);
+        if (idle) {
+            this.send(idle, 'probe');
+        } else if (state.connections.size === 0 && this.hasCome(state.loginAt)) {
+            this.open(state.members.current);
+        }
+    }
+
+    /**
+     * Probes the member that the client wants to move to. Meanwhile the current one does the work.
+     */
+    private move(): void {
+        const { state } = this;
+        const { current, target, moveAt } = state.members;
+        if (!target) return;
+        const idle = state.idleTo(target);
+        const isWorking = state.to(current).some((each) => each.hasServed);
+        if (idle && state.inFlight('probe').length === 0) {
+            if (this.hasCome(moveAt)) this.send(idle, 'probe');
+        } else if (isWorking && state.to(target).length === 0 && this.hasCome(moveAt)) {
+            this.open(target);
+        }
+    }
+
+    /**
+     * Closes the idle connections whose time is over. A client that holds something keeps the best.
+     */
+    private closeIdle(): void {
+        const { state } = this;
+        const { current } = state.members;
+        const idle = state.where((each) => each.isIdle());
+        const rank = (each: Connection) =>
+            2 * Number(!each.hasServed) + Number(each.member !== current);
+        const best = least(idle, rank);
+        for (const connection of idle) {
+            let closeAt: number;
+            if (connection.member.origin === 'pool') {
+                closeAt = this.now;
+            } else if (connection !== best || current.origin === 'pool') {
+                closeAt = connection.since + c.EXTRA_IDLE_TIMEOUT;
+            } else if (state.items.isHolding()) {
+                closeAt = c.NEVER;
+            } else {
+                closeAt = connection.since + c.IDLE_TIMEOUT;
+            }
+            if (this.hasCome(closeAt)) {
+                this.close(connection);
+                this.wakeAt = this.now; // a refresh may be due now
+            }
+        }
+    }
+
+    // The actions
+
+    private open(member: Member, isForRenewal = false): void {
+        const { state } = this;
+        state.lastNumber++;
+        const connection = new Connection(state.lastNumber, member, isForRenewal);
+        if (member.origin === 'pool' && state.members.hasUsableSpare(this.now)) {
+            // Those who have all connections of the pool may be waiting for this client.
+            this.beginAttempt(connection, undefined, c.POOL_TIMEOUT);
+        } else {
+            this.beginAttempt(connection, state.loginTimeout, state.loginTimeout.duration);
+        }
+        state.connections.set(connection.number, connection);
+        member.openedAt = this.now;
+        if (isForRenewal) member.triedAt = this.now;
+        this.actions.push({ type: 'open', connection: connection.number, member: member.number });
+    }
+
+    private close(connection: Connection): void {
+        this.state.forget(connection);
+        this.actions.push({ type: 'close', connection: connection.number });
+    }
+
+    private send(connection: Connection, kind: Kind, call?: Call): void {
+        const { state } = this;
+        const send: Send = {
+            type: 'send',
+            connection: connection.number,
+            kind,
+            subscribed: [],
+            due: [],
+            call: call?.number ?? 0,
+            hasPid: true,
+            asksMembers: false,
+        };
+        let timeout: Timeout;
+        let transferTime: number;
+        if (kind === 'call') {
+            state.calls.waiting.delete(send.call);
+            timeout = call!.timeout;
+            transferTime = divide(call!.size, c.BYTES_PER_MILLISECOND);
+        } else {
+            this.addItems(connection, send);
+            timeout = state.lanes[kind === 'probe' ? 'poll' : kind].timeout;
+            transferTime = divide(
+                send.subscribed.length + send.due.length,
+                c.ITEMS_PER_MILLISECOND,
+            );
+        }
+
+        send.hasPid &&= connection.member.isDirect();
+        const mayAsk = send.hasPid && state.learns && (kind === 'renewal' || kind === 'poll');
+        send.asksMembers = mayAsk && this.now >= state.members.learnAt;
+        connection.kind = kind;
+        connection.call = call;
+        this.beginAttempt(connection, timeout, timeout.duration + transferTime);
+        this.actions.push(send);
+    }
+
+    /**
+     * Chooses the items of a request. One with `pid` replaces the subscription of its connection.
+     */
+    private addItems(connection: Connection, send: Send): void {
+        const { items } = this.state;
+        if (send.kind === 'renewal') {
+            send.due = items.dueItems('holding', this.now);
+            send.hasPid = items.subscribed.size === 0;
+            connection.isObsolete = false;
+            connection.member.triedAt = this.now;
+        } else if (send.kind === 'load') {
+            send.due = items.takeLoading();
+            send.hasPid = false;
+        } else if (send.kind === 'poll') {
+            send.due = POLLED_CLASSES.flatMap((itemClass) => items.dueItems(itemClass, this.now));
+            connection.isRefresh = items.isRefresh(this.now);
+            send.hasPid = connection.isRefresh;
+            if (connection.isRefresh) {
+                send.subscribed = items.takeSubscribed();
+                items.refreshAt = c.NEVER; // the response says when
+            } else {
+                // Items of this poll may become subscribed, and the server notifies of them only
+                // after a refresh.
+                items.refreshAt = Math.min(items.refreshAt, this.now + c.MAX_REFRESH_DELAY);
+            }
+        }
+    }
+
+    private beginAttempt(
+        connection: Connection,
+        timeout: Timeout | undefined,
+        duration: number,
+    ): void {
+        connection.timeout = timeout;
+        connection.since = this.now;
+        connection.expiresAt = this.now + duration;
+    }
+}
