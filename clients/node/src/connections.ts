@@ -8,8 +8,7 @@ import { backendPidOf, socketOf } from './driver';
 import { classifyFailure, isOtherCluster, QuorumError, ResponseTimeout } from './errors';
 import { Exchange } from './exchange';
 import { Keyspace } from './keyspace';
-import { type Failure, Machine, type Send, type Verdict } from './machine';
-import { NEVER } from './machine/constants';
+import { type Failure, Machine, NEVER, type Response, type Send, type Verdict } from './machine';
 import type { Members } from './members';
 import { POLL_CHANNEL, type PollResponse } from './protocol';
 import { MemberSource, type Session, type Source, unref } from './source';
@@ -33,6 +32,8 @@ export interface Sender {
 }
 
 export interface ItemSender extends Sender {
+    /** Returns whether a member has refused to renew a lock. */
+    hasRefusedLock(send: Send, response: PollResponse): boolean;
     onNotification(notification: PollResponse): void;
 }
 
@@ -63,12 +64,6 @@ function failureOf(error: Error, send?: Send): Failure {
     if (error.cause instanceof ResponseTimeout) return 'timeout';
     if (isOtherCluster(error)) return 'other_cluster';
     return error.refusal ? 'refusal' : 'outage';
-}
-
-function serves({ kind }: Send, { revision, items = [] }: PollResponse): boolean {
-    if (kind === 'call') return true;
-    const hasFailedRenewal = kind === 'renewal' && items.some((answer) => answer.error);
-    return revision !== undefined && !hasFailedRenewal;
 }
 
 /** Begins a login. If the driver rejects the settings at once, that is a failed login too. */
@@ -221,20 +216,26 @@ export class Connections {
 
     private onResponse(connection: Connection, send: Send, response: PollResponse): void {
         if (!this.open.has(connection.number)) return;
-        const { wait_ms: wait = 0, hang_up: hangsUp = false } = response;
         connection.send = undefined;
-        const isWanted = this.machine.responded(
-            connection.number,
-            serves(send, response),
-            wait,
-            hangsUp,
-            machineTime(),
-        );
+        const summary = this.summarize(send, response);
+        const isWanted = this.machine.responded(connection.number, summary, machineTime());
         this.wake();
 
         if (send.asksMembers) this.learnMembers(connection, response);
         if (isWanted) this.senderOf(send)?.onResponse(send, response);
         if (connection.error) this.onFailure(connection, connection.error);
+    }
+
+    private summarize(send: Send, response: PollResponse): Response {
+        const answered = new Set(response.items?.map((answer) => answer.id));
+        const hasLeader = send.kind === 'call' || response.revision !== undefined;
+        const isRefused = send.kind === 'renewal' && this.poller.hasRefusedLock(send, response);
+        return {
+            serves: hasLeader && !isRefused,
+            isComplete: send.due.every((id) => answered.has(id)),
+            wait: response.wait_ms ?? 0,
+            hangsUp: response.hang_up ?? false,
+        };
     }
 
     private learnMembers({ source, client }: Connection, response: PollResponse): void {

@@ -22,6 +22,16 @@ export function urlsOf(text: string): string[] {
     return hosts.split(',').map((host) => beforeHosts + host + afterHosts);
 }
 
+/**
+ * Returns a URL for each host if PGHOST is a list, which the driver would take for one name.
+ * Otherwise the only URL is undefined, and the driver reads the variables. Throws as urlsOf() does.
+ */
+export function urlsOfEnvironment(): (string | undefined)[] {
+    const { PGHOST: host = '', PGPORT: port = '' } = process.env;
+    if (!host.includes(',')) return [undefined];
+    return urlsOfOptions(new Map(Object.entries({ host, port })));
+}
+
 function parseConnectionString(text: string): Map<string, string> {
     const options = new Map<string, string>();
     let parsedLength = 0;

@@ -2,8 +2,7 @@
 // to the state machine. The kinds are in lock.ts, leased-key.ts and watcher.ts. An item that may
 // have a key in the store ends by a LeaveItem, which removes that key.
 
-import type { ItemClass } from './machine';
-import { INTERVALS_PER_TTL } from './machine/constants';
+import { INTERVALS_PER_TTL, type ItemClass } from './machine';
 import type { Answer } from './protocol';
 import { Condition } from './waiting';
 

@@ -2,7 +2,6 @@
 // such keys. Each poll that has one renews it, or writes it if it is gone or has another value.
 
 import { Item, renewalIntervalOf } from './item';
-import { INTERVALS_TO_DEADLINE } from './machine/constants';
 import type { Poller } from './poller';
 import { type Answer, encode } from './protocol';
 
@@ -15,8 +14,7 @@ export class LeasedKey extends Item {
     private encodedValue?: string;
     private putAt = 0;
     private changedAt = 0;
-    /** When the last request with an answer was sent */
-    private writtenAt = -Infinity;
+    private wasWritten = false;
 
     /** Adds the item, but sends nothing before put(). Throws if the client is closed. */
     constructor(
@@ -47,7 +45,7 @@ export class LeasedKey extends Item {
     /** Waits for the first write. Throws its error, or the reason of the signal. */
     async waitUntilWritten(signal?: AbortSignal): Promise<void> {
         this.giveUpAt = performance.now() + this.poller.caller.retryTimeout;
-        await this.waitFor(() => this.writtenAt > -Infinity, signal);
+        await this.waitFor(() => this.wasWritten, signal);
         this.giveUpAt = Infinity;
     }
 
@@ -63,7 +61,7 @@ export class LeasedKey extends Item {
     }
 
     receive(_answer: Answer, sentAt = 0): void {
-        this.writtenAt = Math.max(this.writtenAt, sentAt);
+        this.wasWritten = true;
         if (sentAt >= this.changedAt) this.itemClass = 'holding';
         // After a put() during the poll, the item stays due.
         if (sentAt >= this.putAt) this.planRenewal(sentAt);
@@ -76,12 +74,7 @@ export class LeasedKey extends Item {
             super.fail(error);
             return;
         }
-        // While the key lasts, its renewal stays due, because another member may accept it.
-        const deadline = this.writtenAt + INTERVALS_TO_DEADLINE * this.renewalInterval;
-        if (this.itemClass === 'holding' && performance.now() < deadline) return;
-
         this.poller.caller.warn(error);
-        this.itemClass = 'new';
         this.planRenewal(performance.now());
     }
 

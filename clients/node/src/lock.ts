@@ -12,7 +12,7 @@ import {
     sqlstate,
 } from './errors';
 import { DEFAULT_TTL, Item, renewalIntervalOf } from './item';
-import { INTERVALS_PER_TTL, INTERVALS_TO_DEADLINE } from './machine/constants';
+import { INTERVALS_PER_TTL, INTERVALS_TO_DEADLINE } from './machine';
 import type { Poller } from './poller';
 import { type Answer, encode } from './protocol';
 import { abortable, checkDuration, linkedController, onAbort, timerAt } from './waiting';

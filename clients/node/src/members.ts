@@ -3,7 +3,7 @@
 // login and TLS settings of the member that has reported it.
 
 import type { Pool } from 'pg';
-import { urlsOf } from './conninfo';
+import { urlsOf, urlsOfEnvironment } from './conninfo';
 import { isEnding } from './driver';
 import { sourcesOfPool } from './pool';
 import { decode, type WireMember } from './protocol';
@@ -15,13 +15,13 @@ const PLAIN_HOST = /^[\w.:-]+$/;
 /** What the application gives a client: a member, a list of members, or a Pool */
 export type Database = string | readonly string[] | Pool;
 
-/** An empty text stands for the driver's environment variables. Throws what urlsOf() does. */
+/** An empty text stands for the environment variables. Throws what urlsOf() does. */
 function sourcesOfMembers(given: string | readonly string[]): MemberSource[] {
     const texts = [given].flat();
     if (texts.length === 0 || texts.some((text) => typeof text !== 'string')) {
         throw new TypeError('expected a member, a list of members, or a Pool');
     }
-    const urls = texts.flatMap<string | undefined>((text) => (text ? urlsOf(text) : [undefined]));
+    const urls = texts.flatMap((text) => (text ? urlsOf(text) : urlsOfEnvironment()));
     return urls.map((connectionString) => new MemberSource({ connectionString }, 'given'));
 }
 

@@ -17,8 +17,7 @@ import {
     withMaybeExecuted,
 } from './errors';
 import { type Item, LeaveItem } from './item';
-import type { Send, Verdict } from './machine';
-import { INTERVALS_PER_TTL } from './machine/constants';
+import { INTERVALS_PER_TTL, type Send, type Verdict } from './machine';
 import { type Answer, decode, type ItemError, type PollResponse } from './protocol';
 import { Queues } from './queues';
 import { abortable, Condition, timerAt } from './waiting';
@@ -206,6 +205,11 @@ export class Poller implements ItemSender {
             seen: this.seenRevision,
             bulk: send.kind === 'load' || undefined,
         };
+    }
+
+    hasRefusedLock(send: Send, { items: answers = [] }: PollResponse): boolean {
+        const { items } = this.batches.get(send)!;
+        return answers.some(({ id, error }) => error && items.get(id)!.queue !== undefined);
     }
 
     onResponse(send: Send, response: PollResponse): void {

@@ -52,7 +52,7 @@ class PoolSource implements Source {
     /** Takes up an abandoned request if the pool is exhausted, so that its queue does not grow. */
     private request(): Promise<PoolClient> {
         const [oldest] = this.abandoned;
-        if (!oldest || this.pool.waitingCount === 0) return this.pool.connect();
+        if (oldest === undefined || this.pool.waitingCount === 0) return this.pool.connect();
         this.abandoned.delete(oldest);
         return oldest;
     }

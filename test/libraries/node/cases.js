@@ -87,17 +87,10 @@ function waitForKeys(prefix, count) {
     return waitUntil(async () => (await countKeys(prefix)) === count);
 }
 
-// Starts a TCP relay to the member, which counts its connections and keeps what clients send.  If
-// losesReplyTo() returns true for the data of a request, the member gets that, but its reply only
-// ends the connection.
+// Starts a TCP relay to the member, which counts its connections.  If losesReplyTo() returns true
+// for the data of a request, the member gets that, but its reply only ends the connection.
 async function startRelay() {
-    const relay = {
-        address: undefined,
-        open: 0,
-        maxOpen: 0,
-        requests: [],
-        losesReplyTo: () => false,
-    };
+    const relay = { address: undefined, open: 0, maxOpen: 0, losesReplyTo: () => false };
     const server = createServer({ noDelay: true }, (client) => {
         const { PGHOST, PGPORT } = process.env;
         const member = connect({ host: PGHOST, port: PGPORT, noDelay: true });
@@ -105,7 +98,6 @@ async function startRelay() {
         relay.maxOpen = Math.max(relay.maxOpen, relay.open);
 
         client.on('data', (data) => {
-            relay.requests.push(data);
             if (!relay.losesReplyTo(data)) return;
             member.unpipe();
             member.once('data', () => client.destroy());
@@ -195,17 +187,6 @@ const cases = {
         assert.match(third.config.connectionString, /app:secret.*verify-full/);
     },
 
-    async 'a client asks for members unless that is turned off'() {
-        for (const learnMembers of [undefined, false]) {
-            const relay = await startRelay();
-            const quorum = new Quorum(relay.address, { learnMembers });
-            await quorum.observe('learning');
-            await quorum.close();
-            const hasAsked = relay.requests.some((data) => data.includes('"members":true'));
-            assert.equal(hasAsked, learnMembers ?? true);
-        }
-    },
-
     async 'connection strings and URLs can have several hosts'() {
         const read = (text) =>
             urlsOf(text).map((url) => {
@@ -230,6 +211,12 @@ const cases = {
         for (const text of wrongTexts) assert.throws(() => newClient(text), hidesPassword);
 
         const { PGHOST, PGPORT } = process.env;
+        process.env.PGHOST = `${__dirname},${PGHOST}`;
+        const secondHostServes = newClient();
+        process.env.PGHOST = PGHOST;
+        assert.equal(await secondHostServes.get('named'), undefined);
+        await secondHostServes.close();
+
         delete process.env.PGAPPNAME;
         const libpqOptions = 'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2';
         const quorum = newClient(`host=${PGHOST},${PGHOST} port=${PGPORT} ${libpqOptions}`);
@@ -319,12 +306,13 @@ const cases = {
     async 'a spare runs the hooks of its pool, and gives way to the pool again'() {
         const pool = new Pool({ max: 1 });
         const users = [];
-        pool.on('connect', (client) => client.query("SET quorum.prefix = 'hooked/'"));
+        const connected = new Set();
+        pool.on('connect', (client) => connected.add(client));
         pool.on('acquire', (client) => users.push(client));
         const quorum = newClient(pool);
         const onlyConnection = await pool.connect();
         await quorum.put('key', 'x');
-        assert.equal(await countKeys('hooked/key'), 1);
+        assert.ok(connected.has(users.at(-1)));
         assert.notEqual(users.at(-1), onlyConnection);
         assert.equal(pool.waitingCount, 1);
 

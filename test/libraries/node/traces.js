@@ -30,8 +30,11 @@ const inputs = {
     remove_call: (machine, args) => machine.calls.remove(...args),
     learn: (machine, args) => machine.members.learn(...args),
     opened: (machine, args) => machine.opened(...args),
-    responded: (machine, args) => machine.responded(...args),
     closed_all: (machine) => machine.closedAll(),
+
+    responded(machine, [connection, serves, isComplete, wait, hangsUp, now]) {
+        return machine.responded(connection, { serves, isComplete, wait, hangsUp }, now);
+    },
 
     failed(machine, args) {
         const { tellsItems, waitingCalls, isFinal, isClusterReplaced } = machine.failed(...args);

@@ -1,5 +1,5 @@
 // What the state machine tells the library to do, and the words in which the library reports
-// failures.
+// outcomes.
 
 /**
  * The kinds of requests
@@ -45,6 +45,16 @@ export interface Expire {
 }
 
 export type Action = Open | Send | Close | Expire;
+
+/** What the machine needs of a PollResponse */
+export interface Response {
+    /** The member hears from the Raft leader, and has refused no lock its renewal. */
+    serves: boolean;
+    /** Each item that was due has an answer. */
+    isComplete: boolean;
+    wait: number;
+    hangsUp: boolean;
+}
 
 /**
  * Why a login or a statement has failed

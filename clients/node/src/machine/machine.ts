@@ -2,7 +2,7 @@
 // step.
 
 import assert from 'node:assert';
-import { type Action, type Failure, Verdict } from './actions';
+import { type Action, type Failure, type Response, Verdict } from './actions';
 import type { Connection } from './connection';
 import * as c from './constants';
 import { divide } from './sequences';
@@ -31,18 +31,8 @@ export class Machine extends State {
         this.endAttempt(connection, now);
     }
 
-    /**
-     * A request has its response. Returns whether the items or the call are to get that. `serves`
-     * is false if the member does not hear from the Raft leader, or has failed to renew an item.
-     * `wait` and `hangsUp` are the response's `wait_ms` and `hang_up`.
-     */
-    responded(
-        number: number,
-        serves: boolean,
-        wait: number,
-        hangsUp: boolean,
-        now: number,
-    ): boolean {
+    /** A request has its response. Returns whether the items or the call are to get that. */
+    responded(number: number, response: Response, now: number): boolean {
         const connection = this.connections.get(number)!;
         const { kind, member } = connection;
         assert(kind);
@@ -54,17 +44,17 @@ export class Machine extends State {
         if (kind === 'call') {
             this.calls.noteResponse(connection.call!, now);
         } else if (kind === 'probe') {
-            this.noteProbe(connection, serves, now);
+            this.noteProbe(connection, response.serves, now);
         } else if (isWanted) {
-            this.noteItems(connection, kind, serves, wait, now);
+            this.noteItems(connection, kind, response, now);
         }
 
-        if (serves) {
+        if (response.serves) {
             connection.hasServed = true;
             member.servedAt = now;
             member.failedAt = c.LONG_AGO;
         }
-        if (hangsUp) this.hangUp(connection, now);
+        if (response.hangsUp) this.hangUp(connection, now);
         // The size of the pool is the application's limit.
         if (member.origin === 'spare') this.calls.backOff();
         this.endAttempt(connection, now);
@@ -128,14 +118,17 @@ export class Machine extends State {
     private noteItems(
         connection: Connection,
         kind: LaneKind,
-        serves: boolean,
-        wait: number,
+        { serves, isComplete, wait }: Response,
         now: number,
     ): void {
         const { member } = connection;
         const lane = this.lanes[kind];
         // Items without an answer stay due, so do not spin on them.
-        lane.notBefore = serves ? 0 : now + Math.max(wait, c.MIN_RETRY_DELAY);
+        if (serves) {
+            lane.notBefore = isComplete ? 0 : now + wait;
+        } else {
+            lane.notBefore = now + Math.max(wait, c.MIN_RETRY_DELAY);
+        }
         if (kind === 'poll' && connection.isRefresh) {
             this.items.refreshAt = Math.min(this.items.refreshAt, now + wait);
         }

@@ -59,10 +59,12 @@ export class Members {
      * the same.
      */
     isBound = false;
+    /** Also a client that does not learn asks: only then does release 1.2 name its cluster. */
     learnAt = 0;
 
     constructor(
         origins: readonly Origin[],
+        private readonly learns: boolean,
         private readonly dice: Dice,
     ) {
         assert(origins.length > 0 && !origins.includes('learned'));
@@ -81,6 +83,7 @@ export class Members {
     /** Replaces the learned members. A new one gets its share of the clients; the others stay. */
     learn(numbers: readonly number[], now: number): void {
         this.learnAt = now + c.LEARN_INTERVAL;
+        if (!this.learns) return;
         const before = new Map(this.known.map((member) => [member.number, member]));
         this.known = this.known.filter((member) => member.origin !== 'learned');
         for (const number of numbers) {

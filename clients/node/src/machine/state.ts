@@ -51,14 +51,9 @@ export class State {
     searchLoginAt = c.LONG_AGO;
     steppedAt = 0;
 
-    constructor(
-        origins: readonly Origin[],
-        isBound: boolean,
-        readonly learns: boolean,
-        seed: number,
-    ) {
+    constructor(origins: readonly Origin[], isBound: boolean, learns: boolean, seed: number) {
         this.dice = new Dice(seed);
-        this.members = new Members(origins, this.dice);
+        this.members = new Members(origins, learns, this.dice);
         if (isBound) this.members.bind(0);
     }
 

@@ -330,8 +330,7 @@ export class Step {
         }
 
         send.hasPid &&= connection.member.isDirect();
-        const mayAsk = send.hasPid && state.learns && (kind === 'renewal' || kind === 'poll');
-        send.asksMembers = mayAsk && this.now >= state.members.learnAt;
+        send.asksMembers = send.hasPid && this.now >= state.members.learnAt;
         connection.kind = kind;
         connection.call = call;
         this.beginAttempt(connection, timeout, timeout.duration + transferTime);
@@ -345,7 +344,7 @@ export class Step {
         const { items } = this.state;
         if (send.kind === 'renewal') {
             send.due = items.dueItems('holding', this.now);
-            send.hasPid = items.subscribed.size === 0;
+            send.hasPid = items.subscribed.size === 0 || connection !== this.state.subscription;
             connection.isObsolete = false;
             connection.member.triedAt = this.now;
         } else if (send.kind === 'load') {
