@@ -186,6 +186,16 @@ def many_calls():
 
 
 @case
+def burst_of_calls():
+    client = members(1)
+    for _ in range(50):
+        client.call()
+    run(client, 1000)
+    assert client.calls_done == 50 and client.world.most_connections == 2
+    return client
+
+
+@case
 def refusals():
     client = members(3)
     fault(client, [0, 1], w.REFUSING)

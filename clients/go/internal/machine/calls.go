@@ -15,12 +15,13 @@ type Calls struct {
 	wanted  map[CallID]*call
 	waiting queue[*call]
 	// The limit grows only with responses, so an outage does not make all clients open many connections.
-	limit     int
-	backlogAt Millis
+	limit        int
+	backlogSince Millis
+	backlogAt    Millis // when the limit has last grown
 }
 
 func newCalls() *Calls {
-	return &Calls{wanted: map[CallID]*call{}, limit: minCallLimit, backlogAt: longAgo}
+	return &Calls{wanted: map[CallID]*call{}, limit: minCallLimit, backlogSince: Never, backlogAt: longAgo}
 }
 
 // Add queues a new call.
@@ -51,11 +52,16 @@ func (c *Calls) retry(failed *call, now Millis) {
 	}
 }
 
-// noteResponse ends a call.  If there is a backlog, it allows one more in flight.
+// noteResponse ends a call.  If there is a lasting backlog, it allows one more in flight.
 func (c *Calls) noteResponse(served *call, now Millis) {
 	c.Remove(served.number)
 	first := c.waiting.first(1)
-	if len(first) > 0 && now-first[0].waitsSince >= backlogDelay {
+	if len(first) == 0 || now-first[0].waitsSince < backlogDelay {
+		c.backlogSince = Never
+		return
+	}
+	c.backlogSince = min(c.backlogSince, now)
+	if c.limit > minCallLimit || now-c.backlogSince >= burstDuration {
 		c.backlogAt = now
 		c.limit = min(c.limit+1, maxCallLimit)
 	}
@@ -78,4 +84,7 @@ func (c *Calls) loginDelay() Millis {
 }
 
 // backOff returns to the lowest limit, because the backlog is over, or the member is full or in trouble.
-func (c *Calls) backOff() { c.limit = minCallLimit }
+func (c *Calls) backOff() {
+	c.limit = minCallLimit
+	c.backlogSince = Never
+}

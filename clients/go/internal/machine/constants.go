@@ -61,8 +61,9 @@ const (
 const (
 	minCallLimit      = 2
 	maxCallLimit      = 64
-	backlogDelay      = 10 // a call that has waited so long while others were served is in a backlog
-	extraLoginDelay   = 50 // a request waits so long for a busy connection before another is worth it
+	backlogDelay      = 10  // a call that has waited so long while others were served is in a backlog
+	burstDuration     = 200 // a backlog that ends sooner is not worth more connections
+	extraLoginDelay   = 50  // a request waits so long for a busy connection before another is worth it
 	idleTimeout       = 10_000
 	extraIdleTimeout  = 3000
 	backoffPerFailure = 100

@@ -20,6 +20,8 @@ export class Calls {
      * It grows only with responses, so an outage does not make all clients open many connections.
      */
     limit = c.MIN_CALL_LIMIT;
+    private backlogSince = c.NEVER;
+    /** When the limit has last grown */
     private backlogAt = c.LONG_AGO;
 
     /** Queues a new call. */
@@ -44,11 +46,16 @@ export class Calls {
         this.waiting.set(call.number, call);
     }
 
-    /** Ends a call. If there is a backlog, it allows one more in flight. */
+    /** Ends a call. If there is a lasting backlog, it allows one more in flight. */
     noteResponse(call: Call, now: number): void {
         this.remove(call.number);
         const [first] = this.waiting.values();
-        if (first && now - first.waitsSince >= c.BACKLOG_DELAY) {
+        if (!first || now - first.waitsSince < c.BACKLOG_DELAY) {
+            this.backlogSince = c.NEVER;
+            return;
+        }
+        this.backlogSince = Math.min(this.backlogSince, now);
+        if (this.limit > c.MIN_CALL_LIMIT || now - this.backlogSince >= c.BURST_DURATION) {
             this.backlogAt = now;
             this.limit = Math.min(this.limit + 1, c.MAX_CALL_LIMIT);
         }
@@ -62,5 +69,6 @@ export class Calls {
     /** Returns to the lowest limit: the backlog is over, or the member is full or in trouble. */
     backOff(): void {
         this.limit = c.MIN_CALL_LIMIT;
+        this.backlogSince = c.NEVER;
     }
 }

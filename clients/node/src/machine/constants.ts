@@ -51,6 +51,8 @@ export const MIN_CALL_LIMIT = 2;
 export const MAX_CALL_LIMIT = 64;
 /** A call that has waited so long while others were served is in a backlog */
 export const BACKLOG_DELAY = 10;
+/** A backlog that ends sooner is not worth more connections */
+export const BURST_DURATION = 200;
 /** A request waits so long for a busy connection before another is worth it */
 export const EXTRA_LOGIN_DELAY = 50;
 export const IDLE_TIMEOUT = 10_000;

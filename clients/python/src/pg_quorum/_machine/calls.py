@@ -25,7 +25,8 @@ class Calls:
         self.waiting: OrderedDict[int, Call] = OrderedDict()
         # The limit grows only with responses, so an outage does not make all clients open many connections.
         self.limit = c.MIN_CALL_LIMIT
-        self.backlog_at = c.LONG_AGO
+        self.backlog_since = c.NEVER
+        self.backlog_at = c.LONG_AGO  # when the limit has last grown
 
     def add(self, number: int, is_write: bool, size: int, now: int) -> None:
         """Queue a new call."""
@@ -47,10 +48,14 @@ class Calls:
             self.waiting[call.number] = call
 
     def note_response(self, call: Call, now: int) -> None:
-        """End a call.  If there is a backlog, allow one more in flight."""
+        """End a call.  If there is a lasting backlog, allow one more in flight."""
         self.remove(call.number)
         first = next(iter(self.waiting.values()), None)
-        if first is not None and now - first.waits_since >= c.BACKLOG_DELAY:
+        if first is None or now - first.waits_since < c.BACKLOG_DELAY:
+            self.backlog_since = c.NEVER
+            return
+        self.backlog_since = min(self.backlog_since, now)
+        if self.limit > c.MIN_CALL_LIMIT or now - self.backlog_since >= c.BURST_DURATION:
             self.backlog_at = now
             self.limit = min(self.limit + 1, c.MAX_CALL_LIMIT)
 
@@ -61,3 +66,4 @@ class Calls:
     def back_off(self) -> None:
         """Return to the lowest limit, because the backlog is over, or the member is full or in trouble."""
         self.limit = c.MIN_CALL_LIMIT
+        self.backlog_since = c.NEVER
