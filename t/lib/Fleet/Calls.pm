@@ -13,8 +13,8 @@ use Fleet::Worker qw(latest order said);
 use List::Util 'max';
 use Time::HiRes ();
 
-# A SHORT lock may be lost at any time, and a USUAL one if its worker is cut off.  A LONG one outlasts the test,
-# so no expiry hides a key that was left behind.
+# A key of SHORT or less may expire at any time, and a USUAL one if its worker is cut off; Fleet::Losses has the
+# rule for holders.  A LONG one outlasts the test, so no expiry hides a key that was left behind.
 use constant { SHORT => 4, USUAL => $ENV{PGQ_SOAK} ? 15 : 90, LONG => 3600 };
 
 use constant CAPACITY => { a => 1, "b'\\é" => 1, semaphore => 3, chief => 1, crowded => 1 };
@@ -23,7 +23,7 @@ my @keys = ('kv/a', 'kv/b', "kv/'\\☃");
 my $values = 0;
 
 sub new_value { return 'v' . $values++ . q{'"\\é☃%s$1} }
-sub ttl { my ($dice) = @_; return $dice->one_of(SHORT, USUAL, USUAL, LONG, LONG, LONG) }
+sub ttl { my ($dice) = @_; return $dice->one_of(2, 3, SHORT, USUAL, USUAL, USUAL, (LONG) x 4) }
 
 sub present
 {
@@ -60,11 +60,16 @@ sub crowd
 	  1 .. $dice->one_of(25, $ENV{PGQ_SOAK} ? 250 : 25);
 }
 
+sub holders
+{
+	my ($round) = @_;
+	return grep { said($_, 'held') } $round->running('lock', 'lead');
+}
+
 sub release
 {
 	my ($round, $dice) = @_;
-	$round->stop('end',
-		$dice->one_of(grep { said($_, 'held') } $round->running('lock', 'lead')) // ());
+	$round->stop('end', $dice->one_of(grep { !$_->{is_standing} } holders($round)) // ());
 	return;
 }
 
@@ -72,19 +77,34 @@ sub cancel
 {
 	my ($round, $dice) = @_;
 	$round->stop($dice->one_of(qw(cancel cancel end)),
-		$dice->one_of(grep { !$_->{is_brief} } $round->running) // ());
+		$dice->one_of(grep { !$_->{is_brief} && !$_->{is_standing} } $round->running) // ());
 	return;
+}
+
+sub put_as_holder
+{
+	my ($round, $dice, undef, $holder) = @_;
+	$holder //= $dice->one_of(holders($round)) // return;
+	return $round->start(
+		$holder->{worker},
+		[ 'putif', $holder->{id}, $dice->one_of(@keys), new_value() ],
+		holder => $holder);
 }
 
 # The holder would notice only at its next renewal, so it is ended too.
 sub revoke
 {
 	my ($round, $dice) = @_;
-	my $job = $dice->one_of(grep { said($_, 'held') } $round->running('lock'));
+	my $job = $dice->one_of(grep { $_->{command} eq 'lock' && !$_->{is_standing} } holders($round));
 	return if !$job || !$round->has_majority;
 	@$job{qw(may_lose is_revoked)} = (1, 1);
 	$round->revoke(grep { $_->{created} == latest($job, 'held') }
 		  $round->{history}->range("$job->{lock}/"));
+	if ($round->wants('putif'))
+	{
+		put_as_holder($round, $dice, undef, $job);
+		Time::HiRes::sleep(0.05);    # so that the library does not know of the end yet
+	}
 	$round->stop('end', $job);
 	return;
 }
@@ -99,7 +119,7 @@ sub register
 sub toggle
 {
 	my ($round, $dice) = @_;
-	my $job = $dice->one_of(grep { $_->{ttl} == SHORT } $round->running('register')) // return;
+	my $job = $dice->one_of(grep { $_->{ttl} <= SHORT } $round->running('register')) // return;
 	$job->{is_sick} = !$job->{is_sick};
 	return order('toggle', $job);
 }
@@ -137,7 +157,7 @@ my %calls = (
 	crowd => [ 1, \&crowd ],
 	release => [ 10, \&release ],
 	cancel => [ 10, \&cancel ],
-	revoke => [ 1, \&revoke ],
+	revoke => [ 2, \&revoke ],
 	register => [ 3, \&register ],
 	toggle => [ 2, \&toggle ],
 	large => [ 0.7, \&large ],
@@ -157,6 +177,15 @@ my %calls = (
 	once => [ 3, plain(sub { ('once', 'once/' . int($values / 30)) }) ],
 	get => [ 4, plain(sub { my (undef, undef, $key) = @_; ('get', $key) }) ],
 	put => [ 6, plain(sub { my (undef, undef, $key) = @_; ('put', $key, new_value()) }) ],
+	putif => [ 5, \&put_as_holder ],
+	putttl => [
+		2,
+		plain(
+			sub {
+				my (undef, $dice) = @_;
+				('putttl', "ttl/$values", new_value(), $dice->one_of(2, 3));
+			})
+	],
 	delete => [ 2, plain(sub { my (undef, undef, $key) = @_; ('delete', $key) }) ],
 	cas => [
 		4,

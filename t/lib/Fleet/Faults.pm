@@ -2,6 +2,8 @@
 #
 # A fault has "hosts" that do not serve while it lasts, and can have the functions "mend" and "tend".
 # The latter is called now and then.  With "hits_all", any worker can get errors although all hosts serve.
+# The workers behind the hosts in "delays" need not get on, but must keep their locks.
+# A fault tells Fleet::Ways what it blocks, unless the gauges of the members see that.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,44 +14,41 @@ package Fleet::Faults;
 
 use strict;
 use warnings;
+use Fleet::Chores;
 use HostServers 'pg_ctl';
 use Hosts::System 'must';
 
-sub victim
-{
-	my ($site, $dice) = @_;
-	return $dice->chance(0.5) ? $site->{bed}->leader : $dice->one_of($site->members);
-}
-
 sub power
 {
-	my ($site, $dice) = @_;
-	my $host = victim($site, $dice);
+	my ($round, $dice) = @_;
+	my $host = $round->{site}->victim($dice);
 	$host->power_cut;
 	return { hosts => [$host], mend => sub { $host->power_on } };
 }
 
 sub stop
 {
-	my ($site, $dice) = @_;
-	my $host = victim($site, $dice);
+	my ($round, $dice) = @_;
+	my $host = $round->{site}->victim($dice);
 	pg_ctl($host, 'stop');
 	return { hosts => [$host], mend => sub { pg_ctl($host, 'start') } };
 }
 
 sub freeze
 {
-	my ($site, $dice, $client) = @_;
-	my $host = $dice->chance(0.5) ? victim($site, $dice) : $client;
+	my ($round, $dice, $client) = @_;
+	my $host = $dice->chance(0.7) ? $round->{site}->victim($dice) : $client->{host};
+	my $unblock = $round->{ways}->block(hosts => [$host]);
 	$host->freeze(network => $dice->chance(0.5));
-	return { hosts => [$host], mend => sub { $host->thaw } };
+	return { hosts => [$host], mend => sub { $host->thaw; $unblock->() } };
 }
 
 # Clients still reach the members that have lost the others.
 sub partition
 {
-	my ($site, $dice) = @_;
-	my @hosts = $dice->chance(0.3) ? $site->members : victim($site, $dice);
+	my ($round, $dice) = @_;
+	my $site = $round->{site};
+	my @hosts = $dice->chance(0.3) ? $site->members : $site->victim($dice);
 	for my $host (@hosts)
 	{
 		$site->{bed}->partition($host, [ grep { $_ != $host } $site->members ]);
@@ -60,120 +59,125 @@ sub partition
 # Either its statements arrive late, or their answers do.
 sub cut
 {
-	my ($site, $dice, $client) = @_;
-	$site->{bed}->drop($dice->shuffled($client, $site->{bed}->others($client)),
-		only => $dice->one_of(qw(all data)));
-	return { hosts => [$client], mend => sub { $site->{bed}->heal } };
+	my ($round, $dice, $client) = @_;
+	my ($bed, $host) = ($round->{site}{bed}, $client->{host});
+	my $unblock = $round->{ways}->block(hosts => [$host]);
+	$bed->drop($dice->shuffled($host, $bed->others($host)), only => $dice->one_of(qw(all data)));
+	return { hosts => [$host], mend => sub { $bed->heal; $unblock->() } };
 }
 
 sub slow
 {
-	my ($site, $dice, $client) = @_;
-	$client->delay($dice->one_of(20, 100), 10);
+	my ($round, $dice, $client) = @_;
+	my $host = $client->{host};
+	my $milliseconds = $dice->one_of(20, 100);
+	$round->{links}->set_delay($host, $milliseconds);
 
-	# not every kernel can limit a rate
-	my $is_narrow = eval {
-		must(qw(tc qdisc add dev), $client->cable, qw(root tbf rate 2mbit burst 32k latency 200ms));
-		1;
-	};
+	my $widen = $dice->chance(0.5) && $round->{links}->narrow($host);
 	return {
-		text => $client->name,
+		text => $host->name . " $milliseconds ms" . ($widen ? ', narrow' : ''),
 		mend => sub {
-			must(qw(tc qdisc delete dev), $client->cable, 'root') if $is_narrow;
-			$client->delay(0);
+			$widen->() if $widen;
+			$round->{links}->set_delay($host, $client->{delay});
 		}
 	};
 }
 
 sub pooler
 {
-	my ($site) = @_;
+	my ($round) = @_;
+	my $site = $round->{site};
+	my $unblock = $round->{ways}->block(hosts => [ $site->host('pooler') ]);
 	$site->stop_pooler;
-	return { hosts => [ $site->host('pooler') ], mend => sub { $site->start_pooler } };
-}
-
-sub signal_sessions
-{
-	my ($how, @members) = @_;
-	$_->sql("SELECT pg_${how}_backend(pid) FROM pg_stat_activity WHERE usename LIKE 'app%'")
-	  for @members;
-	return;
-}
-
-sub signals
-{
-	my ($site, $dice) = @_;
 	return {
-		hits_all => 1,
-		tend => sub {
-			signal_sessions($dice->one_of(qw(cancel terminate)), $dice->one_of($site->members));
-		}
+		hosts => [ $site->host('pooler') ],
+		mend => sub { $site->start_pooler; $unblock->() }
 	};
 }
 
 sub full
 {
-	my ($site, $dice) = @_;
-	my $host = victim($site, $dice);
-	my $crowd = $site->{crowds}{ $host->name };
+	my ($round, $dice) = @_;
+	my $host = $round->{site}->victim($dice);
+	my $crowd = $round->{site}{crowds}{ $host->name };
+	my $unblock = $round->{ways}->block(hosts => [$host], logins => 1);
 	$crowd->fill;
-	signal_sessions('terminate', $host);
-	return { hosts => [$host], tend => sub { $crowd->fill }, mend => sub { $crowd->leave } };
+	Fleet::Chores::signal_sessions($round, 'terminate', $host);
+	return {
+		hosts => [$host],
+		tend => sub { $crowd->fill },
+		mend => sub { $crowd->leave; $unblock->() }
+	};
 }
 
 # All members are almost full.  Pools keep what they get, so the crowd makes room again.
 sub tight
 {
-	my ($site) = @_;
-	my @crowds = values %{ $site->{crowds} };
-	my $tend = sub { $_->fill && $_->leave(3) for @crowds };
-	return { hits_all => 1, tend => $tend, mend => sub { $_->leave for @crowds } };
+	my ($round) = @_;
+	my @crowds = values %{ $round->{site}{crowds} };
+	my $unblock = $round->{ways}->block(logins => 1);
+	return {
+		hits_all => 1,
+		tend => sub { $_->fill && $_->leave(3) for @crowds },
+		mend => sub { $_->leave for @crowds; $unblock->() }
+	};
 }
 
 # On one member, names mean other keys for the workers that can go elsewhere.
 sub prefix
 {
-	my ($site, $dice, undef, $round) = @_;
-	my $host = victim($site, $dice);
+	my ($round, $dice) = @_;
+	my $host = $round->{site}->victim($dice);
 	my $other =
 	  $dice->one_of(grep { $_ ne $round->{prefix} } '', 'other/', 'shop/kv/', '{database}/');
-	my @roles =
-	  map { $_->{role} } grep { $_->{is_direct} && !$_->{needs}{ $host->name } } $round->workers;
+	my @workers = grep { $_->{is_direct} && !$_->{needs}{ $host->name } } $round->workers;
 	my $alter = sub {
 		my ($action) = @_;
-		$host->sql("SET client_min_messages = error; ALTER ROLE $_ IN DATABASE postgres $action")
-		  for @roles;
-		signal_sessions('terminate', $site->members);
+		$host->sql(
+			"SET client_min_messages = error; ALTER ROLE $_->{role} IN DATABASE postgres $action")
+		  for @workers;
+		Fleet::Chores::signal_sessions($round, 'terminate', $round->{site}->members);
 	};
 
 	# a client that has had no answer would take that prefix for its own
 	$round->catch_up($round->workers);
+	my $unblock = $round->{ways}->block(hosts => [$host], workers => \@workers);
 	$alter->("SET quorum.prefix = '$other'");
-	return { text => $host->name . " '$other'", mend => sub { $alter->('RESET quorum.prefix') } };
+	return {
+		text => $host->name . " '$other'",
+		mend => sub { $alter->('RESET quorum.prefix'); $unblock->() }
+	};
 }
 
 my %faults = (
-	power => [ 3, \&power ],
+	power => [ 4, \&power ],
 	stop => [ 1, \&stop ],
-	freeze => [ 2, \&freeze ],
+	freeze => [ 3, \&freeze ],
 	partition => [ 3, \&partition ],
-	cut => [ 3, \&cut ],
+	cut => [ 2, \&cut ],
 	slow => [ 2, \&slow ],
 	pooler => [ 1, \&pooler ],
-	signals => [ 2, \&signals ],
-	prefix => [ 3, \&prefix ],
+	prefix => [ 2, \&prefix ],
 	full => [ 1, \&full ],
-	tight => [ 2, \&tight ]);
+	tight => [ 2, \&tight ],
+	standby => [ 2, \&Fleet::Chores::standby ],
+	signals => [ 2, \&Fleet::Chores::signals ],
+	restart => [ 1, \&Fleet::Chores::restart ],
+	restart_proxy => [ 0.5, \&Fleet::Chores::restart_proxy ],
+	reload => [ 0.5, \&Fleet::Chores::reload ],
+	transfer => [ 1, \&Fleet::Chores::transfer ],
+	compaction => [ 0.5, \&Fleet::Chores::compaction ],
+	idle_timeout => [ 1, \&Fleet::Chores::idle_timeout ],
+	bar => [ 4, \&Fleet::Chores::bar ],
+	removal => [ 0.7, \&Fleet::Chores::removal ],
+	addition => [ 0.5, \&Fleet::Chores::addition ]);
 
 sub cause
 {
 	my ($round, $dice) = @_;
 	my $kind =
 	  $dice->weighted(map { $_ => $faults{$_}[0] } grep { $round->wants($_) } keys %faults);
-	my $fault =
-		$kind
-	  ? $faults{$kind}[1]->($round->{site}, $dice, $dice->one_of($round->workers)->{host}, $round)
-	  : {};
+	my $fault = $kind ? $faults{$kind}[1]->($round, $dice, $dice->one_of($round->workers)) : {};
 	my @names = map { $_->name } @{ $fault->{hosts} // [] };
 	return {
 		%$fault,

@@ -1,6 +1,7 @@
 # Fleet::History - every change of the store during a round, as SQL tells it.
 #
-# A change has key, revision, created and lease, and a value unless it is a deletion.
+# A change has key, revision, created and lease, a value unless it is a deletion, and in "seen_at" a time
+# after it.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -11,6 +12,7 @@ package Fleet::History;
 
 use strict;
 use warnings;
+use Fleet::Worker 'now';
 use List::Util 'first';
 
 # The store must be empty.  The keys lack the prefix here.
@@ -40,19 +42,21 @@ sub read_on
 	{
 		my ($type, $key, $value, $revision, $created, $lease) = split(/\|/, $row);
 		$key = pack('H*', $key);
+		$self->{revision} = $revision;
+		next if $key =~ m{twin/};    # no oracle reads these, and one release checks no prefix
 		$key =~ s/^\Q$self->{prefix}\E// or die "\"$key\" lacks the prefix of the roles\n";
 		my $change = {
 			key => $key,
 			value => $type eq 'PUT' ? pack('H*', $value) : undef,
 			revision => $revision,
 			created => $created,
-			lease => $lease
+			lease => $lease,
+			seen_at => now()
 		};
 		push @{ $self->{changes} }, $change;
 		push @{ $self->{versions}{$key} }, $change;
 		$self->{alive}{$key} = $change;
 		delete $self->{alive}{$key} if $type ne 'PUT';
-		$self->{revision} = $revision;
 	}
 	return;
 }

@@ -24,7 +24,7 @@ sub items { my ($line) = @_; return join(',', sort(split(/,/, (words($line))[1] 
 sub is_call
 {
 	my ($job) = @_;
-	return scalar($job->{command} =~ /^(?:get|put|delete|cas|txn|once)$/);
+	return scalar($job->{command} =~ /^(?:get|put|putif|putttl|delete|cas|txn|once)$/);
 }
 
 # What a configuration or a list of instances should have, now or at a revision
@@ -63,7 +63,9 @@ sub ending
 		ok => $is_call || $job->{stopped},
 		cancelled => $job->{stopped},
 		timeout => $job->{has_timeout},
-		lost => $job->{may_lose},
+		lost => $job->{holder}
+		? $job->{holder}{may_lose} || $job->{holder}{stopped}
+		: $job->{may_lose},
 		compacted => $job->{command} eq 'watch'
 		  && $history->{oldest} >= ((words(latest($job, 'event')))[0] // $job->{arguments}[1] + 1),
 		failed => $is_outage && $job->{has_timeout},
@@ -122,7 +124,7 @@ sub order
 		my ($place, $ahead) = place($history, $job->{lock}, $token)
 		  or return "has the token $token, which no key had";
 		return "was admitted with the token $token behind $ahead others"
-		  if $ahead >= Fleet::Calls::CAPACITY->{ $job->{lock} };
+		  if $ahead >= (Fleet::Calls::CAPACITY->{ $job->{lock} } // 1);
 		next if $job->{may_lose};
 		my ($holder) = $place->{value} =~ /(w\d+:\d+#\w+)/
 		  or return "has no name in the key with the token $token";
@@ -194,6 +196,41 @@ sub call
 	return 'fits no revision with the result "' . ($result // '') . "\" and the puts \"$effect\"";
 }
 
+# It is a put, which writes only while a key of its holder exists, and not at all if it reports the loss.
+sub put_as_holder
+{
+	my ($history, $job) = @_;
+	my ($holder, undef, $key, $value) = ($job->{holder}, @{ $job->{arguments} });
+	my $put = first { ($_->{value} // '') eq $value } $history->changes($key, $job->{after});
+	my %is_own = map { $_ => 1 } said($holder, 'held');
+	return "has written at revision $put->{revision} without the lock"
+	  if $put && none { $is_own{ $_->{created} } }
+	  $history->range("$holder->{lock}/", $put->{revision});
+	return "has reported the loss of the lock, but has written at revision $put->{revision}"
+	  if $put && !$job->{is_closed} && (latest($job, 'ended') // '') eq 'lost';
+	return call($history, { %$job, command => 'put', arguments => [ $key, $value ] });
+}
+
+# No other call writes its key.  Fleet::Round waits for the expiry.
+sub put_with_ttl
+{
+	my ($history, $job) = @_;
+	my ($key, $value, $ttl) = @{ $job->{arguments} };
+	my ($put, $deletion, $more) = @{ $history->{versions}{$key} // [] };
+	my $result = latest($job, 'result');
+	return defined $result ? "has put nothing at revision $result" : () if !$put;
+	return 'claims that it was not executed, but has put its key'
+	  if (latest($job, 'ended') // '') =~ /^failed/;
+	return "has the result $result for revision $put->{revision}"
+	  if ($result // $put->{revision}) != $put->{revision};
+	return 'has put another value' if $put->{value} ne $value;
+	return 'has put its key without a lease' if !$put->{lease};
+	return 'has put its key twice' if $more || defined(($deletion // {})->{value});
+	return 'has put a key that has expired early'
+	  if $deletion && $deletion->{seen_at} < $job->{began} + $ttl;
+	return;
+}
+
 sub once
 {
 	my ($history, $job, $jobs) = @_;
@@ -245,6 +282,8 @@ my %oracles = (
 	lead => \&order,
 	observe => \&leaders,
 	once => \&once,
+	putif => \&put_as_holder,
+	putttl => \&put_with_ttl,
 	map { $_ => \&call } qw(get put delete cas txn));
 
 sub judge

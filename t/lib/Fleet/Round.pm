@@ -13,9 +13,12 @@ use Dice;
 use Fleet::Calls;
 use Fleet::Faults;
 use Fleet::History;
+use Fleet::Links;
+use Fleet::Losses;
 use Fleet::Oracles;
 use Fleet::Outages;
 use Fleet::Surroundings;
+use Fleet::Ways;
 use Fleet::Worker qw(now order said);
 use Hosts::System;
 use List::Util qw(any head tail uniq);
@@ -23,13 +26,22 @@ use Test::More;
 use Time::HiRes ();
 use Timeout 'wait_until';
 
+# The share of the workers that have a twin
+use constant TWINS => 0.5;
+
 use constant { FAULTS => $ENV{PGQ_SOAK} ? 6 : 3, LIMIT => 120 };
 
-# What the libraries promise: the seconds for which close() tries, and the connections of a client
+# What the libraries promise: the seconds for which close() tries, and the connections of a client at rest
 use constant { CLOSING => 5, CONNECTIONS => 3 };
 
 sub dice { my ($self, @name) = @_; return Dice->new($self->{seed}, @name) }
 sub workers { my ($self) = @_; return @{ $self->{workers} } }
+
+sub twins
+{
+	my ($self) = @_;
+	return map { $_->{twin} // () } $self->workers;
+}
 sub wants { my (undef, $kind) = @_; return !$ENV{PGQ_CASES} || $kind =~ /^(?:$ENV{PGQ_CASES})$/ }
 sub has_majority { my ($self) = @_; return @{ $self->{site}{sound} } > 1 }
 
@@ -37,6 +49,12 @@ sub is_cut_off
 {
 	my ($self, $worker) = @_;
 	return !$self->has_majority || any { $worker->{needs}{$_} } keys %{ $self->{fault}{down} };
+}
+
+sub is_delayed
+{
+	my ($self, $worker) = @_;
+	return any { $self->{fault}{delays}{$_} } @{ $worker->{via} };
 }
 
 sub names
@@ -67,7 +85,7 @@ sub start
 		ttl => Fleet::Calls::LONG,
 		%fields, after => $self->{history}{revision}
 	};
-	$job->{may_lose} = $job->{ttl} == Fleet::Calls::SHORT;
+	$job->{may_lose} = $job->{ttl} <= Fleet::Calls::SHORT if !$job->{may_lose};
 	push @$_, $job for @$self{qw(jobs running)};
 	$self->report("$job->{name}$job->{id} @{ $job->{arguments} }");
 	return $job;
@@ -78,6 +96,8 @@ sub stop
 	my ($self, $how, @jobs) = @_;
 	for my $job (grep { !$_->{stopped} } @jobs)
 	{
+		$job->{worker}->read_on;
+		$job->{stopped_at} = now();
 		order($job->{stopped} = $how, $job);
 		$self->report("$job->{name}$job->{id} gets \"$how\"");
 	}
@@ -103,7 +123,7 @@ sub look
 		$fault->{tend}->();
 		$fault->{tended} = now();
 	}
-	$_->read_on for $self->workers;
+	$_->read_on for $self->workers, $self->twins;
 	$_->{may_lose} = 1
 	  for grep { $_->{ttl} != Fleet::Calls::LONG && $self->is_cut_off($_->{worker}) }
 	  $self->running;
@@ -277,16 +297,19 @@ sub suffer
 	my $dice = $self->dice('fault', $number);
 	$self->follow;
 	$self->calls("before $number", 0.5);
+	my $began = now();
 	$self->{fault} = Fleet::Faults::cause($self, $dice);
 	$self->{site}{sound} = [ grep { !$self->{fault}{down}{ $_->name } } $self->{site}->members ];
 	$self->{outages}->begin_fault($self->{fault}, $self->workers);
+	push @{ $self->{faults} }, { text => $self->{fault}{text}, span => [ $began, $began ] };
 	$self->report("FAULT $self->{fault}{text}");
 	$self->look;
-	$self->calls("during $number", $dice->one_of(1, 5, $ENV{PGQ_SOAK} ? 16 : 3));
-	$self->catch_up(grep { !$self->is_cut_off($_) } $self->workers);
+	$self->calls("during $number", $dice->one_of(1, 5, $ENV{PGQ_SOAK} ? (7, 16) : 3));
+	$self->catch_up(grep { !$self->is_cut_off($_) && !$self->is_delayed($_) } $self->workers);
 	$self->mend;
 	$self->settle;
 	$self->{outages}->end_fault;
+	$self->{faults}[-1]{span}[1] = now();
 	$self->stop($dice->one_of(qw(end cancel)), grep { $_->{is_brief} } $self->running);
 	return;
 }
@@ -300,7 +323,8 @@ sub close_workers
 		$self->look;
 		$_->{is_closed} = 1 for $worker, grep { $_->{worker} == $worker } $self->running;
 		$self->report("$worker->{name} closes");
-		my $began = now();
+		$worker->{twin}{process}->stop('KILL') if $worker->{twin};
+		my $began = $worker->{closed_at} = now();
 		my $status = $worker->{process}->finish(LIMIT);
 		my $took = now() - $began;
 		die "$worker->{name} has ended with status $status after close\n" if $status != 0;
@@ -318,14 +342,41 @@ sub close_workers
 	return;
 }
 
+# Most workers lead all the time, so that each fault meets a holder.  Their steps under a second lock, which
+# is never lost, show that the process runs.
+sub stand
+{
+	my ($self, $worker) = @_;
+	my $ttl = $worker->{standing_ttl} or return;
+	my $name = 'standing/' . @{ $self->{jobs} };
+	$self->start($worker, [ 'lock', "$name-long", 1, Fleet::Calls::LONG ], is_standing => 1);
+	my $job = $self->start(
+		$worker, [ 'lead', $name, $ttl, Fleet::Calls::new_value() ],
+		ttl => $ttl,
+		may_lose => 1,
+		is_standing => 1);
+	my $twin = $worker->{twin} // return;
+	$twin->start('config', 'kv/');
+	$job->{twin} = $twin->start('lead', "twin/$name", $ttl);
+	return;
+}
+
 sub start_workers
 {
 	my ($self, @numbers) = @_;
-	push @{ $self->{all} }, $self->{workers}[$_] = Fleet::Worker->new(%{ $self->{plans}[$_] })
-	  for @numbers;
+	my @workers = map { Fleet::Worker->new(%{ $self->{plans}[$_] }) } @numbers;
+	@{ $self->{workers} }[@numbers] = @workers;
+	push @{ $self->{all} }, @workers;
+	for my $worker (grep { $_->{standing_ttl} } @workers)
+	{
+		my $dice = $self->dice('twin', $worker->{name});
+		next if !$dice->chance(TWINS);
+		$worker->{twin} = $self->{twins}->start($dice, $worker);
+	}
 	$_->{process}->hear(qr/^ready$/m, LIMIT)
 	  or die "$_->{name} has not started\n"
-	  for @{ $self->{workers} }[@numbers];
+	  for map { ($_, $_->{twin} // ()) } @workers;
+	$self->stand($_) for @workers;
 	return;
 }
 
@@ -344,10 +395,13 @@ sub prepare
 			is_direct => $is_direct,
 			role => "app$self->{seed}_$number",
 			prefix => $self->{prefix});
+		$plan->{standing_ttl} = $self->dice('standing', $number)->one_of(0, 2, 3, 3, 5, 8, 15);
+		$self->{links}->hide($plan->{host}, @{ $plan->{hidden} });
+		$self->{links}->set_delay($plan->{host}, $plan->{delay});
 		$self->report("w$number-$driver: $plan->{text}");
 	}
 	$site->configure_pooler($self->dice('pool')->one_of(2, 20),
-		map { $_->{role} } @{ $self->{plans} });
+		map { ($_->{role}, $_->{twin_role} // ()) } @{ $self->{plans} });
 	$site->start_pooler;
 	return $self->start_workers(keys @{ $self->{plans} });
 }
@@ -370,6 +424,11 @@ sub run
 	$self->await('each waiter had its turn', sub { names($self->running('lock', 'lead')) });
 	$self->calls('last', 0.5);
 	$self->close_workers($self->workers);
+	$self->await(
+		'the keys with a TTL have expired',
+		sub {
+			map { $_->{key} } $self->{history}->range('ttl/');
+		});
 	return $self->await(
 		'no lease is left',
 		sub {
@@ -381,29 +440,61 @@ sub run
 		});
 }
 
+# Log each loss of a lock, and return those without an excuse.
+sub judge_losses
+{
+	my ($self) = @_;
+	$self->{ways}->read_on;
+	note($self->{ways}->describe_logins);
+	my @wrong;
+	for my $loss (map { Fleet::Losses::of($self->{ways}, $_) } @{ $self->{jobs} })
+	{
+		my ($fault) = grep { $_->{span}[0] < $loss->{time} } reverse @{ $self->{faults} };
+		my $text = sprintf(
+			'%s, at %.2f, after the fault: %s',
+			$loss->{text},
+			$loss->{time} - $self->{began},
+			$fault->{text} // 'none');
+		$loss->{is_wrong} ? push @wrong, $text : note("excused: $text");
+	}
+	for my $job (grep { $_->{twin} } @{ $self->{jobs} })
+	{
+		note("only $job->{twin}{worker}{name} has kept its lock in the fault: $_->{text}")
+		  for grep { $self->{twins}->count($job, $_->{span}) } @{ $self->{faults} };
+	}
+	return @wrong;
+}
+
 # One test.  It leaves the site as it was.
 sub play
 {
-	my ($class, $site, $seed, @drivers) = @_;
+	my ($class, $site, $twins, $seed, @drivers) = @_;
 	my $self = bless {
 		site => $site,
+		twins => $twins,
 		seed => $seed,
 		began => now(),
 		fault => { down => {} },
-		map { $_ => [] } qw(all workers jobs running wrong)
+		map { $_ => [] } qw(all workers jobs running faults wrong)
 	}, $class;
 	$self->{prefix} = $self->dice('prefix')->chance(0.3) ? 'shop/' : '';
 	$self->{history} = Fleet::History->new($site, $self->{prefix});
 	$self->{outages} = Fleet::Outages->new($site);
+	$self->{ways} = Fleet::Ways->new($site);
+	$self->{links} = Fleet::Links->new($self->{ways});
 	$self->{first} = $self->{history}{revision};
 	eval { local $SIG{__DIE__} = 'DEFAULT'; $self->run(@drivers); 1 }
 	  or push @{ $self->{wrong} }, $@ =~ s/\n\z//r;
 	$self->mend;
-	$_->{process}->stop('KILL') for $self->workers;
+	$_->{closed_at} //= now() for $self->workers;
+	$_->{process}->stop('KILL') for $self->workers, $self->twins;
 	$site->stop_pooler;
+	$self->{links}->reset_all;
 	$self->look;
 
-	my @wrong = (@{ $self->{wrong} }, Fleet::Oracles::judge($self->{history}, @{ $self->{jobs} }));
+	my @wrong = (
+		@{ $self->{wrong} },
+		$self->judge_losses, Fleet::Oracles::judge($self->{history}, @{ $self->{jobs} }));
 	if (!ok(!@wrong,
 			"seed $seed: "
 			  . @{ $self->{jobs} }

@@ -1,4 +1,4 @@
-# Fleet::Site - what the workers connect to: three members, PgBouncer and a proxy.
+# Fleet::Site - what the workers connect to: three members, PgBouncer and a proxy, with their gauges.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use Carp;
 use Fleet::Crowd;
+use Fleet::Gauge;
 use Hosts;
 
 use constant { POOLER_PORT => 6432, PASSWORD => 'only-for-this-test' };
@@ -22,24 +23,66 @@ sub new
 	my $bed = Hosts->new;
 	$bed->add("n$_")->set_size(2) for 1 .. 3;
 	my @members = $bed->cluster(3);
+	my $proxy = make_proxy($bed->add('proxy'), @members);
+
+	# The test's own sessions outlast the timeouts that it sets.
+	$_->sql('ALTER ROLE postgres SET idle_session_timeout = 0') for @members, $proxy;
 	Psql::keep_all_sessions();
 	return bless {
 		bed => $bed,
 		members => \@members,
 		sound => [@members],    # those that the test can ask
-		crowds => { map { $_->name => Fleet::Crowd->new($_) } @members }
+		crowds => { map { $_->name => Fleet::Crowd->new($_) } @members },
+		gauges => { map { $_->name => Fleet::Gauge->of_member($_) } @members },
+		login_gauge => Fleet::Gauge->of_logins($proxy)
 	}, $class;
+}
+
+# It has an ordinary login on the members, and a synchronous standby that never answers.
+sub make_proxy
+{
+	my ($host, @members) = @_;
+	$_->sql("CREATE ROLE app_proxy LOGIN PASSWORD '${\ PASSWORD}' IN ROLE quorum_writer;"
+		  . ' GRANT SET ON PARAMETER quorum.prefix TO app_proxy')
+	  for @members;
+	$host->make_proxy(@members);
+	$host->must("echo '*:*:*:app_proxy:${\ PASSWORD}' >>~/.pgpass", user => 'postgres');
+	my $list = $host->sql('SHOW pg_quorum.proxy_for') =~ s/tester/app_proxy/gr;
+	$host->append_conf(<<"CONF");
+pg_quorum.proxy_for = '$list'
+max_connections = 200
+synchronous_standby_names = absent
+synchronous_commit = local
+CONF
+	$host->must([ qw(pg_ctl stop -D), $host->data_dir ], user => 'postgres');
+	$host->start_server;
+	$host->sql('CREATE TABLE orders ()');
+	return $host;
 }
 
 sub members { my ($self) = @_; return @{ $self->{members} } }
 sub host { my ($self, $name) = @_; return $self->{bed}->host($name) // $self->{bed}->add($name) }
 
-sub proxy
+sub proxy { my ($self) = @_; return $self->host('proxy') }
+
+# The member that a fault hits
+sub victim
+{
+	my ($self, $dice) = @_;
+	return $dice->chance(0.5) ? $self->{bed}->leader : $dice->one_of($self->members);
+}
+
+sub await_voters
 {
 	my ($self) = @_;
-	my $host = $self->host('proxy');
-	$host->make_proxy($self->members) if !$host->{proxy};
-	return $host;
+	my $statement = 'SELECT count(*), count(*) FILTER (WHERE is_learner) FROM quorum.members';
+	for my $host ($self->members)
+	{
+		$self->{bed}
+		  ->wait_until('three voters', sub { ($host->try_sql($statement) // '') eq '3|0' })
+		  or croak $host->name . ' does not know the others';
+	}
+	return;
 }
 
 # A statement that may be repeated

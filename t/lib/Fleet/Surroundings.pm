@@ -59,30 +59,83 @@ sub make_role
 	  if $value{standard_conforming_strings}
 	  && $servers[0]->sql('SHOW server_version_num') >= 190_000;
 	my @settings = map { "$_ = '$value{$_}'" } sort keys %value;
-	$_->sql(
-		"CREATE ROLE $plan->{role} LOGIN PASSWORD '${\ Fleet::Site::PASSWORD}' IN ROLE quorum_writer;"
-		  . join('', map { "ALTER ROLE $plan->{role} SET $_;" } @settings))
-	  for @servers;
+	for my $role ($plan->{role}, $plan->{twin_role} // ())
+	{
+		$_->sql(
+			"CREATE ROLE $role LOGIN PASSWORD '${\ Fleet::Site::PASSWORD}' IN ROLE quorum_writer;"
+			  . join('', map { "ALTER ROLE $role SET $_;" } @settings))
+		  for @servers;
+	}
 	return @settings;
 }
 
-# Complete the arguments of Fleet::Worker->new, from host, driver, role, prefix and is_direct.  "needs" has the
-# names of the hosts without which the worker is cut off, and "text" is for the log.
+# The options of a connection string that "pg_quorum role" advises, as far as each driver knows them
+my %patience = (
+	psycopg => '&connect_timeout=5&tcp_user_timeout=5000&keepalives_idle=2&keepalives_interval=1',
+	go => '&connect_timeout=5');
+
+sub urls
+{
+	my ($site, $dice, $plan, $tls, @servers) = @_;
+	my $login = "postgresql://$plan->{role}:${\ Fleet::Site::PASSWORD}";
+	my $pooler = $site->host('pooler')->address . ":${\ Fleet::Site::POOLER_PORT}";
+	return map { "$login\@$pooler/" . $_->name . "_$plan->{route}?$tls" } @servers
+	  if $plan->{twin_role};
+
+	my @addresses = map { $_->address . ':' . $_->port } @servers;
+	return map { "$login\@$_/postgres?$tls" } @addresses if $plan->{way} eq 'members';
+	my $patience = $dice->chance(0.5) ? $patience{ $plan->{driver} } // '' : '';
+	return "$login\@" . join(',', @addresses) . "/postgres?$tls$patience";
+}
+
+sub options
+{
+	my ($dice, $plan) = @_;
+	my @options;
+	for my $group (Fleet::Worker::options(@$plan{qw(host driver way)}))
+	{
+		my $is_filled = grep({ $_ eq 'filled' } @$group) && $dice->chance(0.6);
+		push @options, $is_filled ? 'filled' : $dice->chance(0.4) ? $dice->one_of(@$group) : ();
+	}
+	return @options;
+}
+
+# How many of the members the application names.  A pool of node-postgres has only one host.
+sub given_members
+{
+	my ($dice, $plan) = @_;
+	return $dice->weighted(3 => 6, 2 => 1, 1 => $plan->{is_direct} ? 3 : 1)
+	  if $plan->{way} eq 'members';
+	return $plan->{route} eq 'direct' && $plan->{driver} ne 'node' && $dice->chance(0.8) ? 3 : 1;
+}
+
+# Complete the arguments of Fleet::Worker->new, from host, driver, role, prefix and is_direct.  It adds:
+#
+#   given, hidden      the number of the servers that it is given; the members that a firewall hides from it
+#   delay              the milliseconds of its link
+#   needs              the names of the hosts without which it is cut off
+#   reaches, via       the names of the members that it was given or can learn, and of the hosts in between
+#   keeps_connection   nothing but a fault makes it log in again
+#   text               for the log
 sub draw
 {
 	my ($site, $dice, %plan) = @_;
-	($plan{way}, my $route) = split(
+	@plan{qw(way route)} = split(
 		/ /,
 		$plan{is_direct} ? 'members direct' : $dice->weighted(
-			'pool transaction' => 4,
-			'members transaction' => 3,
-			'pool direct' => 2,
+			'pool transaction' => 2,
+			'members transaction' => 2,
+			'pool direct' => 4,
+			'pool proxy' => 3,
 			'members session' => 1,
-			'members proxy' => 1));
-	my $is_pooled = $route =~ /transaction|session/;
+			'members proxy' => 2));
+	my $route = $plan{route};
+	$plan{twin_role} = "$plan{role}_twin" if $route =~ /transaction|session/;
+	$plan{via} = [ $plan{twin_role} ? 'pooler' : $route eq 'proxy' ? 'proxy' : () ];
 	my @servers = $route eq 'proxy' ? $site->proxy : $dice->shuffled($site->members);
 	my @settings = make_role($dice, \%plan, @servers);
-	splice(@servers, 1) if $plan{way} eq 'pool' || $dice->chance(0.1);
+	my @unnamed = $route eq 'proxy' ? () : splice(@servers, given_members($dice, \%plan));
+	my @hidden = $route eq 'direct' && $dice->chance(0.6) ? @unnamed : ();
 
 	my $mode =
 		$route eq 'direct'
@@ -93,33 +146,30 @@ sub draw
 	# or node-postgres verifies fully in each mode
 	$tls = $mode eq 'allow' ? 'sslmode=no-verify' : "$tls&uselibpqcompat=true"
 	  if $plan{driver} eq 'node';
-	$plan{urls} = [
-		map { "postgresql://$plan{role}:${\ Fleet::Site::PASSWORD}\@$_?$tls" }
-		  map {
-				$is_pooled
-			  ? $site->host('pooler')->address
-			  . ":${\ Fleet::Site::POOLER_PORT}/"
-			  . $_->name
-			  . "_$route"
-			  : $_->address . ':'
-			  . $_->port
-			  . '/postgres'
-		  } @servers
-	];
-
-	my @options = map { $dice->one_of(@$_) }
-	  grep { $dice->chance(0.4) } Fleet::Worker::options(@plan{qw(host driver way)});
+	my @options = options($dice, \%plan);
+	my $learns = $plan{is_direct} && !@hidden && !grep { $_ eq 'nolearn' } @options;
+	my $delay = $dice->chance(0.1) ? 20 : 0;
 	return {
 		%plan,
+		urls => [ urls($site, $dice, \%plan, $tls, @servers) ],
 		env => { WORKER_OPTIONS => "@options" },
+		given => scalar @servers,
+		hidden => \@hidden,
+		delay => $delay,
 		needs => {
 			map { $_ => 1 } $plan{host}->name,
-			$is_pooled ? 'pooler' : (),
+			@{ $plan{via} },
 			@servers == 1 ? $servers[0]->name : ()
 		},
+		reaches => [ map { $_->name } $learns || $route eq 'proxy' ? $site->members : @servers ],
+		keeps_connection => $plan{is_direct} && "@settings" !~ /idle_session_timeout/,
 		text => join('; ',
 			"$plan{way}, $route, to " . join(' ', map { $_->name } @servers),
-			"TLS $mode", "options: @options", @settings)
+			@hidden ? 'a firewall hides the others' : (),
+			$delay ? "a link of $delay ms" : (),
+			"TLS $mode",
+			"options: @options",
+			@settings)
 	};
 }
 

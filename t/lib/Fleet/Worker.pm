@@ -20,17 +20,24 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 our @EXPORT_OK = qw(drivers latest now order said);
 
-my $built = "$program_folder/libraries";
+my $node = first { -x } map { "$_/node" } split(/:/, $ENV{PATH});
 my %command = (
-	psycopg => [ "$built/python/package/bin/python", "$built/python/worker.py" ],
-	asyncpg => [ "$built/python/package/bin/python", "$built/python/worker_aio.py" ],
-	node =>
-	  [ (first { -x } map { "$_/node" } split(/:/, $ENV{PATH})), "$built/node/package/worker.js" ],
-	go => ["$built/go/package/worker"]);
+	psycopg => [qw(python/package/bin/python python/worker.py)],
+	asyncpg => [qw(python/package/bin/python python/worker_aio.py)],
+	node => ['node/package/worker.js'],
+	go => ['go/package/worker']);
 my $jobs = 0;
 my %options;
 
 sub now { return clock_gettime(CLOCK_MONOTONIC) }
+
+sub command
+{
+	my ($driver, $programs) = @_;
+	$programs //= $program_folder;
+	return ($driver eq 'node' ? $node : (),
+		map { "$programs/libraries/$_" } @{ $command{$driver} });
+}
 
 # Those to test.  A function gives the reason for which a language is skipped.
 sub drivers
@@ -49,20 +56,23 @@ sub drivers
 sub options
 {
 	my ($host, $driver, $way) = @_;
-	$options{$driver}{$way} //= $host->must([ @{ $command{$driver} }, 'options', $way ]);
+	$options{$driver}{$way} //= $host->must([ command($driver), 'options', $way ]);
 	return map { [split] } split(/\n/, $options{$driver}{$way});
 }
 
-# It needs host, driver, way and urls, and can have env.  Other fields are the caller's.
+# It needs host, driver, way and urls, and can have env.  That of a release has its name in "release", and its
+# folder in "programs".  Other fields are the caller's.
 sub new
 {
 	my ($class, %args) = @_;
 	return bless {
 		%args,
-		name => $args{host}->name . "-$args{driver}",
+		name => $args{host}->name . join('', map { "-$_" } $args{driver}, $args{release} // ()),
 		read => 0,
+		read_at => now(),
+		signs_of_life => [],
 		process => $args{host}->start(
-			[ @{ $command{ $args{driver} } }, $args{way}, @{ $args{urls} } ],
+			[ command(@args{qw(driver programs)}), $args{way}, @{ $args{urls} } ],
 			env => $args{env})
 	}, $class;
 }
@@ -95,13 +105,30 @@ sub order
 sub read_on
 {
 	my ($self) = @_;
+	my $began = now();
 	my $new = $self->{process}->output_from($self->{read});
+	my $span = [ $self->{read_at}, now() ];
 	while ($new =~ /^((\w*+) ?(\w*+) ?(.*)\n)/mg)
 	{
-		$self->{read} += length($1);
-		push @{ $self->{said}{$2}{$3} }, $4;
+		my ($line, $id, $event, $rest) = ($1, $2, $3, $4);
+		$self->{read} += length($line);
+		push @{ $self->{said}{$id}{$event} }, $rest;
+		push @{ $self->{signs_of_life} }, $rest =~ / (.*)/ if $event eq 'work';
+		$self->{heard}{$id}{"$event $rest"} = $span if $event =~ /^(?:held|signal|ended)$/;
 	}
+	$self->{read_at} = $began;
 	return;
+}
+
+# Two times, between which a job has printed this line of "held", "signal" or "ended"
+sub heard { my ($self, $job, $line) = @_; return $self->{heard}{ $job->{id} }{$line} }
+
+# The times of all steps of work, in order
+sub signs_of_life
+{
+	my ($self) = @_;
+	my @times = sort { $a <=> $b } @{ $self->{signs_of_life} };
+	return @times;
 }
 
 # The rest of each line that was read, with which a job has reported such an event
@@ -109,13 +136,15 @@ sub said { my ($job, $event) = @_; return @{ $job->{worker}{said}{ $job->{id} }{
 
 sub latest { my ($job, $event) = @_; return $job->{worker}{said}{ $job->{id} }{$event}[-1] }
 
-# The established TCP connections of its host
+# The established TCP connections of a worker on a host
 sub connections
 {
 	my ($self) = @_;
-	return
-	  scalar(() = ($self->{host}->read_file('/proc/1/net/tcp') // croak 'no list of sockets') =~
-		  /^ *\d+: \S+ \S+ 01 /mg);
+	my $pid = $self->{pid} //= $self->{process}->pid;
+	my %is_own =
+	  map { $_ => 1 } map { (readlink($_) // '') =~ /^socket:\[(\d+)/ } glob("/proc/$pid/fd/*");
+	my $sockets = $self->{host}->read_file('/proc/1/net/tcp') // croak 'no list of sockets';
+	return scalar grep { $is_own{$_} } $sockets =~ /^ *\d+: \S+ \S+ 01(?: +\S+){5} +(\d+)/mg;
 }
 
 1;

@@ -104,7 +104,9 @@ def open_pool() -> ConnectionPool:
     # On a proxy, each connection then has its own to a member.
     with suppress(psycopg.Error), ExitStack() as stack:
         for _ in range(filled_size):
-            stack.enter_context(pool.connection()).execute("SELECT quorum.revision()")
+            connection = stack.enter_context(pool.connection())
+            connection.execute("SELECT quorum.revision()")
+            connection.commit()  # or it would keep one of PgBouncer's connections
     return pool
 
 
