@@ -351,7 +351,8 @@ with pg_quorum.Quorum(types.SimpleNamespace(getconn=None, connection=connection)
     threading.Thread(target=get).start()
     is_asked.wait()
 is_closed.set()"""
-    assert "given back" in subprocess.check_output([sys.executable, "-c", program], text=True)
+    # Without -P, the extension's pg_quorum.so in the current folder would be imported.
+    assert "given back" in subprocess.check_output([sys.executable, "-P", "-c", program], text=True)
 
 
 def refusing_logins(tls: ssl.SSLContext, with_tls: bytes, without_tls: bytes) -> Any:

@@ -1,4 +1,4 @@
-"""Tests of the arguments `lock`, `timeout` and `ttl`, and of views that the application drops.
+"""Tests of the arguments `lock`, `timeout`, `ttl` and `learn_members`, and of views that the application drops.
 
 t/clients/python_runtimes.pl runs it, with libpq's environment variables set.  It prints TAP.  Each test runs
 with the client for threads and with that for asyncio.
@@ -7,17 +7,23 @@ with the client for threads and with that for asyncio.
 import asyncio
 import gc
 import inspect
+import json
+import os
 import socket
+from base64 import b64encode
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from functools import partial
 from typing import Any
+from unittest.mock import patch
 
 import asyncpg
 import pg_quorum
 import psycopg
 from pg_quorum import LockLost, LockTimeout, QuorumError, WaitTimeout, aio, op_put
+from pg_quorum._connections import Connection
+from pg_quorum._statement import Row
 from tap import eventually, in_event_loop, raises, run_tests
 
 HOUR = timedelta(hours=1)
@@ -231,6 +237,32 @@ async def test_a_dropped_view_is_not_polled(client: Any) -> None:
     seen = kept.snapshot()
     await call(client.put, "h/a", type(client).__module__)
     await call(kept.changed, seen)
+
+
+@in_event_loop
+async def test_a_client_learns_members_unless_it_is_told_not_to() -> None:
+    on_row = Connection.on_row
+
+    def report_another_member(connection: Connection, row: Row) -> None:
+        response = json.loads(row.response)
+        if "members" in response:
+            host = b64encode(b"127.0.0.1").decode()
+            response["members"] = [
+                {"host": host, "port": os.environ["PGPORT"], "self": True},
+                {"host": host, "port": refusing.getsockname()[1]},
+            ]
+            reports.append(response)
+        on_row(connection, Row(json.dumps(response), row.prefix))
+
+    with socket.socket() as refusing, patch.object(Connection, "on_row", report_another_member):
+        refusing.bind(("127.0.0.1", 0))
+        for module in pg_quorum, aio:
+            for options, expected in ({}, 2), ({"learn_members": False}, 1):
+                reports = []
+                async with entered(module.Quorum(timeout=HOUR, **options)) as client:
+                    await call(client.get, "i")
+                    assert reports
+                    assert client._client.engine().connections.member_count() == expected
 
 
 run_tests(globals())
