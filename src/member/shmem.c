@@ -24,6 +24,7 @@
 #include "member/network/network.h"
 #include "member/tokens/token_uses.h"
 #include "member/requests/slots.h"
+#include "member/shmem/recent_changes.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
 #include "member/shmem.h"
@@ -41,6 +42,7 @@ member_shmem_size(void)
 	size = add_size(size, token_uses_shmem_size());
 	size = add_size(size, requests_shmem_size());
 	size = add_size(size, keywait_shmem_size());
+	size = add_size(size, recent_changes_shmem_size());
 	size = add_size(size, released_shmem_size());
 	size = add_size(size, renewals_shmem_size());
 	size = add_size(size, session_leases_shmem_size());
@@ -62,6 +64,7 @@ member_shmem_init(void)
 	token_uses_shmem_init();
 	requests_shmem_init();
 	keywait_shmem_init();
+	recent_changes_shmem_init();
 	released_shmem_init();
 	renewals_shmem_init();
 	session_leases_shmem_init();

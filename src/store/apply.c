@@ -96,6 +96,8 @@ store_add_version(Store *store, KeyVersion *version)
 	version->sub = store->sub++;
 	overlay_add(store->overlay, version);
 	store->changed_groups |= key_groups_of_key(version->key, version->key_len);
+	if (store->key_changed != NULL)
+		store->key_changed(version->key, version->key_len, version->revision);
 	store->changes.puts += !version->tombstone;
 	store->changes.deletions += version->tombstone;
 	store->new_changes++;

@@ -221,6 +221,12 @@ store_on_delete(Store *store, StoreKeyGone gone, void *arg)
 	store->key_gone_arg = arg;
 }
 
+void
+store_on_change(Store *store, StoreKeyChanged changed)
+{
+	store->key_changed = changed;
+}
+
 /*
  * The state as of the last applied entry; valid until the next call on the
  * store.  While the poll function runs, it is the published state.

@@ -77,6 +77,7 @@ struct Store
 
 	StoreKeyGone key_gone;		/* called for deletions; may be NULL */
 	void	   *key_gone_arg;
+	StoreKeyChanged key_changed;	/* may be NULL */
 
 	/* upkeep/index.c, and what has happened since its steps were last due */
 	IndexWork  *index;

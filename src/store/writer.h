@@ -117,6 +117,11 @@ typedef void (*StoreKeyGone) (const char *key, uint32 key_len,
 							  int64 create_revision, void *arg);
 extern void store_on_delete(Store *store, StoreKeyGone gone, void *arg);
 
+/* writer: the same for each put and deletion, but not for those of an import */
+typedef void (*StoreKeyChanged) (const char *key, uint32 key_len,
+								 int64 revision);
+extern void store_on_change(Store *store, StoreKeyChanged changed);
+
 /* Progress of physical compaction */
 typedef enum StoreCompaction
 {

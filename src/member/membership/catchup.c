@@ -37,6 +37,7 @@
 #include "utils/memutils.h"
 
 #include "member/leases/keywait.h"
+#include "member/shmem/recent_changes.h"
 #include "member/leases/released.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
@@ -665,6 +666,7 @@ catchup_install(const struct raft_snap *snap)
 	publish_store_replaced(store_meta(worker->store)->revision);
 	publish_revision(store_meta(worker->store)->revision, ALL_KEY_GROUPS);
 	keywait_start();
+	recent_changes_start(worker->store);
 	worker->peers_changed = true;
 	stats_add(STAT_SNAPSHOTS_RECEIVED, 1);
 	ereport(LOG, (errmsg("state at index " UINT64_FORMAT " installed",

@@ -30,6 +30,7 @@
 #include "member/worker/entries.h"
 #include "member/worker/flush.h"
 #include "member/leases/keywait.h"
+#include "member/shmem/recent_changes.h"
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
@@ -253,6 +254,7 @@ start_core(bool joins)
 					 store_meta(worker->store)->revision, ALL_KEY_GROUPS);
 	requests_adopt(worker->applied, worker->applied_term);
 	keywait_start();
+	recent_changes_start(worker->store);
 	suspend_start();
 
 	/* a single voter need not wait for the election timeout */

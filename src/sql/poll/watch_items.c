@@ -25,6 +25,7 @@
 #include "postgres.h"
 
 #include "json/base64.h"
+#include "member/shmem/recent_changes.h"
 #include "member/shmem/revision.h"
 #include "settings/prefix.h"
 #include "sql/poll/watch_items.h"
@@ -211,6 +212,8 @@ skip_revisions_without_events(EventPage *page, uint32 id)
 		until = wake_skip_unchanged(id, watch_range_of(page->key, page->end),
 									until);
 	until = member_skip_unchanged(until, groups);
+	if (until + 1 < poll->source.compacted)
+		until = recent_changes_skip(until, page->key, page->end);
 	until = Min(until, poll->source.revision);
 	if (until > complete)
 		move_past(page, until);
