@@ -11,6 +11,9 @@
  * A member keeps no list of its clients.  But by Little's law their number is
  * the sum of the intervals that it hands out per unit of time.
  *
+ * Changes come in bursts, and most watches are idle.  So a client that waits for
+ * no lock polls the less often, the longer its ranges have had no news.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -22,10 +25,12 @@
 
 #include <math.h>
 
+#include "common/hashfn.h"
 #include "common/pg_prng.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
+#include "lockfree/gauge.h"
 #include "member/reports/staleness.h"
 #include "sql/poll/interval.h"
 
@@ -44,6 +49,19 @@
 /* A client without an answer waits so many times the leader's silence */
 #define BACKOFF_FACTOR			10
 
+/* The interval of a watcher is at least this part of its time without news */
+#define QUIET_SHARE				0.5
+
+/* Ranges that share a slot are polled more often, which is harmless */
+#define NEWS_SLOTS				1024
+
+/* When a poll on this member last had news of a range */
+typedef struct NewsSlot
+{
+	Gauge		heard_at;
+	Gauge		token;			/* of the leader, if the range is a queue */
+} NewsSlot;
+
 /* In shared memory */
 typedef struct PollLoad
 {
@@ -53,6 +71,8 @@ typedef struct PollLoad
 	double		clients;		/* each counted by its weight */
 	double		urgent_clients; /* each by its weight times its urgency */
 	ClockTime	updated;
+
+	NewsSlot	news[NEWS_SLOTS];	/* not under the mutex */
 } PollLoad;
 
 static PollLoad *load;
@@ -73,6 +93,11 @@ poll_interval_shmem_init(void)
 		return;
 	memset(load, 0, sizeof(PollLoad));
 	SpinLockInit(&load->mutex);
+	for (int i = 0; i < NEWS_SLOTS; i++)
+	{
+		gauge_init(&load->news[i].heard_at, 0);
+		gauge_init(&load->news[i].token, 0);
+	}
 }
 
 /* The cost of the client's next poll, in polls of one item */
@@ -118,6 +143,69 @@ urgency_of(const Poll *poll)
 	return urgency;
 }
 
+static NewsSlot *
+news_slot_of(const Poll *poll, ProtobufCBinaryData key)
+{
+	uint64		hash = hash_bytes_extended(poll->prefix.data,
+										   (int) poll->prefix.len, 0);
+
+	hash = hash_bytes_extended(key.data, (int) key.len, hash);
+	return &load->news[hash % NEWS_SLOTS];
+}
+
+/* When a watch or a leader item last had news, which may be now */
+static ClockTime
+note_news(const Poll *poll, const PollItem *item, ClockTime now)
+{
+	const Quorum__PollAnswer *answer = &item->answer;
+	NewsSlot   *slot;
+	bool		is_news;
+
+	if (item->request->kind_case == ITEM_WATCH)
+	{
+		slot = news_slot_of(poll, item->request->watch->key);
+		is_news = answer->n_events > 0 || item->request->position[0] == '\0';
+	}
+	else
+	{
+		/* 0 stands for a slot that was never used */
+		uint64		token = (uint64) answer->token + 1;
+
+		slot = news_slot_of(poll, item->request->leader);
+		is_news = gauge_get(&slot->token) != token;
+		if (is_news)
+			gauge_set(&slot->token, token);
+	}
+	if (is_news)
+		gauge_set(&slot->heard_at, (uint64) now);
+	return (ClockTime) gauge_get(&slot->heard_at);
+}
+
+/* For how many ms the poll's items have had no news; 0 if one is a waiter */
+static double
+time_without_news(const Poll *poll)
+{
+	ClockTime	now = clock_now();
+	ClockTime	heard_at = 0;
+
+	for (int i = 0; i < poll->nitems; i++)
+	{
+		const PollItem *item = &poll->items[i];
+		bool		is_watcher = item->request->kind_case == ITEM_WATCH ||
+			item->request->kind_case == ITEM_LEADER;
+
+		if (item->polled.answer == POLLED_WAITING)
+			heard_at = now;
+		else if (is_watcher && item->answered)
+		{
+			ClockTime	item_heard_at = note_news(poll, item, now);
+
+			heard_at = Max(heard_at, item_heard_at);
+		}
+	}
+	return (double) clock_ms_between(heard_at, now);
+}
+
 /* Let the averages fade with time.  The caller holds the mutex. */
 static void
 decay_load(ClockTime now)
@@ -134,11 +222,12 @@ decay_load(ClockTime now)
 }
 
 /*
- * The interval of a client that gets no notifications, in ms.  The client is
- * added to the load for that time.
+ * The interval of a client that gets no notifications, in ms; at least
+ * least_ms, up to the greatest.  The client is added to the load for that time.
  */
 static double
-share_rate(const Poll *poll, const Quorum__PollResponse *response)
+share_rate(const Poll *poll, const Quorum__PollResponse *response,
+		   double least_ms)
 {
 	double		weight = weight_of(poll, response);
 	double		urgency = urgency_of(poll);
@@ -156,6 +245,7 @@ share_rate(const Poll *poll, const Quorum__PollResponse *response)
 		urgent = Max(urgent, MIN_URGENT_INTERVAL_MS);
 		interval = fmin(interval, urgent / urgency);
 	}
+	interval = Max(interval, least_ms);
 	interval = Min(interval, MAX_INTERVAL_MS);
 
 	/* a poll that writes has come for that, while its client still counted */
@@ -184,7 +274,7 @@ poll_interval_ms(const Poll *poll, const Quorum__PollResponse *response)
 		 * A short stall need not cost a whole interval.  But a long one must
 		 * not speed the clients up, which would then overrun the new leader.
 		 */
-		interval = fmin(share_rate(poll, response),
+		interval = fmin(share_rate(poll, response, 0),
 						MIN_INTERVAL_MS + BACKOFF_FACTOR * silence_ms);
 	}
 	else if (response->n_items < (size_t) poll->nitems)
@@ -192,7 +282,8 @@ poll_interval_ms(const Poll *poll, const Quorum__PollResponse *response)
 	else if (response->subscribed || !awaits_news)
 		interval = MAX_INTERVAL_MS;
 	else
-		interval = share_rate(poll, response);
+		interval = share_rate(poll, response,
+							  QUIET_SHARE * time_without_news(poll));
 
 	/* up to a fifth less, so that clients that came together drift apart */
 	jitter = pg_prng_double(&pg_global_prng_state) / 5;
