@@ -24,7 +24,6 @@
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/shmem.h"
-#include "storage/spin.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -43,8 +42,8 @@
 /* Time to look up a name, and to connect to one of its addresses, in ms */
 #define CONNECT_MS				3000
 
-/* Time for which new sessions begin behind a silent member, in ms */
-#define DETOUR_MS				30000
+/* A member whose login has failed only after so many ms is avoided */
+#define SLOW_FAILURE_MS			2000
 
 /* With this name a proxy's session calls a member */
 #define APPLICATION_NAME		"pg_quorum proxy"
@@ -57,9 +56,6 @@ static uint64 connections = 0;	/* made by this session */
 typedef struct ProxyShared
 {
 	int			last_encoding;	/* of the member that was connected last */
-	slock_t		mutex;			/* for the rest */
-	int			detour;			/* the member with which sessions begin */
-	ClockTime	detour_until;
 } ProxyShared;
 
 static ProxyShared *shared;
@@ -67,7 +63,7 @@ static ProxyShared *shared;
 Size
 proxy_shmem_size(void)
 {
-	return proxy_probes_size() + sizeof(*shared);
+	return proxy_probes_size() + proxy_members_size() + sizeof(*shared);
 }
 
 void
@@ -76,11 +72,11 @@ proxy_shmem_init(void)
 	bool		found;
 
 	proxy_probes_init();
+	proxy_members_init();
 	shared = ShmemInitStruct("pg_quorum proxy", sizeof(*shared), &found);
 	if (found)
 		return;
 	*shared = (ProxyShared) {.last_encoding = -1};
-	SpinLockInit(&shared->mutex);
 }
 
 /* ----------------------------------------------------------------
@@ -104,6 +100,7 @@ proxy_disconnect(void)
 void
 proxy_leave_member(void)
 {
+	proxy_end_comparison();
 	proxy_disconnect();
 	proxy_connection.member++;
 }
@@ -297,59 +294,114 @@ takes_part(void)
 }
 
 /*
- * The current member has not answered in the time that a new session had.  A
- * client that gives up and connects again must not wait for it again.
+ * The time may never suffice for a member that hangs.  A client that gives up
+ * its new session and connects again must not wait for the same member again.
  */
-static void
-begin_detour(void)
-{
-	ClockTime	until = clock_plus_ms(clock_now(), DETOUR_MS);
-
-	if (connections > 0)
-		return;
-	SpinLockAcquire(&shared->mutex);
-	shared->detour = proxy_connection.member + 1;
-	shared->detour_until = until;
-	SpinLockRelease(&shared->mutex);
-}
-
-static void
-follow_detour(void)
-{
-	ClockTime	now = clock_now();
-
-	SpinLockAcquire(&shared->mutex);
-	if (now < shared->detour_until)
-		proxy_connection.member = shared->detour;
-	SpinLockRelease(&shared->mutex);
-}
-
-/* The time may never suffice for a member that hangs */
 static void
 give_up_member(int code, Datum arg)
 {
-	begin_detour();
+	if (connections == 0)
+		proxy_note_unreachable(proxy_connection.member);
 	if (!proc_exit_inprogress)
 		proxy_leave_member();
 }
 
-/* Connect to the current member, and find out whether it takes part */
+/* Connect to a member, and find out whether it takes part */
 static bool
-try_member(bool *part, char **problem)
+try_member(int member, bool *part, char **problem)
 {
-	const char *conninfo = list_nth(proxy_members(), proxy_connection.member);
-	ClockTime	deadline = clock_plus_ms(clock_now(), CONNECT_MS);
+	const char *conninfo = list_nth(proxy_members(), member);
+	ClockTime	began = clock_now();
 	volatile bool connected = false;
 
+	proxy_connection.member = member;
+	proxy_connection.dialed_at = began;
 	PG_ENSURE_ERROR_CLEANUP(give_up_member, 0);
 	{
 		connected = connect_to(conninfo, problem);
 		*part = connected && takes_part();
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(give_up_member, 0);
-	if (!connected && clock_now() >= deadline)
-		begin_detour();
+	if (*part)
+		proxy_note_alive(member, began);
+	else if (!connected && clock_exceeds(began, clock_now(), SLOW_FAILURE_MS))
+		proxy_note_unreachable(member);
 	return connected;
+}
+
+/* The search for a member that takes part in the cluster */
+typedef struct Search
+{
+	int			reached;		/* the first one that does not; or -1 */
+	char	   *problem;		/* of the last one that was not reached */
+} Search;
+
+/* Returns true if the session is connected to the member now. */
+static bool
+search_at(Search *search, int member)
+{
+	bool		part;
+
+	if (try_member(member, &part, &search->problem))
+	{
+		if (part)
+			return true;
+		if (search->reached < 0 && proxy_is_complete())
+			search->reached = member;
+	}
+	proxy_leave_member();
+	return false;
+}
+
+/* A member that other sessions have found silent */
+typedef struct AvoidedMember
+{
+	int			member;
+	ClockTime	since;
+} AvoidedMember;
+
+static int
+compare_avoided(const void *a, const void *b)
+{
+	ClockTime	since_a = ((const AvoidedMember *) a)->since;
+	ClockTime	since_b = ((const AvoidedMember *) b)->since;
+
+	return since_a < since_b ? -1 : since_a > since_b;
+}
+
+/*
+ * Try the members from the current one on, and last those that are avoided, the
+ * oldest failure first.  Returns true if one takes part.
+ */
+static bool
+search_members(Search *search)
+{
+	int			n = list_length(proxy_members());
+	int			first = proxy_connection.member;
+	AvoidedMember *avoided = palloc(n * sizeof(AvoidedMember));
+	int			navoided = 0;
+
+	for (int i = 0; i < n; i++)
+	{
+		int			member = (first + i) % n;
+		ClockTime	since = proxy_avoided_since(member);
+
+		if (since != 0)
+			avoided[navoided++] = (AvoidedMember) {member, since};
+		else if (search_at(search, member))
+			return true;
+	}
+	qsort(avoided, navoided, sizeof(AvoidedMember), compare_avoided);
+	for (int i = 0; i < navoided; i++)
+	{
+		/* the others are probably electing the successor of this one */
+		if (search->reached >= 0 &&
+			!clock_exceeds(avoided[i].since, clock_now(), CONNECT_MS))
+			break;
+		if (search_at(search, avoided[i].member))
+			return true;
+	}
+	return false;
 }
 
 /*
@@ -361,33 +413,19 @@ try_member(bool *part, char **problem)
 static void
 connect_to_any(void)
 {
-	int			n = list_length(proxy_members());
-	int			reached = -1;
-	char	   *problem = NULL;
+	Search		search = {.reached = -1};
+	char	   *problem;
 	bool		part;
-	int			i;
 
-	if (connections == 0)
-		follow_detour();
-	for (i = 0; i < n; i++)
+	if (search_members(&search))
+		return;
+	if (search.reached >= 0)
 	{
-		proxy_connection.member %= n;
-		if (try_member(&part, &problem))
-		{
-			if (part)
-				return;
-			if (reached < 0)
-				reached = proxy_connection.member;
-		}
-		proxy_leave_member();
-	}
-	if (reached >= 0)
-	{
-		proxy_connection.member = reached;
-		if (try_member(&part, &problem))
+		if (try_member(search.reached, &part, &search.problem))
 			return;
 		proxy_disconnect();
 	}
+	problem = search.problem;
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errreason("no_member"),
@@ -437,6 +475,20 @@ proxy_is_open(void)
 {
 	return proxy_connection.conn != NULL &&
 		PQtransactionStatus(proxy_connection.conn) != PQTRANS_IDLE;
+}
+
+bool
+proxy_can_move(void)
+{
+	return !proxy_has_lease() && !proxy_in_transaction() &&
+		!proxy_has_locked_rows;
+}
+
+bool
+proxy_member_is_given_up(void)
+{
+	return proxy_should_leave(proxy_connection.member,
+							  proxy_connection.dialed_at);
 }
 
 uint64

@@ -21,6 +21,9 @@
 /* Time for a short statement, and for one that was cancelled to end, in ms */
 #define PROXY_SHORT_MS			5000
 
+/* Time by which a healthy member can be later than expected, in ms */
+#define PROXY_SLACK_MS			250
+
 /* ---------- statement.c ---------- */
 
 /* A statement, and what is known about it; see proxy_execute_prepared() */
@@ -94,6 +97,7 @@ typedef struct ProxyConnection
 {
 	PGconn	   *conn;			/* NULL: there is none */
 	int			member;			/* in the list of pg_quorum.proxy_for */
+	ClockTime	dialed_at;		/* when the attempt to connect began */
 	int			own_timeout;	/* the member's pg_quorum.request_timeout */
 	int			timeout;		/* the one that was set there; -1: unknown */
 	bool		in_doubt;		/* the member may be unable to serve anybody */
@@ -115,6 +119,68 @@ extern uint64 proxy_connection_number(void);
 
 /* Is the member's session in a transaction? */
 extern bool proxy_is_open(void);
+
+/* Would the session lose nothing with its connection? */
+extern bool proxy_can_move(void);
+
+/* Has a session found its member silent, while another may answer? */
+extern bool proxy_member_is_given_up(void);
+
+/* ---------- members.c; a member is an index into proxy_members() ---------- */
+
+/* A login has timed out.  New connections avoid the member. */
+extern void proxy_note_unreachable(int member);
+
+/* The member hangs as a whole, so its present connections are useless too */
+extern void proxy_note_silent(int member);
+
+/* It has shown that it takes part; and that by serving an urgent call */
+extern void proxy_note_alive(int member, ClockTime asked_at);
+extern void proxy_note_served(int member, ClockTime asked_at);
+
+/*
+ * When an avoided member has failed.  0 if the caller is to try it: it is not
+ * avoided, or it is the caller's turn to see whether it is back.
+ */
+extern ClockTime proxy_avoided_since(int member);
+
+/* Was it found silent after this time, while another is not avoided? */
+extern bool proxy_should_leave(int member, ClockTime connected_at);
+
+/* Has it served no urgent call for unusually long, counting from this time? */
+extern bool proxy_is_late(int member, ClockTime since);
+
+/* May this session compare it with the others?  No other does for so long. */
+extern bool proxy_claim_comparison(int member, int for_ms);
+extern void proxy_defer_comparison(int member, ClockTime until);
+
+/* Their part of proxy_shmem_size() and proxy_shmem_init() */
+extern Size proxy_members_size(void);
+extern void proxy_members_init(void);
+
+/* ---------- compare.c ---------- */
+
+typedef enum ComparisonState
+{
+	COMPARISON_NONE,			/* there is none, or it has just ended */
+	COMPARISON_OPEN,
+	COMPARISON_LED				/* another member is ahead, so it ends soon */
+} ComparisonState;
+
+/*
+ * Begin to compare the session's member with the others, unless some session has
+ * just done so.  The steps never wait, and may call proxy_note_silent().  The
+ * caller must end it, also after an error.
+ */
+extern void proxy_begin_comparison(void);
+extern ComparisonState proxy_step_comparison(void);
+extern void proxy_end_comparison(void);
+
+/* ---------- urgent.c ---------- */
+
+/* For each wait: the time that it may sleep, and whether it is to end */
+extern long proxy_urgent_sleep_ms(long sleep_ms);
+extern bool proxy_urgent_gives_up(ClockTime silent_since);
 
 /* ---------- loopback.c ---------- */
 
@@ -199,6 +265,9 @@ extern void proxy_end_waits(void);
 extern uint32 proxy_wait_event(void);
 
 /* ---------- probe.c ---------- */
+
+/* Begin a further login to a member, which is only to test it */
+extern struct Dial *proxy_dial_probe(int member);
 
 /* A call has heard nothing since then.  Does the member hang?  Can wait. */
 extern bool proxy_member_hangs(ClockTime silent_since);

@@ -72,14 +72,28 @@ add_hash(uint64 hash, const char *text)
 }
 
 /* A conninfo or its name can stand for several servers; ask the right one */
-static bool
-server_answers(const PGconn *conn)
+Dial *
+proxy_dial_probe(int member)
 {
 	const char *const keywords[] = {"dbname", "host", "hostaddr", "port",
 		"application_name", NULL};
-	const char *values[] = {list_nth(proxy_members(), proxy_connection.member),
-		PQhost(conn), PQhostaddr(conn), PQport(conn), "pg_quorum probe", NULL};
-	Dial	   *dial = dial_start(keywords, values, true, 2 * PROBE_MS);
+	const char *values[] = {list_nth(proxy_members(), member), NULL, NULL, NULL,
+		"pg_quorum probe", NULL};
+	const PGconn *conn = proxy_connection.conn;
+
+	if (conn != NULL && member == proxy_connection.member)
+	{
+		values[1] = PQhost(conn);
+		values[2] = PQhostaddr(conn);
+		values[3] = PQport(conn);
+	}
+	return dial_start(keywords, values, true, 2 * PROBE_MS);
+}
+
+static bool
+server_answers(void)
+{
+	Dial	   *dial = proxy_dial_probe(proxy_connection.member);
 	DialState	state = dial_wait(dial, PROBE_MS, proxy_wait_event());
 
 	dial_close(dial_end(dial));
@@ -112,7 +126,9 @@ proxy_member_hangs(ClockTime silent_since)
 	if (!due)
 		return hangs;
 
-	hangs = !server_answers(conn);
+	hangs = !server_answers();
+	if (hangs)
+		proxy_note_silent(proxy_connection.member);
 	SpinLockAcquire(&probes->mutex);
 	if (probes->server == server)
 	{

@@ -44,6 +44,17 @@ proxy_is_on(void)
  */
 extern Datum proxy_call(FunctionCallInfo fcinfo, bool only_reads);
 
+/* Is this the result of a call that the member could serve? */
+typedef bool (*ProxyIsServed) (Datum result, void *arg);
+
+/*
+ * proxy_call() for a short call that can be repeated.  It moves to another
+ * member within a second if that one would serve it.  is_served is called for
+ * each result.
+ */
+extern Datum proxy_call_urgently(FunctionCallInfo fcinfo,
+								 ProxyIsServed is_served, void *arg);
+
 /* ERROR 55000, for functions that only a member can execute */
 extern void proxy_refuse(void);
 

@@ -449,6 +449,9 @@ proxy_run(const ProxyRequest *request)
 		bool		repeatable;
 
 		proxy_check_connection();
+		if (proxy_connection.conn != NULL && proxy_can_move() &&
+			proxy_member_is_given_up())
+			proxy_leave_member();
 		proxy_connect();
 		proxy_report_lost_lease(about_locks);
 		outcome = try_request(request, tries == 0);

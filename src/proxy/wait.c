@@ -168,6 +168,7 @@ wait_once(bool to_write, long timeout_ms)
 	int			rc;
 
 	timeout_ms = Min(timeout_ms, awaited != NULL ? QUEUE_CHECK_MS : SLEEP_MS);
+	timeout_ms = proxy_urgent_sleep_ms(timeout_ms);
 	progress_note();
 	if (!to_write)
 		rc = wait_for_input(timeout_ms);
@@ -193,10 +194,12 @@ proxy_await_connection(Dial *dial, char **problem)
 	DialState	state = DIAL_WAITING;
 
 	while (state != DIAL_CONNECTED && state != DIAL_FAILED &&
-		   clock_now() < limit_at_shutdown(CLOCK_NEVER))
+		   clock_now() < limit_at_shutdown(CLOCK_NEVER) &&
+		   !proxy_urgent_gives_up(proxy_connection.dialed_at))
 	{
 		check_session();
-		state = dial_wait(dial, SLEEP_MS, proxy_wait_event());
+		state = dial_wait(dial, proxy_urgent_sleep_ms(SLEEP_MS),
+						  proxy_wait_event());
 	}
 	if (state == DIAL_FAILED)
 		*problem = pstrdup(dial_failure(dial)->message);
@@ -236,10 +239,12 @@ pass_notifications(void)
 	list_free_deep(came);
 }
 
-/* A call without a deadline has heard nothing since then: is that too long? */
+/* A call has heard nothing since then: is that too long, deadline apart? */
 static bool
 is_silent_too_long(ProxyLimit limit, ClockTime since)
 {
+	if (proxy_urgent_gives_up(since))
+		return true;
 	if (limit.deadline != CLOCK_NEVER)
 		return false;
 	if (limit.silence_ms != 0 &&

@@ -1,5 +1,5 @@
 # The items of a poll wait alone: for the COMMIT of another session, and for a slow disk.
-# A holder is told to hang up only if it will find a connection again.
+# A holder gets away from a silent leader in time, and hangs up only if it will find a connection again.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -11,6 +11,7 @@ use warnings;
 use Cwd 'abs_path';
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Elections qw(allow_elections);
 use IdleSession qw(bytes_of);
 use JSON::XS;
 use MIME::Base64;
@@ -234,6 +235,13 @@ eventually(
 	},
 	30);
 delay_flushes(0);
+
+# The error of a member that is cut off says how long the poll has waited.
+allow_elections($cluster, 1);
+$cluster->node($_)->stop for 2, 3;
+my $short = encode_json({ items => [ { %$held, ttl_ms => 3000 } ] });
+eventually('a holder waits for a silent leader for a quarter of its TTL',
+	sub { ($cluster->sql_error(1, "SELECT quorum.poll('$short')"))[1] =~ /within 750 ms/ }, 30);
 
 $cluster->stop;
 done_testing();

@@ -243,27 +243,6 @@ init_poll(Poll *poll, Quorum__PollRequest *request)
 
 /* ---------- on a proxy ---------- */
 
-/* Pass a request on to a member, and return the text of its response. */
-static Datum
-call_member(FunctionCallInfo fcinfo, const Quorum__PollRequest *request)
-{
-	Datum		argument = PG_GETARG_DATUM(0);
-	volatile Datum result;
-
-	fcinfo->args[0].value = json_datum(&request->base);
-	PG_TRY();
-	{
-		/* like a read, items can be sent again to another member */
-		result = proxy_call(fcinfo, !is_writing_call(request));
-	}
-	PG_FINALLY();
-	{
-		fcinfo->args[0].value = argument;
-	}
-	PG_END_TRY();
-	return result;
-}
-
 static Quorum__PollResponse *
 parse_response(Datum text)
 {
@@ -278,14 +257,41 @@ parse_response(Datum text)
 	return (Quorum__PollResponse *) response;
 }
 
+/* ProxyIsServed: arg points to where the parsed response goes */
+static bool
+has_revision(Datum result, void *arg)
+{
+	Quorum__PollResponse **response = arg;
+
+	*response = parse_response(result);
+	return (*response)->revision != 0;
+}
+
+/* Pass on the request in the function's argument, and return the result. */
+static Datum
+call_member(FunctionCallInfo fcinfo, const Quorum__PollRequest *request)
+{
+	ClockTime	began = clock_now();
+	Quorum__PollResponse *response;
+	Datum		result;
+
+	if (request->call_case != CALL_NONE)
+		return proxy_call(fcinfo, !is_writing_call(request));
+
+	/* like a read, items can be sent again to another member */
+	result = proxy_call_urgently(fcinfo, has_revision, &response);
+	if (poll_withhold_events(request, response, began))
+		return json_datum(&response->base);
+	return result;
+}
+
 /* Have a member serve the poll, without the items that have failed here. */
 static Datum
 forward_to_member(FunctionCallInfo fcinfo, Poll *poll)
 {
 	Quorum__PollRequest *request = poll->request;
-	ClockTime	began = clock_now();
-	Quorum__PollResponse *response;
-	Datum		result;
+	Datum		argument = PG_GETARG_DATUM(0);
+	volatile Datum result;
 
 	for (int i = 0; i < poll->nitems; i++)
 	{
@@ -300,12 +306,16 @@ forward_to_member(FunctionCallInfo fcinfo, Poll *poll)
 
 	/* notifications would go to the proxy's connection, not to the client */
 	request->pid = 0;
-	result = call_member(fcinfo, request);
-	if (request->call_case != CALL_NONE)
-		return result;
-	response = parse_response(result);
-	if (poll_withhold_events(request, response, began))
-		return json_datum(&response->base);
+	fcinfo->args[0].value = json_datum(&request->base);
+	PG_TRY();
+	{
+		result = call_member(fcinfo, request);
+	}
+	PG_FINALLY();
+	{
+		fcinfo->args[0].value = argument;
+	}
+	PG_END_TRY();
 	return result;
 }
 
