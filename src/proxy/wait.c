@@ -285,6 +285,9 @@ proxy_next_result(ProxyLimit limit)
 			last_look = is_silent_too_long(limit, heard_at);
 		if (!PQconsumeInput(conn))
 			return NULL;
+
+		/* a cancellation that came before the result must take its lock back */
+		CHECK_FOR_INTERRUPTS();
 	}
 }
 
