@@ -239,7 +239,8 @@ delay_flushes(0);
 # The error of a member that is cut off says how long the poll has waited.
 allow_elections($cluster, 1);
 $cluster->node($_)->stop for 2, 3;
-my $short = encode_json({ items => [ { %$held, ttl_ms => 3000 } ] });
+$held->{ttl_ms} = 3000;
+my $short = encode_json({ items => [$held] });
 eventually('a holder waits for a silent leader for a quarter of its TTL',
 	sub { ($cluster->sql_error(1, "SELECT quorum.poll('$short')"))[1] =~ /within 750 ms/ }, 30);
 
