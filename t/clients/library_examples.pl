@@ -69,7 +69,11 @@ for my $example (@examples)
 
 SKIP:
 {
-	skip("python: $reason{python}", 1) if $reason{python};
+	skip("python: $reason{python}", 2) if $reason{python};
+	IPC::Run::run(
+		[ "$built/python/package/bin/pg_quorum_run", qw(lock nightly printenv PG_QUORUM_LOCK) ],
+		'>', \my $output);
+	is($output, "nightly\n", 'the wheel has pg_quorum_run');
 	run_program('Python', [ "$built/python/package/bin/python", "$built/python/cases.py" ]);
 }
 

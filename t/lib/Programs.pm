@@ -39,11 +39,13 @@ sub folder
 # For the rest of the test, programs find the Python library and pg_quorum_run of this tree.
 sub use_python_source
 {
+	# Many programs start, so a copy of the source is compiled once.
+	my $copy = folder() . '/python';
+	system_or_bail('cp', '-r', "$python/src", $copy);
+	system_or_bail(qw(/usr/bin/python3 -m compileall -q), $copy);
+
 	## no critic (RequireLocalizedPunctuationVars)
-	$ENV{PATH} = "$python/bin:$ENV{PATH}";
-	$ENV{PYTHONPATH} = "$python/src";
-	$ENV{PYTHONPYCACHEPREFIX} = folder() . '/bytecode';
-	delete $ENV{PYTHONDONTWRITEBYTECODE};
+	@ENV{qw(PATH PYTHONPATH PYTHONDONTWRITEBYTECODE)} = ("$python/bin:$ENV{PATH}", $copy, 1);
 	return;
 }
 
