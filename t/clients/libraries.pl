@@ -1,5 +1,5 @@
-# What random_libraries.pl leaves out: fences, errors, ages and deadlines.  Each library runs twice: on the host
-# "direct" with a list of members, and on the host "pooled" with a pool of its own and PgBouncer.
+# What random_libraries.pl leaves out: fences, errors, ages, deadlines and learning.  Each library runs twice: on the
+# host "direct" with a list of members, and on the host "pooled" with a pool of its own and PgBouncer.
 # Each shares its locks with another library on the other host.
 #
 # A lock with a short TTL may be lost at any time without a failure here.  The order of the events counts.
@@ -17,10 +17,11 @@ use ClientPrograms;
 use Fleet::Oracles;
 use Fleet::Worker qw(drivers latest now order said);
 use Hosts;
+use HostServers 'make_leader';
 use List::Util qw(all any uniq);
 use Test::More;
 
-use constant { SHORT => 4, LONG => 3600, LIMIT => 240 };
+use constant { SHORT => 4, USUAL => 15, LONG => 3600, LIMIT => 240 };
 
 # The seconds for which the libraries wait for a reply
 use constant REPLY => 5;
@@ -448,6 +449,60 @@ cmp_ok(
 	take_over('from a killed leader', $holders, $waiters);
 }
 $_->{process}->finish for @direct;
+
+# ---------------------------------------------------------------------------
+# The member dies that the clients were given, or to which their pools have ten connections
+# ---------------------------------------------------------------------------
+
+sub workers_with
+{
+	my ($option, $way, $url, @some) = @_;
+	my @new = map {
+		Fleet::Worker->new(
+			host => $direct,
+			driver => $_,
+			way => $way,
+			urls => [$url],
+			env => { WORKER_OPTIONS => $option, $_ eq 'node' ? (PGSSLMODE => 'no-verify') : () })
+	} @some;
+	$_->{process}->hear(qr/^ready$/m, LIMIT) or BAIL_OUT($_->{process}->errors) for @new;
+	push @workers, @new;
+	return @new;
+}
+
+{
+	make_leader($bed, $n3);
+	my $hosts = join(',', map { $_->address . ':' . $_->port } $n1, $n2, $n3);
+	my @learners = workers_with('', 'members', url($n1), @drivers);
+	my @faithful = workers_with('nolearn', 'members', url($n1), @drivers);
+
+	# A pool of node-postgres has only one host.
+	my @pools = workers_with(
+		'filled', 'pool',
+		url($n1) =~ s{\@[^/]*}{\@$hosts}r,
+		grep { $_ ne 'node' } @drivers);
+	my $number = 0;
+	hear($_, 'has') for map { start($_, 'config', 'flags/') } @learners, @faithful;
+	my @holders = map { start($_, 'lock', 'usual' . $number++, 1, USUAL) } @learners, @pools;
+	hear($_, 'held') for @holders;
+
+	$n1->power_cut;
+	my $outlasted = now() + USUAL;
+	my @waiting = map { start($_, 'get', 'flags/a') } @faithful;
+	ends(
+		'ok',
+		'reads at a member that it has learned',
+		map { start($_, 'get', 'flags/a') } @learners);
+	ends('ok', 'reads although its pool is dead', map { start($_, 'get', 'flags/a') } @pools);
+	await('the TTL', sub { now() > $outlasted });
+	order('end', @holders);
+	ends('ok', 'has kept its lock', @holders);
+	is(scalar said($_, 'ended'), 0, "$_->{name}stays with its member if it must not learn")
+	  for @waiting;
+	$n1->power_on;
+	ends('ok', 'and reads when that is back', @waiting);
+	$_->{process}->stop('KILL') for @learners, @faithful, @pools;
+}
 
 # ---------------------------------------------------------------------------
 # All that has happened
