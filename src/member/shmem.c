@@ -22,6 +22,7 @@
 #include "member/leases/session_keeper.h"
 #include "member/reports/naming.h"
 #include "member/network/network.h"
+#include "member/rows/row_lock_keeper.h"
 #include "member/tokens/token_uses.h"
 #include "member/requests/slots.h"
 #include "member/shmem/recent_changes.h"
@@ -46,6 +47,7 @@ member_shmem_size(void)
 	size = add_size(size, released_shmem_size());
 	size = add_size(size, renewals_shmem_size());
 	size = add_size(size, session_leases_shmem_size());
+	size = add_size(size, held_rows_shmem_size());
 	size = add_size(size, logins_sessions_shmem_size());
 	return size;
 }
@@ -68,5 +70,6 @@ member_shmem_init(void)
 	released_shmem_init();
 	renewals_shmem_init();
 	session_leases_shmem_init();
+	held_rows_shmem_init();
 	logins_sessions_shmem_init();
 }

@@ -188,6 +188,7 @@ static const char *const session_settings =
 " ('tcp_keepalives_interval', '2'), ('tcp_keepalives_count', '3'))"
 " AS s (name, most)"
 " WHERE current_setting(name)::interval NOT BETWEEN '1ms' AND most::interval; "
+PROXY_SET_LOCK_TIMEOUT("0") "; "
 "SET default_transaction_isolation = 'read committed'; "
 "SET pg_quorum.commit_mode = immediate";
 

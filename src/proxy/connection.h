@@ -82,6 +82,9 @@ extern void proxy_check_reads(void);
 /* Lock a row of quorum.keys for the transaction; see row_locks_acquire() */
 extern bool proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait);
 
+/* The next call may lock rows until the member's transaction ends */
+extern void proxy_expect_row_locks(void);
+
 /* Called once, when the library is loaded */
 extern void proxy_session_init(void);
 

@@ -4,7 +4,8 @@
  *	  The row locks of a proxy's FOR UPDATE.
  *
  * The member's session may have no transaction that ends with the local one.
- * So it keeps the locks until it is told.
+ * So it keeps the locks until it is told, or until the connection ends.  Then
+ * they are lost, and the transaction cannot go on with another member.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -16,11 +17,22 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "storage/proc.h"
 
-#include "member/leases/row_locks.h"
+#include "member/leases/client_watch.h"
+#include "member/process/session.h"
+#include "member/rows/row_lock_cycle.h"
+#include "member/rows/row_locks.h"
 #include "proxy/internal.h"
+#include "settings/settings.h"
 
 bool		proxy_has_locked_rows = false;
+
+/* The connection whose session has the marked claims */
+static uint64 locked_on = 0;
+
+/* This transaction has called lock_row(), if only to be interrupted */
+static bool asked_for_rows = false;
 
 /* An older extension lacks the function, and an older role its privilege */
 static bool
@@ -41,6 +53,21 @@ member_locks_rows(void)
 	return allowed != 0;
 }
 
+static void
+require_same_connection(void)
+{
+	if (row_locks_are_marked() && locked_on != proxy_connection_number())
+		row_locks_raise_lost();
+}
+
+void
+proxy_expect_row_locks(void)
+{
+	proxy_has_locked_rows = true;
+	row_lock_cycle_note_holder();
+	client_watch_rows(true);
+}
+
 bool
 proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait)
 {
@@ -50,31 +77,118 @@ proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait)
 	int64		claim = 0;
 
 	if (member_locks_rows())
+	{
+		proxy_expect_row_locks();
+		asked_for_rows = true;
 		proxy_execute_prepared("SELECT quorum.lock_row($1, $2, $3)", &prepared,
 							   lengthof(values), values, PROXY_READ,
 							   proxy_take_bigint, &claim);
+	}
+	require_same_connection();
 	if (claim > 0)
 	{
-		proxy_has_locked_rows = true;
+		locked_on = proxy_connection_number();
 		row_locks_mark(claim);
 	}
 	return claim >= 0;
 }
 
-/* If this fails, the locks expire */
+/* A connection begins with 0.  An older member lacks the setting. */
+static bool
+send_lock_timeout(void)
+{
+	static uint64 sent_on = 0;
+	static int	sent;			/* -1: unknown */
+
+	if (sent_on != proxy_connection_number())
+		sent = 0;
+	sent_on = proxy_connection_number();
+	if (likely(sent == LockTimeout))
+		return true;
+	/* a rollback would undo it */
+	sent = proxy_is_open() ? -1 : LockTimeout;
+	return proxy_execute_quietly(psprintf(PROXY_SET_LOCK_TIMEOUT("%d"),
+										  LockTimeout));
+}
+
+bool
+proxy_ready_row_locks(ProxyStatement kind)
+{
+	if (kind == PROXY_WRITE)
+		require_same_connection();
+	return send_lock_timeout();
+}
+
+void
+proxy_attend_row_lock_wait(void)
+{
+	static long seen_ms = 0;
+	const char *value = PQparameterStatus(proxy_connection.conn,
+										  ROW_LOCK_WAIT_PARAMETER);
+	long		waited_ms = value != NULL ? strtol(value, NULL, 10) : 0;
+
+	if (waited_ms == seen_ms)
+		return;
+	seen_ms = waited_ms;
+	if (waited_ms < DeadlockTimeout || !INTERRUPTS_CAN_BE_PROCESSED())
+		return;
+	session_check_client();
+	row_lock_cycle_give_way();
+}
+
+void
+proxy_check_row_locks(XactEvent event)
+{
+	static ProxyPrepared prepared;
+
+	/* it keeps the last role, since a SECURITY DEFINER may have locked them */
+	ProxyRequest request = {
+		.sql = "SELECT quorum.unlock_rows(0)",
+		.prepared = &prepared,
+		.kind = PROXY_READ,
+		.brief = true,
+		.of_relay = true
+	};
+
+	if (!row_locks_are_marked())
+		return;
+	if (event == XACT_EVENT_PRE_PREPARE)
+		row_locks_refuse_prepare();
+	proxy_check_connection();
+	require_same_connection();
+	proxy_run(&request);
+	require_same_connection();
+}
+
+/* If the member is not told, only the end of its session ends the locks */
+static void
+unlock_from(int64 claim)
+{
+	char		sql[64];
+
+	if (proxy_connection.conn == NULL)
+		return;
+	snprintf(sql, sizeof(sql), "SELECT quorum.unlock_rows(" INT64_FORMAT ")",
+			 claim);
+	if (!proxy_execute_quietly(sql))
+		proxy_disconnect();
+}
+
 void
 proxy_unlock_rows(SubTransactionId id)
 {
 	int64		claim = row_locks_unmark(id);
-	char		sql[64];
 
-	if (claim == 0 || proxy_connection.conn == NULL)
+	if (id != TopSubTransactionId)
+	{
+		/* the numbers begin anew with each connection */
+		if (claim != 0 && locked_on == proxy_connection_number())
+			unlock_from(claim);
 		return;
-	/* the numbers begin anew with each connection */
-	if (id == TopSubTransactionId)
-		claim = 1;
-	snprintf(sql, sizeof(sql), "SELECT quorum.unlock_rows(" INT64_FORMAT ")",
-			 claim);
-	if (!proxy_execute_quietly(sql) && !proxy_is_complete())
-		proxy_disconnect();
+	}
+	if (asked_for_rows)
+		unlock_from(1);
+	asked_for_rows = false;
+	proxy_has_locked_rows = false;
+	client_watch_rows(false);
 }

@@ -13,6 +13,7 @@
 #ifndef PGQ_PROXY_INTERNAL_H
 #define PGQ_PROXY_INTERNAL_H
 
+#include "access/xact.h"
 #include "nodes/pg_list.h"
 
 #include "util/clock.h"
@@ -74,8 +75,25 @@ extern void proxy_commit(void);
 
 /* ---------- for_update.c ---------- */
 
-/* Has this session ever? */
+/* It also tells the member that this proxy knows row locks that last */
+#define PROXY_SET_LOCK_TIMEOUT(ms) \
+	"SELECT set_config('" PROXY_LOCK_TIMEOUT_SETTING "', '" ms "', false)" \
+	" WHERE current_setting('" PROXY_LOCK_TIMEOUT_SETTING "', true) IS NOT NULL"
+
+/* May this transaction have any? */
 extern bool proxy_has_locked_rows;
+
+/*
+ * Before each statement: pass on lock_timeout, and raise 40001 for a write if
+ * the locks were lost.  Returns false if the connection has failed.
+ */
+extern bool proxy_ready_row_locks(ProxyStatement kind);
+
+/* During a statement: if the member waits for a row lock, look for deadlocks */
+extern void proxy_attend_row_lock_wait(void);
+
+/* Before the commit: ERROR unless the locks have been held until now */
+extern void proxy_check_row_locks(XactEvent event);
 
 /* This subtransaction has aborted, or the transaction has ended */
 extern void proxy_unlock_rows(SubTransactionId id);

@@ -21,6 +21,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "member/rows/row_locks.h"
 #include "util/fault.h"
 #include "member/process/session.h"
 #include "proxy/internal.h"
@@ -52,7 +53,7 @@ proxy_execute_quietly(const char *sql)
 {
 	bool		done;
 
-	if (!proxy_has_lease())
+	if (!proxy_has_lease() && !proxy_has_locked_rows)
 		return succeeds(sql);
 
 	/* to stop halfway would cost the connection, and the locks with it */
@@ -133,7 +134,15 @@ rethrow_interrupted(ProxyStatement kind, bool writes, MemoryContext context)
 	if (error != NULL)
 		detail = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL);
 	if (writes && detail != NULL && edata->detail == NULL)
+	{
 		edata->detail = pstrdup(detail);
+		/* after a deadlock, a client would simply write again */
+		if (edata->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED)
+		{
+			edata->sqlerrcode = ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN;
+			edata->constraint_name = pstrdup("outcome_unknown");
+		}
+	}
 	PQclear(error);
 	ReThrowError(edata);
 }
@@ -159,7 +168,7 @@ member_serves(void)
 static bool
 stays_after_refusal(void)
 {
-	if (!proxy_has_lease())
+	if (!proxy_has_lease() && !row_locks_are_marked())
 		return false;
 	if (!proxy_in_transaction())
 		return member_serves();
@@ -380,7 +389,8 @@ ready_session(const ProxyRequest *request)
 	/* a stream cannot move to another member once it was sent */
 	if (kind == PROXY_STREAM)
 		proxy_connection.in_doubt = true;
-	if (!clear_doubt() || !send_request_timeout())
+	if (!clear_doubt() || !send_request_timeout() ||
+		!proxy_ready_row_locks(kind))
 		return false;
 	/* before a transaction, so that it lasts; within one, after its savepoint */
 	if (!proxy_in_transaction() && !send_prefix(request))

@@ -161,10 +161,14 @@ end_transaction(XactEvent event)
 static void
 on_transaction(XactEvent event, void *arg)
 {
+	bool		is_over = event != XACT_EVENT_PRE_COMMIT &&
+		event != XACT_EVENT_PRE_PREPARE;
+
+	if (unlikely(proxy_has_locked_rows) && !is_over)
+		proxy_check_row_locks(event);
 	if (unlikely(depth > 0 || read_set.context != NULL))
 		end_transaction(event);
-	if (unlikely(proxy_has_locked_rows) && event != XACT_EVENT_PRE_COMMIT &&
-		event != XACT_EVENT_PRE_PREPARE)
+	if (unlikely(proxy_has_locked_rows) && is_over)
 		proxy_unlock_rows(TopSubTransactionId);
 }
 

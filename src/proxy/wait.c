@@ -269,6 +269,7 @@ proxy_next_result(ProxyLimit limit)
 		pass_notifications();
 		if (!PQisBusy(conn))
 			return PQgetResult(conn);
+		proxy_attend_row_lock_wait();
 		end = limit_at_shutdown(limit.deadline);
 		left = clock_ms_between(clock_now(), end);
 		if (unsent < 0 || left == 0)

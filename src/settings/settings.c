@@ -99,6 +99,7 @@ int			setting_max_client_watches;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_IMMEDIATE;
 int			setting_keys_consistency = KEYS_SERIALIZABLE;
+int			setting_proxy_lock_timeout = -1;
 static bool shown_require_leader = false;
 char	   *setting_keys_snapshot = "";
 char	   *setting_read_set = "";
@@ -809,6 +810,13 @@ settings_define(void)
 							   &setting_keys_snapshot, "", PGC_USERSET,
 							   GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE |
 							   GUC_DISALLOW_IN_FILE, NULL, NULL, NULL);
+	DefineCustomIntVariable(PROXY_LOCK_TIMEOUT_SETTING,
+							"Sets how long a proxy waits for a row lock.",
+							"For internal use.",
+							&setting_proxy_lock_timeout, -1, -1, INT_MAX,
+							PGC_USERSET,
+							GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE |
+							GUC_DISALLOW_IN_FILE, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.read_set",
 							   "Sets the reads on which a call of a proxy depends.",
 							   "For internal use.",

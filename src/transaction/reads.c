@@ -484,7 +484,7 @@ reads_end_transaction(XactEvent event, bool pending)
 			(event == XACT_EVENT_PRE_PREPARE || !reads_decide_commit(pending)))
 			ereport(WARNING,
 					(errmsg("keys that this transaction has read do not protect its changes of tables"),
-					 errdetail("Keys are not locked, and the commit does not check them."),
+					 errdetail("Functions such as put() ignore row locks, and the commit does not check the keys."),
 					 event == XACT_EVENT_PRE_COMMIT ?
 					 errhint(ON_COMMIT_HINT) : 0));
 		return;

@@ -47,9 +47,10 @@ sub play
 	return;
 }
 
-# The table checks only the test itself.  One thread interleaves transactions, so row locks must expire soon.
+# The table checks only the test itself.
 my @modes = qw(immediate on_commit);
 play('transactions', $rounds, $ENV{PGQ_SOAK} ? 'table' : (), @modes);
+play('row_locks', 25 * $rounds, 'on_commit');
 play('statements', 3 * $rounds, @modes);
 $cluster->sql($_, "ALTER ROLE CURRENT_USER SET deadlock_timeout = '1h'") for $cluster->members;
 play('contention', int(sqrt($rounds)), @modes);

@@ -178,7 +178,7 @@ sub row_locks
 	sql("SELECT quorum.put('a', '1'), quorum.put('b', '2')");
 	my $holder = session_after("$on_commit $update 'a'; SAVEPOINT s; $update 'b'; ROLLBACK TO s");
 	check('a savepoint unlocks its rows', "$update 'b'", '', 'a=1 b=20 +1');
-	check('but no others', "SET lock_timeout = 50; $update 'a'", '55P03') if $place eq 'member';
+	check('but no others', "SET lock_timeout = 50; $update 'a'", '55P03');
 	check('a wait is cancelled',
 		"BEGIN; SET LOCAL statement_timeout = 200; $update 'a'; ROLLBACK", '57014');
 	$cluster->close_session($holder);

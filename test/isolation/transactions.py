@@ -31,14 +31,15 @@ class Run:
     statements: list[str]
     results: list[list[tuple]] = field(default_factory=list)
     failed: bool = False
+    may_wait: bool = True  # for the row locks of others
 
     def conflicts(self) -> set[str]:
         """The SQLSTATEs with which it may fail (docs/use/transactions.md#isolation)."""
         states = {"23505"} if self.statements[len(self.results)].startswith("INSERT") else set()
         if len(self.statements) > 1:  # a statement by itself runs again
-            states.add("40001")
-        if self.table != "quorum.keys":  # a deadlock, or the control's lock_timeout
-            states |= {"40P01", "55P03"}
+            states |= {"40001", "40P01"}
+        if self.table != "quorum.keys" or not self.may_wait:  # lock_timeout
+            states.add("55P03")
         return states
 
     def step(self) -> None:
@@ -184,6 +185,11 @@ def connect(conninfo: str, setting: str) -> psycopg.Connection:
 
 
 def execute(rng: random.Random, runs: list[Run], race: bool) -> None:
+    """One thread cannot wait for another of its transactions."""
+    for run in runs:
+        if run.table == "quorum.keys":
+            run.may_wait = race
+            run.connection.execute(f"SET lock_timeout = {0 if race else 10}")
     if race:
         with ThreadPoolExecutor() as pool:
             list(pool.map(Run.finish, runs))

@@ -45,6 +45,7 @@
 /* The silence that ends a session, in s: beyond its TTL, and during a wait */
 #define BEYOND_TTL				5
 #define WAIT_LIMIT				7
+#define ROWS_LIMIT				15	/* with row locks */
 #define MAX_LIMIT				7200
 
 /* Packets that must be unanswered, since one can be lost or on its way */
@@ -71,6 +72,7 @@ static Option options[] = {
 
 static int	lease_limit;
 static bool waiting;
+static bool has_rows;
 static volatile sig_atomic_t limit; /* in s; 0: the handler does nothing */
 static volatile sig_atomic_t ended; /* the handler has ended the session */
 static timer_t timer;
@@ -212,6 +214,8 @@ update_limit(void)
 	int			wanted = lease_limit;
 	struct itimerspec period = {0};
 
+	if (has_rows && (wanted == 0 || wanted > ROWS_LIMIT))
+		wanted = ROWS_LIMIT;
 	if (waiting && (wanted == 0 || wanted > WAIT_LIMIT))
 		wanted = WAIT_LIMIT;
 	/* a client on this machine cannot vanish without closing its socket */
@@ -239,5 +243,12 @@ void
 client_watch_wait(bool waits)
 {
 	waiting = waits;
+	update_limit();
+}
+
+void
+client_watch_rows(bool locked)
+{
+	has_rows = locked;
 	update_limit();
 }

@@ -25,4 +25,7 @@ extern void client_watch_lease(int64 ttl);
  */
 extern void client_watch_wait(bool waits);
 
+/* The same while it has row locks on quorum.keys, with a longer limit */
+extern void client_watch_rows(bool locked);
+
 #endif							/* PGQ_MEMBER_CLIENT_WATCH_H */

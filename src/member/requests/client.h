@@ -85,10 +85,13 @@ typedef enum QuestionKind
 	QUESTION_MEMBER_CHANGE = 5,
 	QUESTION_LOCK_ROWS = 6,
 	QUESTION_UNLOCK_ROWS = 7,
-	QUESTION_ROLL_CALL = 8
+	QUESTION_ROLL_CALL = 8,
+	QUESTION_HOLD_ROWS = 9,
+	QUESTION_RENEW_ROWS = 10,
+	QUESTION_RECLAIM_ROWS = 11
 } QuestionKind;
 
-#define QUESTION_KINDS			(QUESTION_ROLL_CALL + 1)
+#define QUESTION_KINDS			(QUESTION_RECLAIM_ROWS + 1)
 
 /*
  * Largest question or answer; small, since heartbeats use the same connection.
@@ -107,7 +110,8 @@ typedef enum QuestionKind
  *	 54000 the question is too long
  *	 55000 as member_execute()
  * For QUESTION_MEMBER_CHANGE the result is NULL if this member was removed
- * from the cluster while it waited.
+ * from the cluster while it waited.  For QUESTION_HOLD_ROWS it is NULL in place
+ * of 0A000.
  */
 extern char *member_ask_leader(QuestionKind kind, const char *question,
 							   uint32 len, int timeout_ms, uint32 *answer_len);

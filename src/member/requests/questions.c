@@ -244,6 +244,8 @@ questions_ask(uint64 number, QuestionKind kind, const char *payload, uint32 len,
 	question->of_gateway = index != QUESTION_OF_WORKER && index >= MaxBackends;
 	question->payload.data = (uint8_t *) payload;
 	question->payload.len = len;
+	if (worker->questions->types[kind].asked != NULL)
+		worker->questions->types[kind].asked(payload, len);
 	if (status->role == RAFT_LEADER)
 	{
 		question_accept(worker->meta.member_id, question);

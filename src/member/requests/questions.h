@@ -63,6 +63,9 @@ typedef struct QuestionType
 	bool		(*exempt) (const Question *question);
 	/* called on the member that asks, while it has no leader.  May be NULL */
 	void		(*unled) (const char *payload, uint32 len);
+
+	/* called on the member that asks, each time.  May be NULL */
+	void		(*asked) (const char *payload, uint32 len);
 } QuestionType;
 
 extern void questions_create(const QuestionType *types);

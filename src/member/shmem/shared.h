@@ -49,6 +49,7 @@ typedef struct MemberShared
 	struct RequestsShared *requests;
 	struct StatsShared *stats;
 	struct SessionLeases *session_leases;
+	struct HeldRows *held_rows; /* one for each backend */
 
 	/*
 	 * The key for signing tokens (token_key.c).  The number is 0 if there

@@ -88,6 +88,15 @@
 /* The status shows a trouble that has not come again */
 #define SHOWN_MS				10000
 
+/* ---------- row locks ---------- */
+
+/* They outlast a member's silence for so long, and so a difficult election */
+#define ROW_LOCK_TTL_MS			Max(setting_election_timeout * 10, 10000)
+#define RENEW_ROWS_MS			RECHECK_MS
+
+/* A new leader waits at most so long for the members to reclaim them */
+#define RECLAIM_ROWS_MS			setting_election_timeout
+
 /* ---------- requests ---------- */
 
 /* A question or a detached command without an answer is sent again */

@@ -260,6 +260,7 @@ typedef struct Worker
 	Timer		sessions_due;
 	struct GoneKeys *gone_keys; /* keywait.c */
 	struct RowLockQueue *row_locks; /* NULL before the first */
+	struct RowLockKeeper *row_lock_keeper;	/* likewise */
 
 	/* requests/ */
 	struct Requests *requests;

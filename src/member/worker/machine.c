@@ -24,6 +24,8 @@
 #include "utils/rel.h"
 
 #include "member/damage/repair.h"
+#include "member/rows/row_lock_keeper.h"
+#include "member/rows/row_lock_queue.h"
 #include "member/worker/apply.h"
 #include "member/worker/batch.h"
 #include "member/worker/boot.h"
@@ -34,7 +36,6 @@
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
-#include "member/leases/row_lock_queue.h"
 #include "member/leases/session_keeper.h"
 #include "member/network/network.h"
 #include "member/lineage/search.h"
@@ -79,16 +80,33 @@
 
 /* Handlers for the kinds of questions to the leader */
 static const QuestionType question_types[QUESTION_KINDS] = {
-	[QUESTION_LEASE_KEEPALIVE] = {true, lessor_keepalive, lessor_is_certain,
-	NULL},
-	[QUESTION_LEASE_TTL] = {true, lessor_ttl, NULL, NULL},
-	[QUESTION_LEASE_EXPIRE] = {true, lessor_expire, NULL, NULL},
-	[QUESTION_MOVE_LEADER] = {false, reconfigure_answer, NULL, NULL},
-	[QUESTION_MEMBER_CHANGE] = {false, reconfigure_answer, NULL,
-	reconfigure_unled},
-	[QUESTION_LOCK_ROWS] = {false, row_lock_queue_enter, NULL, NULL},
-	[QUESTION_UNLOCK_ROWS] = {false, row_lock_queue_leave, NULL, NULL},
-	[QUESTION_ROLL_CALL] = {false, roll_call_answer, NULL, NULL}
+	[QUESTION_LEASE_KEEPALIVE] = {
+		.confirm = true,
+		.handler = lessor_keepalive,
+		.exempt = lessor_is_certain
+	},
+	[QUESTION_LEASE_TTL] = {.confirm = true, .handler = lessor_ttl},
+	[QUESTION_LEASE_EXPIRE] = {.confirm = true, .handler = lessor_expire},
+	[QUESTION_MOVE_LEADER] = {.handler = reconfigure_answer},
+	[QUESTION_MEMBER_CHANGE] = {
+		.handler = reconfigure_answer,
+		.unled = reconfigure_unled
+	},
+	[QUESTION_LOCK_ROWS] = {
+		.confirm = true,
+		.handler = row_lock_queue_enter,
+		.exempt = row_lock_queue_is_certain
+	},
+	[QUESTION_UNLOCK_ROWS] = {.handler = row_lock_queue_leave},
+	[QUESTION_ROLL_CALL] = {.handler = roll_call_answer},
+	[QUESTION_HOLD_ROWS] = {
+		.confirm = true,
+		.handler = row_lock_queue_enter,
+		.exempt = row_lock_queue_is_certain,
+		.asked = row_lock_keeper_note
+	},
+	[QUESTION_RENEW_ROWS] = {.handler = row_lock_queue_renew},
+	[QUESTION_RECLAIM_ROWS] = {.handler = row_lock_queue_reclaim}
 };
 
 static const PeerCallbacks link_callbacks = {

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "member/damage/repair.h"
+#include "member/rows/row_lock_keeper.h"
 #include "util/fault.h"
 #include "member/worker/apply.h"
 #include "member/worker/applydelay.h"
@@ -237,6 +238,7 @@ void
 turn_take_part(ClockTime began)
 {
 	sessions_run();
+	row_lock_keeper_run();
 	questions_run();
 	requests_wake_clients();
 	space_watch_store();

@@ -121,8 +121,7 @@ extern void keys_prepare_repeat(PlannedStmt *statement);
 extern void keys_plan_locks(PlannerInfo *root, Index relid);
 extern void keys_refetch(EState *estate, ExecRowMark *mark, Datum copy,
 						 TupleTableSlot *row, bool *updated);
-extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, bool shared,
-					   bool wait);
+extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, int options);
 
 /*
  * keys_ctid.c

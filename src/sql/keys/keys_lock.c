@@ -21,7 +21,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "member/leases/row_locks.h"
+#include "member/rows/row_locks.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
@@ -30,19 +30,34 @@
 
 /*
  * A scan's further rows are only conditions.  Each lock takes two round trips,
- * so the first ones would expire before the query ends.
+ * and the leader's memory.
  */
 #define MAX_LOCKED_ROWS		1000
 
 bool
-keys_claim(const ProtobufCBinaryData *keys, int nkeys, bool shared, bool wait)
+keys_claim(const ProtobufCBinaryData *keys, int nkeys, int options)
 {
 	Relation	store = sql_begin_read(true);
 	uint32		version = store_read_meta(store)->format;
 
 	sql_end_read(store);
+	if (proxy_is_client())
+		options |= ROW_LOCK_FOR_PROXY;
+
+	/*
+	 * an older proxy leaves it to the expiry to end deadlocks and stray
+	 * claims
+	 */
+	if (proxy_is_client() && setting_proxy_lock_timeout < 0)
+		options &= ~ROW_LOCK_LASTING;
 	return version < CLUSTER_VERSION_ROW_LOCKS ||
-		row_locks_acquire(keys, nkeys, shared, wait);
+		row_locks_acquire(keys, nkeys, options);
+}
+
+static int
+claim_options(bool shared, bool wait)
+{
+	return (shared ? ROW_LOCK_SHARED : 0) | (wait ? 0 : ROW_LOCK_NOWAIT);
 }
 
 /*
@@ -123,7 +138,8 @@ lock_row(KeysScan *scan, const ExecRowMark *mark, ProtobufCBinaryData key)
 	else
 	{
 		key = prefix_add(scan->prefix, key);
-		locked = keys_claim(&key, 1, shared, wait);
+		locked = keys_claim(&key, 1,
+							claim_options(shared, wait) | ROW_LOCK_LASTING);
 		row_locks_hold();
 	}
 	if (!locked && mark->waitPolicy == LockWaitError)
@@ -201,18 +217,29 @@ Datum
 quorum_lock_row(PG_FUNCTION_ARGS)
 {
 	ProtobufCBinaryData key = sql_arg_key(fcinfo, 0);
+	int			options = claim_options(sql_arg_bool(fcinfo, 1),
+										sql_arg_bool(fcinfo, 2));
 
-	if (!keys_claim(&key, 1, sql_arg_bool(fcinfo, 1), sql_arg_bool(fcinfo, 2)))
+	/* no transaction ends this claim, so only a proxy gets one that lasts */
+	if (proxy_is_client())
+		options |= ROW_LOCK_LASTING;
+	if (!keys_claim(&key, 1, options))
 		PG_RETURN_INT64(-1);
 	PG_RETURN_INT64(row_locks_keep());
 }
 
-/* unlock_rows(first_claim) */
+/* unlock_rows(first_claim).  With 0 it ends no claim, and checks them all. */
 PG_FUNCTION_INFO_V1(quorum_unlock_rows);
 Datum
 quorum_unlock_rows(PG_FUNCTION_ARGS)
 {
+	int64		first_claim;
+
 	sql_require_member();
-	row_locks_release_from(sql_arg_count(fcinfo, 0, "first_claim"));
+	first_claim = sql_arg_count(fcinfo, 0, "first_claim");
+	if (first_claim == 0)
+		row_locks_check();
+	else
+		row_locks_release_from(first_claim);
 	PG_RETURN_BOOL(true);
 }

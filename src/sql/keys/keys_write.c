@@ -22,8 +22,9 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "member/rows/row_locks.h"
 #include "util/bytes.h"
-#include "member/leases/row_locks.h"
+#include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
@@ -71,6 +72,8 @@ keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
 				 errreason("old_extension"),
 				 errmsg("quorum.keys cannot be changed with this version of the extension"),
 				 errhint("Run ALTER EXTENSION pg_quorum UPDATE.")));
+	if (proxy_is_on() && setting_commit_mode == COMMIT_ON_COMMIT)
+		proxy_expect_row_locks();
 	answer = bytes_of_datum(OidFunctionCall2(function, bytes_datum(packed, len),
 											 BoolGetDatum(skip_existing)));
 	result = (Quorum__Result *) pb_unpack(&quorum__result__descriptor,
@@ -183,7 +186,9 @@ lock_rows(const Etcdserverpb__TxnRequest *txn)
 
 	for (size_t i = 0; i < txn->n_compare; i++)
 		keys[i] = txn->compare[i]->key;
-	(void) keys_claim(keys, (int) txn->n_compare, false, true);
+	(void) keys_claim(keys, (int) txn->n_compare,
+					  setting_commit_mode == COMMIT_ON_COMMIT ?
+					  ROW_LOCK_LASTING : 0);
 }
 
 /* The response has no keys, so no prefix must be removed from it */

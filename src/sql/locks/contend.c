@@ -22,6 +22,7 @@
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 
+#include "member/rows/row_locks.h"
 #include "sql/locks/queue.h"
 #include "member/leases/client_watch.h"
 #include "member/member.h"
@@ -146,6 +147,7 @@ sleep_in_queue(Driver *driver)
 		if (lease_lost(place))
 			return false;
 		procedure_give_way(driver->what);
+		row_locks_give_way(driver->what);
 		driver->checked = clock_now();
 		since_look += ms;
 	}

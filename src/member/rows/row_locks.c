@@ -3,33 +3,30 @@
  * row_locks.c
  *	  A session's locks on rows of quorum.keys.
  *
- * The locks only put statements in order, so that none starves, and none makes
- * the commit of another fail.  A write still compares its keys.  So a lock that
- * is lost can cause a conflict, but no lost update.
+ * A lasting claim ends with the transaction, whose commit checks that it was
+ * held throughout.  The other claims only put statements in order, so that none
+ * starves, and they expire after deadlock_timeout.
+ *
+ * Not all writers obey the locks, so a write still compares its keys.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/leases/row_locks.c
+ *	  src/member/rows/row_locks.c
  *
  *-------------------------------------------------------------------------
  */
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "common/hashfn.h"
 #include "storage/ipc.h"
-#include "storage/proc.h"
 #include "utils/memutils.h"
 
-#include "member/leases/row_lock_queue.h"
-#include "member/leases/row_locks.h"
-#include "settings/settings.h"
+#include "member/requests/client.h"
+#include "member/rows/row_claim.h"
+#include "member/rows/row_lock_cycle.h"
+#include "member/rows/row_locks.h"
 
-/* A session that waits asks so often, and so notices locks that expire */
-#define ASK_EVERY_MS		100
-
-static int64 session = 0;		/* random; 0 before the first lock */
 static int64 number = 0;		/* of the last claim */
 static bool in_statement = false;	/* that claim may be made again */
 static SubTransactionId claimed_in = InvalidSubTransactionId;
@@ -39,6 +36,9 @@ static int64 oldest = 0;
 
 /* The first claim of the last message to unlock; 0 once a claim has followed */
 static int64 unlocked = 0;
+
+/* The last lasting claim that a proxy will release itself, or 0 */
+static int64 kept_for_proxy = 0;
 
 /* The first claim that a subtransaction holds */
 typedef struct Mark
@@ -74,17 +74,22 @@ row_locks_unmark(SubTransactionId id)
 	return first;
 }
 
+bool
+row_locks_are_marked(void)
+{
+	return marks != NULL;
+}
+
+/* ---------- the end of claims ---------- */
+
 /* The message replaces one that is not sent yet, so it must not say less */
 void
 row_locks_release_from(int64 claim)
 {
-	char		question[CLAIM_KEYS * sizeof(int64)] = {0};
-
 	if (claim <= 0 || oldest == 0 || (unlocked != 0 && unlocked <= claim))
 		return;
-	lease_put_word(question, CLAIM_SESSION, session);
-	lease_put_word(question, CLAIM_NUMBER, claim);
-	member_tell_leader(QUESTION_UNLOCK_ROWS, question, sizeof(question));
+	row_claim_end_from(claim);
+	kept_for_proxy = Min(kept_for_proxy, row_claim_last_held());
 	unlocked = claim;
 	in_statement = false;
 	if (claim <= oldest)
@@ -100,13 +105,39 @@ unlock_from(SubTransactionId id)
 		row_locks_release();
 }
 
+/* A proxy commits after its member, and needs its claims until then */
+static void
+unlock_at_commit(void)
+{
+	int64		first = row_locks_unmark(TopSubTransactionId);
+
+	if (first != 0)
+		row_locks_release_from(Max(first, kept_for_proxy + 1));
+	/* nothing else would end it, if a proxy has given up after a conflict */
+	if (in_statement && row_claim_last_held() == number)
+		row_locks_release();
+}
+
+void
+row_locks_refuse_prepare(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg("cannot PREPARE a transaction that has locked rows of quorum.keys")));
+}
+
+/* It was registered later than sql/xact_end.c's, so it precedes the writes */
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	if (event == XACT_EVENT_ABORT)
+	if (event == XACT_EVENT_PRE_COMMIT && marks != NULL)
+		row_locks_check();
+	else if (event == XACT_EVENT_PRE_PREPARE && marks != NULL)
+		row_locks_refuse_prepare();
+	else if (event == XACT_EVENT_ABORT)
 		unlock_from(TopSubTransactionId);
-	else if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE)
-		row_locks_release_from(row_locks_unmark(TopSubTransactionId));
+	else if (event == XACT_EVENT_COMMIT)
+		unlock_at_commit();
 }
 
 static void
@@ -126,9 +157,7 @@ on_session_end(int code, Datum arg)
 static void
 begin_session(void)
 {
-	if (!pg_strong_random(&session, sizeof(session)))
-		elog(ERROR, "could not generate a random number");
-	session |= 1;
+	row_claim_begin_session();
 	/* the last abort comes when the session has given up its request slot */
 	member_prepare_requests();
 	before_shmem_exit(on_session_end, (Datum) 0);
@@ -136,46 +165,21 @@ begin_session(void)
 	RegisterSubXactCallback(on_subtransaction, NULL);
 }
 
-static bool
-is_granted(char *question, uint32 len, long wait_ms)
-{
-	uint32		answer_len;
-
-	lease_put_word(question, CLAIM_WAIT_MS, wait_ms);
-	pfree(member_ask_leader(QUESTION_LOCK_ROWS, question, len, -1,
-							&answer_len));
-	return answer_len > 0;
-}
-
-static void
-await_grant(char *question, uint32 len)
-{
-	ClockTime	deadline = LockTimeout == 0 ? CLOCK_NEVER :
-		clock_plus_ms(clock_now(), LockTimeout);
-	int			period = Min(ASK_EVERY_MS,
-							 Min(DeadlockTimeout, setting_request_timeout / 2));
-
-	do
-	{
-		long		left = clock_ms_between(clock_now(), deadline);
-
-		if (is_granted(question, len, Min(period, left)))
-			return;
-	} while (clock_now() < deadline);
-	ereport(ERROR,
-			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-			 errmsg("canceling statement due to lock timeout"),
-			 errdetail("Another transaction has locked the same rows of quorum.keys.")));
-}
+/* ---------- claims ---------- */
 
 static void
 begin_claim(void)
 {
-	if (session == 0)
+	static bool begun = false;
+
+	if (!begun)
 		begin_session();
+	begun = true;
 	member_await_detached();
 	unlocked = 0;
-	if (!in_statement)
+	if (in_statement)
+		row_claim_forget_from(number);
+	else
 		number++;
 	if (oldest == 0)
 		oldest = number;
@@ -184,32 +188,15 @@ begin_claim(void)
 }
 
 bool
-row_locks_acquire(const ProtobufCBinaryData *keys, int nkeys, bool shared,
-				  bool wait)
+row_locks_acquire(const ProtobufCBinaryData *keys, int nkeys, int options)
 {
-	int64	   *hashes = palloc(nkeys * sizeof(int64));
-	uint32		len = (CLAIM_KEYS + nkeys) * sizeof(int64);
-	char	   *question = palloc(len);
-
 	begin_claim();
-	lease_put_word(question, CLAIM_SESSION, session);
-	lease_put_word(question, CLAIM_NUMBER, number);
-	lease_put_word(question, CLAIM_SHARED, shared);
-	lease_put_word(question, CLAIM_TTL_MS, DeadlockTimeout);
-	for (int i = 0; i < nkeys; i++)
-		hashes[i] = (int64) hash_bytes_extended(keys[i].data, (int) keys[i].len,
-												0);
-	qsort(hashes, nkeys, sizeof(int64), compare_hashes);
-	for (int i = 0; i < nkeys; i++)
-		lease_put_word(question, CLAIM_KEYS + i, hashes[i]);
-	if (wait)
-		await_grant(question, len);
-	else if (!is_granted(question, len, 0))
-	{
-		row_locks_release();
-		return false;
-	}
-	return true;
+	if ((options & (ROW_LOCK_LASTING | ROW_LOCK_FOR_PROXY)) == ROW_LOCK_LASTING)
+		row_lock_cycle_note_holder();
+	if (row_claim_make(number, keys, nkeys, options))
+		return true;
+	row_locks_release();
+	return false;
 }
 
 int64
@@ -218,6 +205,7 @@ row_locks_keep(void)
 	int64		claim = in_statement ? number : 0;
 
 	in_statement = false;
+	kept_for_proxy = row_claim_last_held();
 	return claim;
 }
 
@@ -225,7 +213,8 @@ void
 row_locks_hold(void)
 {
 	if (in_statement)
-		row_locks_mark(row_locks_keep());
+		row_locks_mark(number);
+	in_statement = false;
 }
 
 void

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/leases/row_locks.h
+ *	  src/member/rows/row_locks.h
  *
  *-------------------------------------------------------------------------
  */
@@ -18,13 +18,31 @@
 /* From this cluster version on, every leader has a queue of row locks */
 #define CLUSTER_VERSION_ROW_LOCKS	((uint32) 3)
 
+/* A ParameterStatus for a proxy: the ms for which its statement has waited */
+#define ROW_LOCK_WAIT_PARAMETER		"pg_quorum.row_lock_wait"
+
+/* Options of a claim */
+#define ROW_LOCK_SHARED		0x01
+#define ROW_LOCK_NOWAIT		0x02
+#define ROW_LOCK_LASTING	0x04	/* else it ends after deadlock_timeout */
+#define ROW_LOCK_FOR_PROXY	0x08	/* the client is a proxy */
+
 /*
- * Claim keys for a statement, for deadlock_timeout at most.  Returns false if
- * that needs a wait which is not wanted.  Raises 55P03 after lock_timeout, and
- * the errors of member_ask_leader().
+ * Claim keys for a statement.  Returns false if that needs a wait which is not
+ * wanted.  Raises 55P03 after lock_timeout, 40P01 in a deadlock, 40001 if
+ * earlier claims were lost, and the errors of member_ask_leader().
  */
 extern bool row_locks_acquire(const ProtobufCBinaryData *keys, int nkeys,
-							  bool shared, bool wait);
+							  int options);
+
+/* ERROR 40001 unless the session has held its lasting claims until now */
+extern void row_locks_check(void);
+
+/*
+ * For a session that waits in the queue of a lock: ERROR 40P01 if one that may
+ * hold this lock waits for its rows.  "what" is as for procedure_give_way().
+ */
+extern void row_locks_give_way(const char *what);
 
 /*
  * The claim ends now; with the transaction; or when the number that is returned
@@ -45,5 +63,10 @@ extern void row_locks_release_from(int64 claim);
  */
 extern void row_locks_mark(int64 claim);
 extern int64 row_locks_unmark(SubTransactionId id);
+extern bool row_locks_are_marked(void);
+
+/* Also for a proxy: ERROR 40001 and 0A000 for a transaction with such marks */
+extern void row_locks_raise_lost(void);
+extern void row_locks_refuse_prepare(void);
 
 #endif							/* PGQ_MEMBER_ROW_LOCKS_H */

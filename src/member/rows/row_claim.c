@@ -1,0 +1,395 @@
+/*-------------------------------------------------------------------------
+ *
+ * row_claim.c
+ *	  A session's questions to the leader about its claims on rows.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/rows/row_claim.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "common/hashfn.h"
+#include "libpq/libpq.h"
+#include "libpq/pqformat.h"
+#include "storage/proc.h"
+#include "utils/memutils.h"
+
+#include "member/leases/client_watch.h"
+#include "member/leases/session_lease.h"
+#include "member/rows/row_claim.h"
+#include "member/rows/row_lock_cycle.h"
+#include "member/rows/row_lock_keeper.h"
+#include "member/rows/row_lock_wire.h"
+#include "member/shmem/shared.h"
+#include "member/state/timeouts.h"
+#include "settings/settings.h"
+#include "util/compat.h"
+#include "util/reason.h"
+
+/* A session that waits asks so often, and so notices locks that expire */
+#define ASK_EVERY_MS		100
+
+static int64 session = 0;		/* random; 0 before the first lock */
+
+/* See HOLD_SERIAL */
+static int64 serial = 0;
+
+/* The numbers of the lasting claims that are granted, ascending */
+static int64 *held = NULL;
+static int	nheld = 0;
+static int	max_held = 0;
+
+/* The first claim that an older leader has granted, though not to last, or 0 */
+static int64 unkept = 0;
+static ClockTime unkept_until;
+
+/* A claim on its way */
+typedef struct Claim
+{
+	char	   *question;		/* a QUESTION_HOLD_ROWS */
+	uint32		len;
+	int64		number;
+	bool		lasting;
+	ClockTime	began;
+	ClockTime	next_look;		/* see look_around() */
+} Claim;
+
+/* ---------- what the raft worker renews ---------- */
+
+static HeldRows *
+own_entry(void)
+{
+	return &member_shared->held_rows[pgq_my_procno()];
+}
+
+int64
+row_claim_last_held(void)
+{
+	return nheld > 0 ? held[nheld - 1] : 0;
+}
+
+void
+row_claim_forget_from(int64 claim)
+{
+	HeldRows   *entry = own_entry();
+
+	if (unkept >= claim)
+		unkept = 0;
+	while (nheld > 0 && row_claim_last_held() >= claim)
+		nheld--;
+	serial++;
+	SpinLockAcquire(&entry->mutex);
+	entry->session = session;
+	entry->serial = serial;
+	entry->last = row_claim_last_held();
+	entry->awaited = false;
+	SpinLockRelease(&entry->mutex);
+	client_watch_rows(nheld > 0);
+}
+
+static void
+make_room_for_one(void)
+{
+	int			size = Max(2 * max_held, 16);
+
+	if (nheld < max_held)
+		return;
+	held = held != NULL ? repalloc(held, size * sizeof(int64)) :
+		MemoryContextAlloc(TopMemoryContext, size * sizeof(int64));
+	max_held = size;
+}
+
+/*
+ * The leader of this term has granted a claim, which was sent at this
+ * time.  Returns false if the worker has meanwhile told a later leader what
+ * this session holds.  Then that leader must be asked.
+ */
+static bool
+remember_grant(int64 number, uint64 term, ClockTime sent)
+{
+	HeldRows   *entry = own_entry();
+	ClockTime	until = clock_plus_ms(sent, ROW_LOCK_TTL_MS);
+	bool		in_time;
+
+	make_room_for_one();
+	SpinLockAcquire(&entry->mutex);
+	in_time = term >= entry->reclaimed_in;
+	if (in_time)
+	{
+		held[nheld++] = number;
+		entry->session = session;
+		entry->serial = serial;
+		entry->last = number;
+		entry->term = term;
+		entry->known_until = until;
+	}
+	SpinLockRelease(&entry->mutex);
+	client_watch_rows(nheld > 0);
+	return in_time;
+}
+
+/* ---------- asking the leader ---------- */
+
+void
+row_locks_raise_lost(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("row_lock_lost"),
+			 errmsg("transaction has lost its row locks on quorum.keys"),
+			 errdetail("It was out of touch with the leader, and others may have locked the rows."),
+			 errhint("Run the transaction again.")));
+}
+
+static void
+raise_refusal(HoldOutcome outcome)
+{
+	if (outcome == HOLD_DEADLOCK)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
+				 errmsg("deadlock detected"),
+				 errdetail("Transactions wait for each other's rows of quorum.keys."),
+				 errhint("Run the transaction again.")));
+	if (outcome == HOLD_NO_ROOM)
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
+				 errreason("too_many_row_locks"),
+				 errmsg("too many rows of quorum.keys are locked"),
+				 errhint("Use shorter transactions, or one quorum.lock() for many rows.")));
+	row_locks_raise_lost();
+}
+
+static void
+put_claim_word(Claim *claim, int i, int64 word)
+{
+	lease_put_word(claim->question, HOLD_CLAIM + i, word);
+}
+
+static Claim
+make_claim(int64 number, const ProtobufCBinaryData *keys, int nkeys,
+		   int options)
+{
+	int64	   *hashes = palloc(nkeys * sizeof(int64));
+	Claim		claim = {
+		.len = ROW_LOCK_WORDS(HOLD_CLAIM + CLAIM_KEYS + nkeys),
+		.number = number,
+		.lasting = (options & ROW_LOCK_LASTING) != 0,
+		.began = clock_now()
+	};
+
+	claim.next_look = clock_plus_ms(claim.began,
+									Min(DeadlockTimeout, RECHECK_MS));
+	claim.question = palloc0(claim.len);
+	lease_put_word(claim.question, HOLD_SERIAL, ++serial);
+	lease_put_word(claim.question, HOLD_PREVIOUS, row_claim_last_held());
+	lease_put_word(claim.question, HOLD_TTL_MS, ROW_LOCK_TTL_MS);
+	put_claim_word(&claim, CLAIM_SESSION, session);
+	put_claim_word(&claim, CLAIM_NUMBER, number);
+	put_claim_word(&claim, CLAIM_SHARED, (options & ROW_LOCK_SHARED) != 0);
+	put_claim_word(&claim, CLAIM_TTL_MS, DeadlockTimeout);
+	for (int i = 0; i < nkeys; i++)
+		hashes[i] = (int64) hash_bytes_extended(keys[i].data, (int) keys[i].len,
+												0);
+	qsort(hashes, nkeys, sizeof(int64), compare_hashes);
+	for (int i = 0; i < nkeys; i++)
+		put_claim_word(&claim, CLAIM_KEYS + i, hashes[i]);
+	pfree(hashes);
+	return claim;
+}
+
+static int64
+flags_of(const Claim *claim)
+{
+	int64		flags = claim->lasting ? HOLD_LASTING : 0;
+
+	if (clock_exceeds(claim->began, clock_now(), DeadlockTimeout))
+		flags |= HOLD_IS_LATE;
+	if (member_session_lease_id() != 0)
+		flags |= HOLD_HAS_LEASE;
+	return flags;
+}
+
+/* Ask with QUESTION_LOCK_ROWS, which a leader of release 1.2 knows too */
+static bool
+is_granted_briefly(const Claim *claim)
+{
+	uint32		skipped = ROW_LOCK_WORDS(HOLD_CLAIM);
+	ClockTime	sent = clock_now();
+	uint32		len;
+
+	if (nheld > 0)
+		row_locks_raise_lost();
+	pfree(member_ask_leader(QUESTION_LOCK_ROWS, claim->question + skipped,
+							claim->len - skipped, -1, &len));
+	if (len > 0 && claim->lasting && unkept == 0)
+	{
+		unkept = claim->number;
+		unkept_until = clock_plus_ms(sent, DeadlockTimeout);
+	}
+	return len > 0;
+}
+
+/* Ask once.  The leader waits so long for other claims to end. */
+static bool
+is_granted(Claim *claim, long wait_ms)
+{
+	int64		flags = flags_of(claim);
+
+	lease_put_word(claim->question, HOLD_FLAGS, flags);
+	put_claim_word(claim, CLAIM_WAIT_MS, wait_ms);
+	/* a session that holds nothing can lose nothing, and is in no deadlock */
+	if (nheld == 0 && (flags & ~HOLD_IS_LATE) == 0)
+		return is_granted_briefly(claim);
+	for (;;)
+	{
+		ClockTime	sent = clock_now();
+		uint32		len;
+		char	   *answer = member_ask_leader(QUESTION_HOLD_ROWS,
+											   claim->question, claim->len, -1,
+											   &len);
+		HoldOutcome outcome;
+		uint64		term;
+
+		if (answer == NULL)
+			return is_granted_briefly(claim);
+		if (len < ROW_LOCK_WORDS(HELD_WORDS))
+			elog(ERROR, "the leader's answer about row locks is too short");
+		outcome = (HoldOutcome) lease_get_word(answer, HELD_OUTCOME);
+		term = (uint64) lease_get_word(answer, HELD_TERM);
+		pfree(answer);
+		if (outcome == HOLD_BLOCKED)
+			return false;
+		if (outcome != HOLD_GRANTED)
+			raise_refusal(outcome);
+		if (!claim->lasting || remember_grant(claim->number, term, sent))
+			return true;
+	}
+}
+
+/* A proxy must not take a long wait for a hang, and looks for deadlocks too */
+static void
+tell_proxy(long waited_ms)
+{
+	StringInfoData message;
+	char		value[32];
+
+	snprintf(value, sizeof(value), "%ld", waited_ms);
+	pq_beginmessage(&message, 'S');
+	pq_sendstring(&message, ROW_LOCK_WAIT_PARAMETER);
+	pq_sendstring(&message, value);
+	pq_endmessage(&message);
+	(void) pq_flush();
+}
+
+/* What a session that waits does once in a while */
+static void
+look_around(Claim *claim, bool for_proxy)
+{
+	ClockTime	now = clock_now();
+	long		waited_ms = clock_ms_between(claim->began, now);
+
+	if (now < claim->next_look)
+		return;
+	claim->next_look = clock_plus_ms(now, RECHECK_MS);
+	if (for_proxy)
+		tell_proxy(waited_ms);
+	else if (waited_ms >= DeadlockTimeout)
+		row_lock_cycle_give_way();
+}
+
+static void
+await_grant(Claim *claim, bool for_proxy)
+{
+	int			timeout = setting_proxy_lock_timeout > 0 ?
+		setting_proxy_lock_timeout : LockTimeout;
+	ClockTime	deadline = timeout == 0 ? CLOCK_NEVER :
+		clock_plus_ms(clock_now(), timeout);
+	int			period = Min(ASK_EVERY_MS,
+							 Min(DeadlockTimeout, setting_request_timeout / 2));
+
+	do
+	{
+		long		left = clock_ms_between(clock_now(), deadline);
+
+		if (is_granted(claim, Min(period, left)))
+			return;
+		look_around(claim, for_proxy);
+	} while (clock_now() < deadline);
+	ereport(ERROR,
+			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+			 errmsg("canceling statement due to lock timeout"),
+			 errdetail("Another transaction has locked the same rows of quorum.keys.")));
+}
+
+void
+row_claim_begin_session(void)
+{
+	if (!pg_strong_random(&session, sizeof(session)))
+		elog(ERROR, "could not generate a random number");
+	session |= 1;
+}
+
+bool
+row_claim_make(int64 number, const ProtobufCBinaryData *keys, int nkeys,
+			   int options)
+{
+	Claim		claim = make_claim(number, keys, nkeys, options);
+
+	if ((options & ROW_LOCK_NOWAIT) != 0)
+		return is_granted(&claim, 0);
+	await_grant(&claim, (options & ROW_LOCK_FOR_PROXY) != 0);
+	return true;
+}
+
+void
+row_claim_end_from(int64 number)
+{
+	char		question[ROW_LOCK_WORDS(CLAIM_KEYS)] = {0};
+
+	row_claim_forget_from(number);
+	lease_put_word(question, CLAIM_SESSION, session);
+	lease_put_word(question, CLAIM_NUMBER, number);
+	member_tell_leader(QUESTION_UNLOCK_ROWS, question, sizeof(question));
+}
+
+void
+row_locks_check(void)
+{
+	if (nheld > 0)
+	{
+		Claim		claim = make_claim(0, NULL, 0, 0);
+
+		if (!is_granted(&claim, 0))
+			row_locks_raise_lost();
+	}
+	if (unkept != 0 && clock_now() > unkept_until)
+		ereport(WARNING,
+				(errmsg("row locks on quorum.keys have ended before their transaction"),
+				 errdetail("A leader of release 1.2 keeps them only for \"deadlock_timeout\"."),
+				 errhint("Bring all members to the same version of pg_quorum.")));
+	unkept = 0;
+}
+
+void
+row_locks_give_way(const char *what)
+{
+	HeldRows   *entry = own_entry();
+	bool		awaited;
+
+	if (nheld == 0)
+		return;
+	SpinLockAcquire(&entry->mutex);
+	awaited = entry->awaited;
+	SpinLockRelease(&entry->mutex);
+	if (awaited)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_DEADLOCK_DETECTED),
+				 errmsg("%s was not obtained, because another session waits for this transaction",
+						what),
+				 errdetail("It waits for a row of quorum.keys, and may hold what this one waits for."),
+				 errhint("Run the transaction again.")));
+}

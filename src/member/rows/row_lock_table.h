@@ -1,0 +1,115 @@
+/*-------------------------------------------------------------------------
+ *
+ * row_lock_table.h
+ *	  The leader's table of row locks.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/rows/row_lock_table.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_ROW_LOCK_TABLE_H
+#define PGQ_MEMBER_ROW_LOCK_TABLE_H
+
+#include "lib/ilist.h"
+#include "nodes/pg_list.h"
+#include "utils/hsearch.h"
+
+#include "util/clock.h"
+
+/* A session that has claims.  It ends with the last of them. */
+typedef struct RowHolder
+{
+	int64		session;		/* the key of the hash table */
+	dlist_node	node;			/* in RowLockTable.all_holders */
+	dlist_head	claims;			/* by their numbers */
+	int			ngranted;
+	int			nlasting;
+	int64		serial;			/* the highest HOLD_SERIAL of its claims */
+	int			ttl_ms;			/* of its lasting claims, */
+	ClockTime	expires;		/* and when they end */
+	ClockTime	awaited_until;	/* see RENEW_AWAITED */
+	uint64		search;			/* the last one that has visited it */
+} RowHolder;
+
+/* What a session asks for */
+typedef struct RowClaimRequest
+{
+	int64		session;
+	int64		number;
+	int64		serial;			/* 0 for QUESTION_LOCK_ROWS */
+	bool		shared;
+	bool		lasting;
+	int			nkeys;
+	const char *keys;			/* as in the question */
+} RowClaimRequest;
+
+/* The place of a claim among those for one key */
+typedef struct RowPlace
+{
+	dlist_node	node;
+	struct Row *row;
+	struct RowClaim *claim;
+} RowPlace;
+
+typedef struct RowClaim
+{
+	dlist_node	node;			/* in RowHolder.claims */
+	dlist_node	brief_node;		/* in RowLockTable.brief, unless it lasts */
+	RowHolder  *holder;
+	int64		number;
+	int64		serial;
+	uint64		arrival;		/* the lower one is served first */
+	ClockTime	expires;		/* unless it lasts */
+	bool		shared;
+	bool		lasting;
+	bool		granted;
+	int			nkeys;
+	RowPlace	places[FLEXIBLE_ARRAY_MEMBER];
+} RowClaim;
+
+typedef struct RowLockTable
+{
+	MemoryContext context;		/* has all of it */
+	HTAB	   *holders;
+	HTAB	   *rows;
+	dlist_head	all_holders;
+	dlist_head	brief;			/* the claims that do not last */
+	Size		bytes;
+	uint64		arrivals;
+	uint64		departures;		/* that may have let a claim through */
+	uint64		searches;
+} RowLockTable;
+
+extern RowLockTable *row_table_create(MemoryContext parent);
+
+/* These return NULL if there is none */
+extern RowHolder *row_table_find_holder(RowLockTable *table, int64 session);
+extern RowClaim *row_table_find_claim(RowLockTable *table, int64 session,
+									  int64 number);
+
+/* The claim is not granted.  It takes the place of one with its number. */
+extern RowClaim *row_table_add(RowLockTable *table,
+							   const RowClaimRequest *request);
+extern void row_table_drop(RowLockTable *table, RowClaim *claim);
+
+/* Drop the session's claims from this number on */
+extern void row_table_drop_from(RowLockTable *table, int64 session,
+								int64 number);
+
+/* The same for lasting ones only, and only up to this serial */
+extern void row_table_drop_lasting(RowLockTable *table, int64 session,
+								   int64 number, int64 serial);
+
+/* Grant the claim, unless it must wait.  Returns whether it is granted. */
+extern bool row_table_try_grant(RowClaim *claim);
+
+/*
+ * The holders whose lasting claims this one waits for, directly or through
+ * their waits.  In a deadlock its own holder is among them.
+ */
+extern List *row_table_blockers(RowLockTable *table, const RowClaim *claim);
+
+#endif							/* PGQ_MEMBER_ROW_LOCK_TABLE_H */
