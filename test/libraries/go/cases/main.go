@@ -7,13 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	. "pgquorum"
 )
@@ -324,6 +327,70 @@ func testExhaustedPool() {
 	is(q.Lock(ctx, "go/pool", noWork, longTTL, Wait(time.Minute)), nil, "a lock needs no free connection of the pool")
 }
 
+// testSpares has an exhausted pool whose first host accepts connections, and stays silent.
+func testSpares() {
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	go func() { must(silent.Accept()).Close() }() // so that the pool's own login goes on to the second host
+	hosts := fmt.Sprintf("host=127.0.0.1,$PGHOST port=%d,$PGPORT", silent.Addr().(*net.TCPAddr).Port)
+	config := must(pgxpool.ParseConfig(os.ExpandEnv(hosts) + " pool_max_conns=1"))
+	config.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
+		config.RuntimeParams["application_name"] = "before"
+		return nil
+	}
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, "SELECT set_config('application_name', current_setting('application_name') || '-after', false)")
+		return err
+	}
+	pool := must(pgxpool.NewWithConfig(ctx, config))
+	defer pool.Close()
+	onlyConnection := must(pool.Acquire(ctx))
+	defer onlyConnection.Release()
+
+	q := New(pool)
+	defer q.Close()
+	countConnections := func() any { return countAllSessions("before-after") }
+	check(q.Lock(ctx, "go/spare", func(context.Context, *Held) error {
+		eventuallyIs(countConnections, 2, "a spare gets past a silent host, and has the pool's hooks")
+		onlyConnection.Release()
+		eventuallyIs(countConnections, 1, "the client returns to the pool")
+		return nil
+	}, longTTL))
+}
+
+// A countingSocket counts its writes, each of which begins a round trip.
+type countingSocket struct {
+	net.Conn
+	writes *atomic.Int64
+}
+
+func (s countingSocket) Write(data []byte) (int, error) {
+	s.writes.Add(1)
+	return s.Conn.Write(data)
+}
+
+func testRoundTrips() {
+	var writes atomic.Int64
+	config := must(pgxpool.ParseConfig(""))
+	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
+	config.ConnConfig.DialFunc = func(_ context.Context, network, address string) (net.Conn, error) {
+		socket, err := net.Dial(network, address)
+		return countingSocket{socket, &writes}, err
+	}
+	pool := must(pgxpool.NewWithConfig(ctx, config))
+	defer pool.Close()
+	q := New(pool)
+	defer q.Close()
+
+	// Some calls need a login too.
+	writesOfCall := func() any {
+		before := writes.Load()
+		must(q.Get(ctx, "go/none"))
+		return int(writes.Load() - before)
+	}
+	eventuallyIs(writesOfCall, 1, "a call takes one round trip")
+}
+
 func testSpreadOverMembers() {
 	const count = 24
 	for range count {
@@ -396,6 +463,8 @@ func main() {
 		q.Close()
 	}
 	testExhaustedPool()
+	testSpares()
+	testRoundTrips()
 	testSpreadOverMembers()
 	testNoLearning()
 	testConnectionString()
