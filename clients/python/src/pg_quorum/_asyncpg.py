@@ -35,7 +35,14 @@ POOL_RELEASE_TIMEOUT = 5  # seconds
 REPARSES = [int(number) for number in re.findall(r"\d+", asyncpg.__version__)[:2]] >= [0, 29]
 
 # asyncpg has no public way to the login and the hooks of a pool.  pyproject.toml names the versions that have these.
-POOL_MEMBERS = ("_connect_args", "_connect_kwargs", "_get_new_connection", "_setup", "is_closing")
+POOL_MEMBERS = (
+    "_connect_args",
+    "_connect_kwargs",
+    "_get_new_connection",
+    "_setup",
+    "_closing",
+    "_closed",
+)
 
 
 class Pool:
@@ -103,7 +110,7 @@ class Pool:
             return []
 
     def _check_open(self) -> None:
-        if self.pool.is_closing():
+        if self.pool._closing or self.pool._closed:  # version 0.27 lacks is_closing()
             raise asyncpg.InterfaceError("pool is closed")
 
     def _open_spare(self, loop: Loop, listener: SessionListener, **address: Any) -> Session:
