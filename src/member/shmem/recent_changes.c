@@ -25,6 +25,7 @@
 #include "storage/spin.h"
 
 #include "member/shmem/recent_changes.h"
+#include "member/shmem/shared.h"
 #include "store/mvcc/encoding.h"
 
 /* Enough for the two seconds between polls, at 8,000 changes a second */
@@ -50,8 +51,6 @@ typedef struct ChangeRing
 	Change		changes[RING_CHANGES];
 } ChangeRing;
 
-static ChangeRing *ring;
-
 Size
 recent_changes_shmem_size(void)
 {
@@ -61,10 +60,12 @@ recent_changes_shmem_size(void)
 void
 recent_changes_shmem_init(void)
 {
+	ChangeRing *ring;
 	bool		found;
 
 	ring = ShmemInitStruct("pg_quorum recent changes", sizeof(ChangeRing),
 						   &found);
+	member_shared->changes = ring;
 	if (found)
 		return;
 	SpinLockInit(&ring->mutex);
@@ -76,6 +77,7 @@ recent_changes_shmem_init(void)
 static void
 add_change(int64 revision, const char *key, uint32 key_len)
 {
+	ChangeRing *ring = member_shared->changes;
 	Change		change = {.revision = revision};
 
 	change.head_len = (uint8) Min(key_len, HEAD_BYTES);
@@ -96,6 +98,7 @@ add_gap(int64 revision)
 static void
 note_change(const char *key, uint32 key_len, int64 revision)
 {
+	ChangeRing *ring = member_shared->changes;
 	int64		last = ring->changes[(ring->count - 1) % RING_CHANGES].revision;
 
 	if (revision != last && revision != last + 1)
@@ -131,6 +134,7 @@ may_concern(const Change *change, const KeyRange *range)
 static int
 copy_changes(uint64 before, Change *copies)
 {
+	ChangeRing *ring = member_shared->changes;
 	int			n = 0;
 
 	SpinLockAcquire(&ring->mutex);
@@ -145,6 +149,7 @@ int64
 recent_changes_skip(int64 seen, ProtobufCBinaryData key,
 					ProtobufCBinaryData end)
 {
+	ChangeRing *ring = member_shared->changes;
 	Change		copies[COPY_CHANGES];
 	int64		until = PG_INT64_MAX;
 	KeyRange	range;

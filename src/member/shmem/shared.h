@@ -172,6 +172,7 @@ typedef struct MemberShared
 	struct KeyWaitShared *queues;	/* leases/keywait.c */
 	struct Released *released;	/* leases/released.c */
 	struct Renewals *renewals;	/* leases/renewals.c */
+	struct ChangeRing *changes; /* recent_changes.c */
 } MemberShared;
 
 extern MemberShared *member_shared;
