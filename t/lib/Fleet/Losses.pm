@@ -97,6 +97,8 @@ sub of
 	{
 		my $deadline = deadline($job, $token);
 		my $seconds = seconds_without_way($ways, $job, $deadline);
+		my $window = [ $deadline->[0] - DEADLINE * $job->{ttl}, $deadline->[1] ];
+		my $login = $ways->login_seconds($job->{worker}, $window, Fleet::Ways::ROUND_TRIPS);
 		my $is_outdone = is_outdone($ways, $job, $deadline);
 		push @losses,
 		  {
@@ -104,8 +106,8 @@ sub of
 			time => $deadline->[0],
 			is_wrong => $seconds < EXCUSE * $job->{ttl} || $is_outdone,
 			text => sprintf(
-				'%s has lost its lock of %d s with the token %d after %.2f s without a way%s',
-				"$job->{name}$job->{id}", $job->{ttl}, $token, $seconds,
+				'%s has lost its lock of %d s with the token %d after %.2f s without a way (a login: %.2f s)%s',
+				"$job->{name}$job->{id}", $job->{ttl}, $token, $seconds, $login,
 				$is_outdone ? ", and $job->{twin}{worker}{name} has kept its own" : '')
 		  };
 	}

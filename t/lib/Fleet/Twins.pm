@@ -29,7 +29,9 @@ sub new
 sub start
 {
 	my ($self, $dice, $worker) = @_;
-	my $folder = $dice->one_of(@{ $self->{folders} }) // return;
+	my $language = $worker->{driver} =~ s/.*pg$/python/r;
+	my $folder = $dice->one_of(grep { -e "$_/libraries/$language/built" } @{ $self->{folders} })
+	  // return;
 	my $role = $worker->{twin_role} // $worker->{role};
 	my @urls = map { s/$worker->{role}:/$role:/r } @{ $worker->{urls} };
 	my %env = %{ $worker->{env} };
