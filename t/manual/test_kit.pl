@@ -49,6 +49,7 @@ my %KIT = (
 			't/crashes/planned_restart.pl' => 'times a series of writes',
 			't/crashes/random_faults.pl' => 'pauses between faults',
 			't/gateway/gateway_hostile.pl' => 'pauses between crowds of clients',
+			't/lib/Fleet/Gauge.pm' => 'measures at a fixed pace',
 			't/lib/Operator/Doctor.pm' => 'plays an operator who follows advice',
 			't/links/connections.pl' => 'plays a client that takes all connections',
 			't/machines/crowd.pl' => 'compacts at intervals',
