@@ -74,8 +74,9 @@ find_language()
 		*.proto) language=proto ;;
 		*.go) language=go ;;
 		*.java) language=java ;;
-		*.md|*.txt|*.out|*.tsv|*.json|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
+		*.md|*.txt|*.out|*.tsv|*.json|*.jsonl|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
 		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
+		*.docs|*.install|*.manpages) language=none ;;
 		'#!'*|?*.*|Dockerfile) language=unknown ;;
 		*) language=none ;;
 	esac

@@ -243,7 +243,10 @@ like(
 	),
 	qr/^0: app$/,
 	'its connection string names all members, and works');
-like($changed, qr/options='-c pg_quorum.require_leader=on'.*\n.*\n  host=/, 'the option for a leader is named before it');
+like(
+	$changed,
+	qr/options='-c pg_quorum.require_leader=on'.*\n.*\n  host=/,
+	'the option for a leader is named before it');
 {
 	local $ENV{PGOPTIONS} = "-c pg_quorum.require_leader=on $ENV{PGOPTIONS}";
 	like(outcome('', $program, qw(psql --name n1 -XAt -c), 'SHOW pg_quorum.require_leader'),

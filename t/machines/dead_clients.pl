@@ -124,14 +124,18 @@ for my $on ($member, $proxy)
 }
 
 # These have no lease, but a row lock.  The last one is a session of the proxy that dies.
-my $free_rows = "SELECT count(*) FROM (SELECT FROM quorum.keys WHERE key ^@ 'rows/' FOR UPDATE SKIP LOCKED) r";
+my $free_rows =
+  "SELECT count(*) FROM (SELECT FROM quorum.keys WHERE key ^@ 'rows/' FOR UPDATE SKIP LOCKED) r";
 $member->sql("SELECT quorum.put('rows/$_', '')") for 1 .. 3;
 for my $on ($member, $proxy, undef)
 {
 	push @doomed, $dead->session(on => $on);
 	like(
-		$doomed[-1]->query("BEGIN; SELECT key FROM quorum.keys WHERE key ^@ 'rows/' LIMIT 1 FOR UPDATE SKIP LOCKED"),
-		qr/^rows/m, 'a row is locked');
+		$doomed[-1]->query(
+			"BEGIN; SELECT key FROM quorum.keys WHERE key ^@ 'rows/' LIMIT 1 FOR UPDATE SKIP LOCKED"
+		),
+		qr/^rows/m,
+		'a row is locked');
 }
 is($member->sql($free_rows), 0, 'none is free');
 
@@ -155,7 +159,8 @@ note(sprintf('free after %.1f s', time() - $died));
 is(names($member), $expected, 'only what belongs to living clients is left');
 
 # Each session is found dead by itself.
-ok($bed->wait_until('the rows are free', sub { $member->sql($free_rows) == 3 }), 'no row lock is left');
+ok($bed->wait_until('the rows are free', sub { $member->sql($free_rows) == 3 }),
+	'no row lock is left');
 $bed->wait_until('the queue is empty', sub { $member->sql($waiters) == 0 });
 is($member->sql($waiters), 0, 'and no place in a queue');
 like(

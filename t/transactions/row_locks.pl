@@ -131,8 +131,10 @@ for my $place (@places)
 		"$place: others may wait for a session that waits");
 
 	is($one->lock_row($row_a)->run("PREPARE TRANSACTION 'x'"),
-		'0A000', "$place: PREPARE is refused");
+		'', "$place: PREPARE succeeds, as in the releases");
+	is($one->{warnings}, 1, "$place: with a warning");
 	ok($two->await_free($row_a), "$place: and unlocks");
+	$one->run("COMMIT PREPARED 'x'");
 }
 
 # The role that commits needs no right to the store.

@@ -212,7 +212,8 @@ SKIP:
 		"BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; CREATE TABLE flag (); SELECT quorum.put('k', 'both'); COMMIT"
 	);
 	is(text_of($session->hear), 'poll', 'an event is not sent before the rows of its transaction');
-	$cluster->wait_until('the stop', sub { slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T / });
+	$cluster->wait_until('the stop',
+		sub { slurp_file('/proc/' . $writer->pid . '/stat') =~ /\) T / });
 	kill('CONT', $writer->pid);
 	$writer->result;
 	is($session->sql('SELECT count(*) FROM flag'), 0, 'and the session goes on');

@@ -118,12 +118,14 @@ unlock_at_commit(void)
 		row_locks_release();
 }
 
+/* Programs of earlier releases prepare such transactions, so this is no ERROR */
 void
-row_locks_refuse_prepare(void)
+row_locks_warn_of_prepare(void)
 {
-	ereport(ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			 errmsg("cannot PREPARE a transaction that has locked rows of quorum.keys")));
+	ereport(WARNING,
+			(errcode(ERRCODE_WARNING),
+			 errmsg("locks on rows of quorum.keys end with PREPARE TRANSACTION"),
+			 errdetail("Others can lock these rows before COMMIT PREPARED.")));
 }
 
 /* It was registered later than sql/xact_end.c's, so it precedes the writes */
@@ -133,10 +135,13 @@ on_transaction(XactEvent event, void *arg)
 	if (event == XACT_EVENT_PRE_COMMIT && marks != NULL)
 		row_locks_check();
 	else if (event == XACT_EVENT_PRE_PREPARE && marks != NULL)
-		row_locks_refuse_prepare();
+	{
+		row_locks_check();
+		row_locks_warn_of_prepare();
+	}
 	else if (event == XACT_EVENT_ABORT)
 		unlock_from(TopSubTransactionId);
-	else if (event == XACT_EVENT_COMMIT)
+	else if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE)
 		unlock_at_commit();
 }
 
