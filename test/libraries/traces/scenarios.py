@@ -82,6 +82,20 @@ def member_without_leader():
 
 
 @case
+def election():
+    """All clients meet it at once, so none may log in."""
+    client = members(3)
+    client.lock(15_000)
+    client.watch()
+    run(client, 1600)
+    logins = client.world.logins
+    fault(client, [0, 1, 2], w.ELECTING, 3000)
+    run(client, 10_000)
+    assert not client.lost and client.world.logins == logins
+    return client
+
+
+@case
 def balancer():
     world = w.World([w.Server(), w.Server()], [[0, 1]])
     client = Client(world, ["given"], 1)

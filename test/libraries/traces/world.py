@@ -11,11 +11,13 @@ LEADERLESS = "leaderless"  # responses have no revision
 FULL = "full"  # logins fail, and responses to all but renewals say hang_up
 REFUSING = "refusing"  # logins and requests are refused
 NO_LOGINS = "no logins"  # logins are refused
+ELECTING = "electing"  # as LEADERLESS, but each response takes long
 STUCK = "stuck"  # only renewals get a response
 WITHHOLDING = "withholding"  # polls and loads get no answers
 OTHER_CLUSTER = "other cluster"
 
 ROUND_TRIPS_PER_LOGIN = 4
+LEADER_WAIT = 1500
 WAIT = 1700
 SHORT_WAIT = 500
 
@@ -98,12 +100,12 @@ class World:
         def respond(connection):
             self.busy.discard(connection)
             hangs_up = fault == FULL and kind != "renewal"
-            serves = fault != LEADERLESS
+            serves = fault not in (LEADERLESS, ELECTING)
             is_withheld = fault == WITHHOLDING and kind in ("poll", "load")
             wait = SHORT_WAIT if is_withheld else WAIT
             self.client.on_response(connection, serves, serves and not is_withheld, wait, hangs_up)
 
-        self._report(connection, server.round_trip, respond)
+        self._report(connection, LEADER_WAIT if fault == ELECTING else server.round_trip, respond)
 
     def close(self, connection, is_broken=False):
         server = self.server_of.pop(connection)

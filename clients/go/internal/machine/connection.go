@@ -19,7 +19,6 @@ type connection struct {
 	kind       Kind
 	call       *call
 	isRefresh  bool
-	isObsolete bool // said of a renewal that another has overtaken
 }
 
 // isRenewing reports whether it has a renewal in flight, or logs in for one.

@@ -37,10 +37,10 @@ const (
 
 // The search for a member that renews
 const (
+	searchDuration = 4500 // before the deadline, unless the TTL is short or long
 	searchSteps          = 6 // a step of the search is this fraction of the time to the deadline
 	minSearchStep        = 100
 	maxSearchStep        = 1000
-	maxAttemptsPerMember = 3
 )
 
 // Timeouts of one attempt

@@ -41,7 +41,7 @@ func (m *Machine) Responded(number ConnectionID, response Response, now Millis) 
 	c := m.numbered(number)
 	kind := c.kind
 	assert(kind != noRequest, "only a request has a response")
-	isWanted = !(kind == KindRenewal && c.isObsolete)
+	isWanted = !c.isUnwanted // else another renewal has just overtaken it
 
 	m.failures = 0
 	m.loginAt = 0
@@ -164,8 +164,10 @@ func (m *Machine) noteItems(c *connection, response Response, now Millis) {
 	}
 
 	lane.waitsSince = Never
-	for _, other := range m.inFlight(KindRenewal) {
-		other.isObsolete = true
+	for _, other := range m.connections {
+		if other.isRenewing() && other != c {
+			other.isUnwanted = true
+		}
 	}
 	if c.member != m.Members.current {
 		// This member has won a search.

@@ -135,11 +135,14 @@ func (s *Schedule) Refresh() { s.refreshAt = 0 }
 // isHolding reports whether the client holds something.
 func (s *Schedule) isHolding() bool { return len(s.deadlines.entries) > 0 }
 
-// mostUrgent returns the next deadline.  If all have passed, as those of leased keys can, it returns the last.
-func (s *Schedule) mostUrgent(now Millis) entry {
+// mostUrgent returns the next deadline, or nil if all have passed, as those of leased keys can.
+func (s *Schedule) mostUrgent(now Millis) *entry {
 	entries := s.deadlines.entries
 	index := sort.Search(len(entries), func(i int) bool { return entries[i].at > now })
-	return entries[min(index, len(entries)-1)]
+	if index == len(entries) {
+		return nil
+	}
+	return &entries[index]
 }
 
 // renewalDueAt returns when the next renewal is needed.

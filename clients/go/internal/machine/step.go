@@ -119,39 +119,44 @@ func (s *step) needsRenewal() bool {
 	}
 	lane.waitsSince = min(lane.waitsSince, s.now)
 
-	// While renewals are served, however late, a search would only add to the load.
 	urgent := s.Items.mostUrgent(s.now)
-	dueAt := urgent.at - (IntervalsToDeadline-1)*urgent.interval
-	searchAt := max(dueAt, lane.waitsSince) + urgent.interval/2
-	if s.Members.isBound && s.hasCome(searchAt) {
-		s.search(urgent.at)
+	if urgent != nil && s.Members.isBound && s.hasCome(s.searchAt(*urgent)) {
+		s.search(*urgent)
 		return false
 	}
 
 	for _, c := range s.to(s.Members.current) {
-		if c.kind == KindRenewal && !c.isObsolete {
+		if c.kind == KindRenewal {
 			return false
 		}
 	}
 	return s.hasCome(lane.notBefore)
 }
 
-// search tries to renew at all members.  The steps are slow at first, as most outages end by themselves.
-func (s *step) search(deadline Millis) {
-	searchStep := max(deadline-s.now, s.now-deadline) / searchSteps
+// searchAt returns when a search begins.  That is late, because most outages end by themselves.
+func (s *step) searchAt(urgent entry) Millis {
+	half := urgent.interval / 2
+	duration := min(max(searchDuration, 3*half), 5*half)
+	// While renewals are served, however late, a search would only add to the load.
+	return max(urgent.at-duration, s.lanes[KindRenewal].waitsSince+half)
+}
+
+// search tries to renew at all members, without ending any attempt.
+func (s *step) search(urgent entry) {
+	searchStep := (urgent.at - s.now) / searchSteps
 	searchStep = min(max(searchStep, minSearchStep), maxSearchStep)
 	var candidates []*member
 	for _, m := range s.Members.known {
 		pause := searchStep
-		if len(s.attemptsAt(m)) > 0 {
-			pause = 2 * searchStep
+		if len(filter(s.to(m), (*connection).isRenewing)) > 0 {
+			// The member may only be busy, so an attempt gets half of the time that was left.
+			pause = max(searchStep, (urgent.at-m.triedAt)/2, urgent.interval/4)
 		}
 		if !s.hasCome(m.triedAt + pause) {
 			continue
 		}
 		idle := s.idleTo(m)
 		if idle != nil {
-			s.makeRoomAt(m)
 			s.send(idle, KindRenewal, nil)
 		}
 		// Behind a balancer or a proxy, a new connection may lead to another server than a spent one.
@@ -164,21 +169,9 @@ func (s *step) search(deadline Millis) {
 	if len(candidates) > 0 && s.hasCome(s.searchLoginAt+searchStep) {
 		s.searchLoginAt = s.now
 		m := minBy(candidates, func(m *member) Millis { return m.openedAt })
-		s.makeRoomAt(m)
 		s.open(m, true)
 	}
 	s.wakeAt = min(s.wakeAt, s.now+searchStep)
-}
-
-// attemptsAt returns the attempts to renew at a member, the oldest connection first.
-func (s *step) attemptsAt(m *member) []*connection { return filter(s.to(m), (*connection).isRenewing) }
-
-// makeRoomAt ends the newest attempt if a member has too many.  On a slow link, the older ones can still succeed.
-func (s *step) makeRoomAt(m *member) {
-	attempts := s.attemptsAt(m)
-	if len(attempts) >= maxAttemptsPerMember {
-		s.close(attempts[len(attempts)-1])
-	}
 }
 
 // serve sends requests on the idle connections to the current member, and opens more for the rest.
@@ -204,7 +197,7 @@ func (s *step) openFor(needs []need) {
 		n := needs[index]
 		loginAt := s.loginAt
 		if openCount > 0 {
-			loginAt = max(loginAt, s.extraLoginAt, n.since+s.patience(n))
+			loginAt = max(loginAt, s.extraLoginAt, s.impatientAt(n))
 		}
 		if s.hasCome(loginAt) {
 			s.open(m, n.kind == KindRenewal)
@@ -212,15 +205,23 @@ func (s *step) openFor(needs []need) {
 	}
 }
 
-// patience returns how long a request waits for a busy connection.
-func (s *step) patience(n need) Millis {
+// impatientAt returns until when a request waits for a busy connection.
+//
+// Polls and renewals wait for each other.  Otherwise all clients would log in again at each election.
+func (s *step) impatientAt(n need) Millis {
+	hasItems := func(c *connection) bool { return c.kind == KindPoll || c.kind == KindRenewal }
+	endsSoon := len(filter(s.to(s.Members.current), hasItems)) > 0
 	switch {
 	case s.Members.current.origin == OriginPool:
-		return 0
+		return n.since
 	case n.call != nil:
-		return s.Calls.loginDelay()
+		return n.since + s.Calls.loginDelay()
+	case endsSoon && n.kind == KindRenewal:
+		return Never // a search opens another connection in time
+	case endsSoon && n.kind == KindPoll:
+		return n.since + responseTimeout
 	}
-	return extraLoginDelay
+	return n.since + extraLoginDelay
 }
 
 // shakeHands gets the client's keyspace from the current member.  All other requests wait for that.
@@ -325,7 +326,6 @@ func (s *step) addItems(c *connection, send *Send) {
 	case KindRenewal:
 		send.Due = items.dueItems(ClassHolding, s.now)
 		send.HasPID = items.subscribed.len() == 0 || c != s.subscription
-		c.isObsolete = false
 		c.member.triedAt = s.now
 	case KindLoad:
 		send.Due = items.takeLoading()

@@ -25,8 +25,6 @@ export class Connection {
     kind?: Kind;
     call?: Call;
     isRefresh = false;
-    /** Said of a renewal that another has overtaken */
-    isObsolete = false;
 
     /** @param isForRenewal whether the login was begun for one */
     constructor(

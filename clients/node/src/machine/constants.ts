@@ -31,7 +31,8 @@ export const REFUSAL_DELAY = 500;
 export const SEARCH_STEPS = 6;
 export const MIN_SEARCH_STEP = 100;
 export const MAX_SEARCH_STEP = 1000;
-export const MAX_ATTEMPTS_PER_MEMBER = 3;
+/** Before the deadline, unless the TTL is short or long */
+export const SEARCH_DURATION = 4500;
 
 // Timeouts of one attempt
 export const LOGIN_TIMEOUT = 3000;

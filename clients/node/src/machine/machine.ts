@@ -36,7 +36,8 @@ export class Machine extends State {
         const connection = this.connections.get(number)!;
         const { kind, member } = connection;
         assert(kind);
-        const isWanted = !(kind === 'renewal' && connection.isObsolete);
+        // Another renewal may just have overtaken this one.
+        const isWanted = !connection.isUnwanted;
 
         this.failures = 0;
         this.loginAt = 0;
@@ -141,7 +142,9 @@ export class Machine extends State {
         }
 
         lane.waitsSince = c.NEVER;
-        for (const other of this.inFlight('renewal')) other.isObsolete = true;
+        for (const other of this.connections.values()) {
+            if (other.isRenewing() && other !== connection) other.isUnwanted = true;
+        }
         if (member !== this.members.current) {
             // This member has won a search.
             this.members.current.failedAt = now;

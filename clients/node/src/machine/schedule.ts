@@ -22,7 +22,7 @@ const QUOTAS: Record<ItemClass, number> = {
 export const POLLED_CLASSES = ['leaving', 'waiting', 'new'] as const;
 
 /** An item in a timeline */
-interface Entry {
+export interface Entry {
     readonly at: number;
     readonly item: number;
     /** Between its renewals, or 0 */
@@ -132,11 +132,11 @@ export class Schedule {
         return this.deadlines.entries.length > 0;
     }
 
-    /** Returns the next deadline, or the last if all have passed, as those of leased keys can. */
-    mostUrgent(now: number): Entry {
+    /** Returns the next deadline, or nothing if all have passed, as those of leased keys can. */
+    mostUrgent(now: number): Entry | undefined {
         const { entries } = this.deadlines;
         const index = bisect(entries, (entry) => entry.at > now);
-        return entries[Math.min(index, entries.length - 1)];
+        return entries.at(index);
     }
 
     /** Returns when the next renewal is needed. */

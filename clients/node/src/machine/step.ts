@@ -6,7 +6,7 @@ import type { Call } from './calls';
 import { Connection } from './connection';
 import * as c from './constants';
 import type { Member } from './members';
-import { POLLED_CLASSES } from './schedule';
+import { type Entry, POLLED_CLASSES } from './schedule';
 import { divide, least, take } from './sequences';
 import type { State } from './state';
 import type { Timeout } from './timeout';
@@ -126,39 +126,42 @@ export class Step {
         }
         lane.waitsSince = Math.min(lane.waitsSince, this.now);
 
-        // While renewals are served, however late, a search would only add to the load.
         const urgent = state.items.mostUrgent(this.now);
-        const dueAt = urgent.at - (c.INTERVALS_TO_DEADLINE - 1) * urgent.interval;
-        const searchAt = Math.max(dueAt, lane.waitsSince) + divide(urgent.interval, 2);
-        if (state.members.isBound && this.hasCome(searchAt)) {
-            this.search(urgent.at);
+        if (urgent && state.members.isBound && this.hasCome(this.searchAt(urgent))) {
+            this.search(urgent);
             return false;
         }
 
-        const connections = state.to(state.members.current);
-        if (connections.some((each) => each.kind === 'renewal' && !each.isObsolete)) return false;
+        if (state.to(state.members.current).some((each) => each.kind === 'renewal')) return false;
         return this.hasCome(lane.notBefore);
+    }
+
+    /** Returns when a search begins. That is late, because most outages end by themselves. */
+    private searchAt(urgent: Entry): number {
+        const half = divide(urgent.interval, 2);
+        const duration = Math.min(Math.max(c.SEARCH_DURATION, 3 * half), 5 * half);
+        // While renewals are served, however late, a search would only add to the load.
+        return Math.max(urgent.at - duration, this.state.lanes.renewal.waitsSince + half);
     }
 
     // Where it is sent
 
-    /**
-     * Tries to renew at all members. The steps are slow at first, as most outages end by
-     * themselves.
-     */
-    private search(deadline: number): void {
+    /** Tries to renew at all members, without ending any attempt. */
+    private search(urgent: Entry): void {
         const { state } = this;
-        let step = divide(Math.abs(deadline - this.now), c.SEARCH_STEPS);
+        let step = divide(urgent.at - this.now, c.SEARCH_STEPS);
         step = Math.min(Math.max(step, c.MIN_SEARCH_STEP), c.MAX_SEARCH_STEP);
         const candidates: Member[] = [];
         for (const member of state.members.known) {
-            const pause = this.attemptsAt(member).length > 0 ? 2 * step : step;
+            let pause = step;
+            if (state.to(member).some((each) => each.isRenewing())) {
+                // The member may only be busy, so an attempt gets half of the time that was left.
+                const halfOfRest = divide(urgent.at - member.triedAt, 2);
+                pause = Math.max(step, halfOfRest, divide(urgent.interval, 4));
+            }
             if (!this.hasCome(member.triedAt + pause)) continue;
             const idle = state.idleTo(member);
-            if (idle) {
-                this.makeRoomAt(member);
-                this.send(idle, 'renewal');
-            }
+            if (idle) this.send(idle, 'renewal');
             // Behind a balancer or a proxy, a new connection may lead to another server than a
             // spent one.
             if (!idle || idle.isSpent) candidates.push(member);
@@ -168,21 +171,9 @@ export class Step {
         const member = least(candidates, (candidate) => candidate.openedAt);
         if (member && this.hasCome(state.searchLoginAt + step)) {
             state.searchLoginAt = this.now;
-            this.makeRoomAt(member);
             this.open(member, true);
         }
         this.wakeAt = Math.min(this.wakeAt, this.now + step);
-    }
-
-    /** Returns the attempts to renew at a member, the oldest connection first. */
-    private attemptsAt(member: Member): Connection[] {
-        return this.state.to(member).filter((each) => each.isRenewing());
-    }
-
-    /** Ends the newest of too many attempts. On a slow link, the older ones can still succeed. */
-    private makeRoomAt(member: Member): void {
-        const attempts = this.attemptsAt(member);
-        if (attempts.length >= c.MAX_ATTEMPTS_PER_MEMBER) this.close(attempts.at(-1)!);
     }
 
     /**
@@ -212,16 +203,27 @@ export class Step {
         for (const need of needs.slice(loginCount, Math.max(openCount, 1))) {
             let { loginAt } = state;
             if (openCount > 0) {
-                loginAt = Math.max(loginAt, state.extraLoginAt, need.since + this.patience(need));
+                loginAt = Math.max(loginAt, state.extraLoginAt, this.impatientAt(need));
             }
             if (this.hasCome(loginAt)) this.open(member, need.kind === 'renewal');
         }
     }
 
-    /** Returns how long a request waits for a busy connection. */
-    private patience(need: Need): number {
-        if (this.state.members.current.origin === 'pool') return 0;
-        return need.call ? this.state.calls.loginDelay() : c.EXTRA_LOGIN_DELAY;
+    /**
+     * Returns until when a request waits for a busy connection. Polls and renewals wait for each
+     * other. Otherwise all clients would log in again at each election.
+     */
+    private impatientAt(need: Need): number {
+        const { current } = this.state.members;
+        if (current.origin === 'pool') return need.since;
+        if (need.call) return need.since + this.state.calls.loginDelay();
+        const endsSoon = this.state
+            .to(current)
+            .some((each) => each.kind === 'poll' || each.kind === 'renewal');
+        // A search opens another connection in time.
+        if (endsSoon && need.kind === 'renewal') return c.NEVER;
+        if (endsSoon && need.kind === 'poll') return need.since + c.RESPONSE_TIMEOUT;
+        return need.since + c.EXTRA_LOGIN_DELAY;
     }
 
     /** Gets the client's keyspace from the current member. All other requests wait for that. */
@@ -345,7 +347,6 @@ export class Step {
         if (send.kind === 'renewal') {
             send.due = items.dueItems('holding', this.now);
             send.hasPid = items.subscribed.size === 0 || connection !== this.state.subscription;
-            connection.isObsolete = false;
             connection.member.triedAt = this.now;
         } else if (send.kind === 'load') {
             send.due = items.takeLoading();

@@ -27,7 +27,6 @@ class Connection:
     kind: Kind | None = None
     call: Call | None = None
     is_refresh: bool = False
-    is_obsolete: bool = False  # said of a renewal that another has overtaken
 
     def is_renewing(self) -> bool:
         """Return whether it has a renewal in flight, or logs in for one."""

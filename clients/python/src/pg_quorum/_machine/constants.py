@@ -22,10 +22,10 @@ MIN_RETRY_DELAY = 100  # after a response that did not serve
 REFUSAL_DELAY = 500  # after all members have refused
 
 # The search for a member that renews
+SEARCH_DURATION = 4500  # before the deadline, unless the TTL is short or long
 SEARCH_STEPS = 6  # a step of the search is this fraction of the time to the deadline
 MIN_SEARCH_STEP = 100
 MAX_SEARCH_STEP = 1000
-MAX_ATTEMPTS_PER_MEMBER = 3
 
 # Timeouts of one attempt
 LOGIN_TIMEOUT = 3000

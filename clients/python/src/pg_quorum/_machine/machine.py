@@ -34,7 +34,7 @@ class Machine(State):
         connection = self.connections[number]
         kind = connection.kind
         assert kind is not None
-        is_wanted = not (kind is Kind.RENEWAL and connection.is_obsolete)
+        is_wanted = not connection.is_unwanted  # else another renewal has just overtaken it
 
         self.failures = 0
         self.login_at = 0
@@ -132,8 +132,9 @@ class Machine(State):
             return
 
         lane.waits_since = c.NEVER
-        for other in self.in_flight(Kind.RENEWAL):
-            other.is_obsolete = True
+        for other in self.connections.values():
+            if other.is_renewing() and other is not connection:
+                other.is_unwanted = True
         if connection.member is not self.members.current:
             # This member has won a search.
             self.members.current.failed_at = now

@@ -115,11 +115,11 @@ class Schedule:
         """Return whether the client holds something."""
         return bool(self.deadlines.entries)
 
-    def most_urgent(self, now: int) -> Entry:
-        """Return the next deadline.  If all have passed, as those of leased keys can, return the last."""
+    def most_urgent(self, now: int) -> Entry | None:
+        """Return the next deadline, or None if all have passed, as those of leased keys can."""
         entries = self.deadlines.entries
         index = bisect_right(entries, now, key=lambda entry: entry.at)
-        return entries[min(index, len(entries) - 1)]
+        return entries[index] if index < len(entries) else None
 
     def renewal_due_at(self) -> int:
         """Return when the next renewal is needed."""

@@ -8,7 +8,7 @@ from .actions import Action, Close, Expire, Kind, Open, Send
 from .calls import Call
 from .connection import Connection
 from .members import Member, Origin
-from .schedule import POLLED_CLASSES, ItemClass
+from .schedule import POLLED_CLASSES, Entry, ItemClass
 from .state import State
 from .timeout import Timeout
 
@@ -112,34 +112,39 @@ class Step:
             return False
         lane.waits_since = min(lane.waits_since, self.now)
 
-        # While renewals are served, however late, a search would only add to the load.
         urgent = state.items.most_urgent(self.now)
-        due_at = urgent.at - (c.INTERVALS_TO_DEADLINE - 1) * urgent.interval
-        search_at = max(due_at, lane.waits_since) + urgent.interval // 2
-        if state.members.is_bound and self._has_come(search_at):
-            self._search(urgent.at)
+        if urgent and state.members.is_bound and self._has_come(self._search_at(urgent)):
+            self._search(urgent)
             return False
 
-        for connection in state.to(state.members.current):
-            if connection.kind is Kind.RENEWAL and not connection.is_obsolete:
-                return False
+        if any(each.kind is Kind.RENEWAL for each in state.to(state.members.current)):
+            return False
         return self._has_come(lane.not_before)
+
+    def _search_at(self, urgent: Entry) -> int:
+        """Return when a search begins.  That is late, because most outages end by themselves."""
+        half = urgent.interval // 2
+        duration = min(max(c.SEARCH_DURATION, 3 * half), 5 * half)
+        # While renewals are served, however late, a search would only add to the load.
+        return max(urgent.at - duration, self.state.lanes[Kind.RENEWAL].waits_since + half)
 
     # Where it is sent
 
-    def _search(self, deadline: int) -> None:
-        """Try to renew at all members.  The steps are slow at first, as most outages end by themselves."""
+    def _search(self, urgent: Entry) -> None:
+        """Try to renew at all members, without ending any attempt."""
         state = self.state
-        step = abs(deadline - self.now) // c.SEARCH_STEPS
+        step = (urgent.at - self.now) // c.SEARCH_STEPS
         step = min(max(step, c.MIN_SEARCH_STEP), c.MAX_SEARCH_STEP)
         candidates = []
         for member in state.members.known:
-            pause = 2 * step if self._attempts_at(member) else step
+            pause = step
+            if any(each.is_renewing() for each in state.to(member)):
+                # The member may only be busy, so an attempt gets half of the time that was left.
+                pause = max(step, (urgent.at - member.tried_at) // 2, urgent.interval // 4)
             if not self._has_come(member.tried_at + pause):
                 continue
             idle = state.idle_to(member)
             if idle is not None:
-                self._make_room_at(member)
                 self._send(idle, Kind.RENEWAL)
             # Behind a balancer or a proxy, a new connection may lead to another server than a spent one.
             if idle is None or idle.is_spent:
@@ -149,19 +154,8 @@ class Step:
         if candidates and self._has_come(state.search_login_at + step):
             state.search_login_at = self.now
             member = min(candidates, key=lambda candidate: candidate.opened_at)
-            self._make_room_at(member)
             self._open(member, is_for_renewal=True)
         self.wake_at = min(self.wake_at, self.now + step)
-
-    def _attempts_at(self, member: Member) -> list[Connection]:
-        """Return the attempts to renew at a member, the oldest connection first."""
-        return [each for each in self.state.to(member) if each.is_renewing()]
-
-    def _make_room_at(self, member: Member) -> None:
-        """If a member has too many attempts, end the newest.  On a slow link, the older ones can still succeed."""
-        attempts = self._attempts_at(member)
-        if len(attempts) >= c.MAX_ATTEMPTS_PER_MEMBER:
-            self._close(attempts[-1])
 
     def _serve(self, needs: list[Need]) -> None:
         """Send requests on the idle connections to the current member, and open more for the rest."""
@@ -183,15 +177,26 @@ class Step:
         for need in needs[login_count : max(open_count, 1)]:
             login_at = state.login_at
             if open_count:
-                login_at = max(login_at, state.extra_login_at, need.since + self._patience(need))
+                login_at = max(login_at, state.extra_login_at, self._impatient_at(need))
             if self._has_come(login_at):
                 self._open(member, is_for_renewal=need.kind is Kind.RENEWAL)
 
-    def _patience(self, need: Need) -> int:
-        """Return how long a request waits for a busy connection."""
-        if self.state.members.current.origin is Origin.POOL:
-            return 0
-        return self.state.calls.login_delay() if need.call else c.EXTRA_LOGIN_DELAY
+    def _impatient_at(self, need: Need) -> int:
+        """Return until when a request waits for a busy connection.
+
+        Polls and renewals wait for each other.  Otherwise all clients would log in again at each election.
+        """
+        current = self.state.members.current
+        if current.origin is Origin.POOL:
+            return need.since
+        if need.call is not None:
+            return need.since + self.state.calls.login_delay()
+        ends_soon = any(each.kind in (Kind.POLL, Kind.RENEWAL) for each in self.state.to(current))
+        if ends_soon and need.kind is Kind.RENEWAL:
+            return c.NEVER  # a search opens another connection in time
+        if ends_soon and need.kind is Kind.POLL:
+            return need.since + c.RESPONSE_TIMEOUT
+        return need.since + c.EXTRA_LOGIN_DELAY
 
     def _shake_hands(self) -> None:
         """Get the client's keyspace from the current member.  All other requests wait for that."""
@@ -284,7 +289,6 @@ class Step:
         if send.kind is Kind.RENEWAL:
             send.due = items.due_items(ItemClass.HOLDING, self.now)
             send.has_pid = not items.subscribed or connection is not self.state.subscription
-            connection.is_obsolete = False
             connection.member.tried_at = self.now
         elif send.kind is Kind.LOAD:
             send.due = items.take_loading()
