@@ -6,6 +6,7 @@ package pgquorum
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"pgquorum/internal/machine"
@@ -79,10 +80,22 @@ func (conn *connection) run() {
 	}
 }
 
+// retransmitCheckDelay is when a request without a response asks TCP whether the member's machine is dead.
+const retransmitCheckDelay = time.Second
+
 // execute runs a request, and reports the outcome.  It returns what report does, and whether the session still works.
 func (conn *connection) execute(s *session, a *attempt) (idle context.Context, works bool) {
 	socket := socketOf(s.conn)
 	keepSocket := context.AfterFunc(conn.lifetime, func() { _ = socket.Close() })
+	if !a.request.isCall() {
+		// Items can be sent again, so it does no harm to give up early on a machine that seems dead.
+		check := time.AfterFunc(retransmitCheckDelay, func() {
+			if isRetransmitting(socket) {
+				_ = socket.Close()
+			}
+		})
+		defer check.Stop()
+	}
 	resp, f := exchange(s, conn.member, &a.request)
 	if !keepSocket() {
 		return nil, false

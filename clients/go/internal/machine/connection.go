@@ -16,9 +16,9 @@ type connection struct {
 	isUnwanted   bool // the next step closes it
 
 	// About the request in flight
-	kind       Kind
-	call       *call
-	isRefresh  bool
+	kind      Kind
+	call      *call
+	isRefresh bool
 }
 
 // isRenewing reports whether it has a renewal in flight, or logs in for one.

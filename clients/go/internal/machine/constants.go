@@ -38,14 +38,14 @@ const (
 // The search for a member that renews
 const (
 	searchDuration = 4500 // before the deadline, unless the TTL is short or long
-	searchSteps          = 6 // a step of the search is this fraction of the time to the deadline
-	minSearchStep        = 100
-	maxSearchStep        = 1000
+	searchSteps    = 6    // a step of the search is this fraction of the time to the deadline
+	minSearchStep  = 100
+	maxSearchStep  = 1000
 )
 
 // Timeouts of one attempt
 const (
-	loginTimeout        = 3000
+	loginTimeout        = 5000
 	poolTimeout         = 500
 	responseTimeout     = 2000
 	writeTimeout        = 5000

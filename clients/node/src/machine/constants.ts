@@ -35,7 +35,7 @@ export const MAX_SEARCH_STEP = 1000;
 export const SEARCH_DURATION = 4500;
 
 // Timeouts of one attempt
-export const LOGIN_TIMEOUT = 3000;
+export const LOGIN_TIMEOUT = 5000;
 export const POOL_TIMEOUT = 500;
 export const RESPONSE_TIMEOUT = 2000;
 export const WRITE_TIMEOUT = 5000;
