@@ -112,7 +112,7 @@ def firewall():
     client = members(3, given=1, seed=20)
     fault(client, [1, 2], w.SILENT)
     client.lock(3000)
-    run(client, 5000)
+    run(client, 6000)
     assert client.world.logins == 2, "it has tried to move"
     assert not client.lost and list(client.world.server_of) == [1]
     return client
