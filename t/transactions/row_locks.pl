@@ -130,11 +130,11 @@ for my $place (@places)
 		'granted, granted, granted',
 		"$place: others may wait for a session that waits");
 
-	is($one->lock_row($row_a)->run("PREPARE TRANSACTION 'x'"),
+	is($one->lock_row($row_a)->run("\\set VERBOSITY terse\nPREPARE TRANSACTION 'x'"),
 		'', "$place: PREPARE succeeds, as in the releases");
-	is($one->{warnings}, 1, "$place: with a warning");
+	like($one->{session}{out}, qr/WARNING: .* end with PREPARE/, "$place: with a warning");
 	ok($two->await_free($row_a), "$place: and unlocks");
-	$one->run("COMMIT PREPARED 'x'");
+	$one->run("\\set VERBOSITY sqlstate\nCOMMIT PREPARED 'x'");
 }
 
 # The role that commits needs no right to the store.
