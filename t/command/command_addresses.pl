@@ -82,9 +82,12 @@ ok( $bed->wait_until('a write', sub { $n3->try_sql("SELECT quorum.put('a', 'b')"
 
 $token = $n3->token;
 $bed->partition($n4, $mute);
+
+# Each command tries its port, so they must not share one.
 my @waits = map {
 	$n4->start([ qw(pg_quorum join --address), $n4->ipv4, @bin, @$_ ], stdin => $token, merge => 1)
-} [ qw(--name a), $mute->ipv4 ], [ qw(--name b), $n1->ipv6 ], [qw(--name c none.test)];
+  } [ qw(--name a), $mute->ipv4 ], [ qw(--name b --port 5441), $n1->ipv6 ],
+  [qw(--name c --port 5442 none.test)];
 $_->finish for @waits;
 like(
 	$waits[0]->output,
@@ -92,7 +95,7 @@ like(
 	'a silent address is named');
 like(
 	$waits[1]->output,
-	qr/no member answers at \[\S+\]:5440: Connection refused/,
+	qr/no member answers at \[\S+\]:544[01]: Connection refused/,
 	'one that refuses');
 like($waits[2]->output, qr/could not look up "none.test"/, 'and a name that does not exist');
 

@@ -34,6 +34,14 @@ sub writer
 	return $session;
 }
 
+# The proxy avoids a member that was silent.  After a restart it begins with the first again.
+sub restart_proxy
+{
+	$proxy->must([ qw(pg_ctl stop -w -m fast -D), $proxy->data_dir ], user => 'postgres');
+	$proxy->start_server;
+	return;
+}
+
 sub await_process
 {
 	my ($host, $condition) = @_;
@@ -133,6 +141,7 @@ $_->stop('KILL') for values %session;
 # The same with the leader
 # ---------------------------------------------------------------------------
 
+restart_proxy();
 make_leader($bed, $first);
 my $session = writer('leader');
 $first->freeze(network => 1);
@@ -147,6 +156,7 @@ is(history('leader'), 'v0 v2', 'nor does one that a former leader has');
 # The write has left the follower, and is late on its way to the leader
 # ---------------------------------------------------------------------------
 
+restart_proxy();
 prevent_elections($bed, $other, '30s');
 $session = writer('forwarded');
 my $direct = writer('direct', $first);
