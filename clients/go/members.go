@@ -35,7 +35,7 @@ type member struct {
 }
 
 func newDirectMember(origin machine.Origin, config *pgx.ConnConfig, cluster string) *member {
-	return &member{origin: origin, source: memberSource{config}, config: config, cluster: cluster}
+	return &member{origin: origin, source: &memberSource{config: config}, config: config, cluster: cluster}
 }
 
 // isLearned reports whether another member has reported this one, and the application has not given it.

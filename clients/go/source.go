@@ -56,12 +56,16 @@ func (s *session) waitWhileIdle(ctx context.Context) error {
 }
 
 // A memberSource logs in at one host.
-type memberSource struct{ config *pgx.ConnConfig }
+type memberSource struct {
+	config *pgx.ConnConfig
+	dialer dialer
+}
 
-func (s memberSource) open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error) {
+func (s *memberSource) open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error) {
 	config := *s.config
 	config.StatementCacheCapacity = 0
 	config.DescriptionCacheCapacity = 0
+	config.DialFunc = s.dialer.forLogin(config.DialFunc)
 	conn, err := login(ctx, &config, onNotification)
 	if err != nil {
 		return nil, err

@@ -10,11 +10,14 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use ClientPrograms;
+use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
 my $reason = missing('libraries/go');
 plan(skip_all => $reason) if $reason;
+
+command_ok(["$program_folder/libraries/go/package/units"], 'the unit tests');
 
 my $cluster =
   QuorumCluster->new('go', members => 2, conf => "pg_quorum.request_timeout = '60s'")->start;
