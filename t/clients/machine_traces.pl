@@ -32,6 +32,7 @@ local $ENV{PYTHONPATH} = "$root/clients/python/src";
 local $ENV{PGQ_TRACES} = PostgreSQL::Test::Utils::tempdir();
 my @python = ('/usr/bin/python3', '-B', "$kept/run.py");
 succeeds('Python: the named cases', @python, 'check');
+succeeds('Python: a crowd', @python, 'crowd');
 succeeds('Python: random cases', @python, 'random', fault_seed(), $cases, $ENV{PGQ_TRACES});
 copy($_, $ENV{PGQ_TRACES}) or die "$_: $!" for glob("$kept/*.jsonl");
 

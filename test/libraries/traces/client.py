@@ -23,6 +23,7 @@ class Client:
 
         self.intervals = {}  # of the locks
         self.deadlines = {}  # of those that are held
+        self.keys = set()  # the leased keys among them, which outlast their deadlines
         self.lost = []
         self.watches = {}  # the pages that each is behind
         self.verified_at = 0
@@ -41,6 +42,9 @@ class Client:
         self.machine("schedule", item, "new", self.world.now, 0)
         self.step_soon()
         return item
+
+    def register(self, ttl):
+        self.keys.add(self.lock(ttl))
 
     def unlock(self, item):
         self.deadlines.pop(item, None)
@@ -105,13 +109,22 @@ class Client:
             elif name == "send":
                 kind, subscribed, due, call, _, asks_members = rest
                 self.requests[kind] += 1
+                self._check_order(due)
                 self.in_flight[connection] = kind, subscribed + due, call, asks_members, now
-                self.world.send(connection, kind, call in self.bad_calls)
+                renews = any(item in self.deadlines for item in due)
+                self.world.send(connection, kind, renews, call in self.bad_calls)
             elif name == "close":
+                self.in_flight.pop(connection, None)
                 self.world.close(connection)
             else:
                 self.world.close(connection, is_broken=True)
                 self.on_failure(connection, "timeout")
+
+    def _check_order(self, due):
+        """A renewal that arrives after a key has left would write that key again."""
+        leaving = set(due) - set(self.intervals)
+        for kind, items, *_ in self.in_flight.values():
+            assert kind != "renewal" or leaving.isdisjoint(items), "a leave can overtake a renewal"
 
     def on_opened(self, connection):
         self.machine("opened", connection, self.world.now)
@@ -162,18 +175,20 @@ class Client:
             if item not in self.machine.machine.items.subscribed:
                 self.machine("unschedule", item)
                 self.machine("subscribe", item)
-        elif item not in self.deadlines:
+        elif kind == "poll":
             self.machine("remove", item)
 
     def _hold(self, item, sent_at):
         interval = self.intervals[item]
         deadline = sent_at + INTERVALS_TO_DEADLINE * interval
+        if deadline < self.deadlines.get(item, 0):
+            return  # another response has overtaken this one
         self.deadlines[item] = deadline
         self.machine("schedule", item, "holding", sent_at + interval, interval)
         self.world.at(deadline, lambda: self._lose_if_late(item))
 
     def _lose_if_late(self, item):
-        if self.deadlines.get(item, NEVER) <= self.world.now:
+        if item not in self.keys and self.deadlines.get(item, NEVER) <= self.world.now:
             self.lost.append(item)
             del self.deadlines[item]
             del self.intervals[item]

@@ -2,12 +2,14 @@
 
 run.py check                    plays the named cases, and replays their traces
 run.py save                     writes their traces anew
+run.py crowd                    plays the death of a member under a crowd
 run.py random FIRST COUNT [DIR] plays random cases, and writes their traces into the folder
 """
 
 import sys
 from pathlib import Path
 
+from crowd import crowd_case
 from recorder import replay
 from scenarios import CASES, random_case
 
@@ -30,6 +32,9 @@ def main(command, *arguments):
                 continue
             if arguments[2:]:
                 save(client, Path(arguments[2], f"{seed}.jsonl"))
+    elif command == "crowd":
+        for seed in range(1, 4):
+            crowd_case(seed)
     else:
         for name, play in CASES.items():
             client = play()

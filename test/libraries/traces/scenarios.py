@@ -50,9 +50,11 @@ def quiet_client():
     watch = client.watch(pages=2)
     run(client, 10_000)
     assert len(client.world.server_of) == 1
-    assert client.requests["renewal"] == 3
-    client.unlock(item)
+    assert client.requests["renewal"] == 0, "the polls renew the lock"
     client.unwatch(watch)
+    run(client, 9000)
+    assert client.requests["renewal"] == 3 and not client.lost
+    client.unlock(item)
     run(client, 11_000)
     assert not client.world.server_of and client.wake_at == NEVER
     return client
@@ -92,6 +94,19 @@ def election():
     fault(client, [0, 1, 2], w.ELECTING, 3000)
     run(client, 10_000)
     assert not client.lost and client.world.logins == logins
+    return client
+
+
+@case
+def election_behind_pooler():
+    """A crowd that sent renewals besides its polls afterwards would fill the pool."""
+    client = members(1)
+    client.lock(15_000)
+    client.watch()
+    run(client, 1000)
+    fault(client, [0], w.LEADERLESS, 2000)
+    run(client, 6000)
+    assert not client.lost and client.requests["renewal"] == 0
     return client
 
 
@@ -156,6 +171,23 @@ def stuck_polls():
 
 
 @case
+def slow_servers():
+    """Renewals follow each other without a pause.  Polls get their turn, and the search hardly logs in."""
+    client = members(3)
+    client.register(3000)
+    client.watch()
+    run(client, 1000)
+    for server in client.world.servers:
+        server.round_trip = 1000
+    run(client, 4000)
+    logins = client.world.logins
+    run(client, 8000)
+    assert client.verified_at > client.world.now - 5000
+    assert client.world.logins <= logins + 2
+    return client
+
+
+@case
 def withheld_answers():
     client = members(1)
     fault(client, [0], w.WITHHOLDING, 2000)
@@ -186,6 +218,31 @@ def full_member():
     client.call(is_bad=True)
     run(client, 5000)
     assert not client.lost and list(client.world.server_of) == [1]
+    return client
+
+
+@case
+def crowded_member():
+    """A holder makes room although only its polls renew."""
+    client = members(1)
+    client.lock(15_000)
+    client.watch()
+    run(client, 1000)
+    fault(client, [0], w.CROWDED)
+    run(client, 5000)
+    assert not client.lost and not client.world.server_of
+    return client
+
+
+@case
+def leave_during_renewal():
+    client = pool(10)
+    item = client.lock(3000)
+    run(client, 100)
+    client.world.run_until(client.machine.machine.items.renewal_due_at() + 1)
+    client.unlock(item)
+    run(client, 100)
+    assert client.requests["renewal"] == 1 and client.requests["poll"] == 2
     return client
 
 
@@ -245,12 +302,12 @@ def random_client(dice, seed):
     return client, list(range(len(client.world.servers)))
 
 
-def random_work(dice, client, end):
+def random_work(dice, client, ttl, end):
     """Let the application do something at random times until the end."""
     world = client.world
 
     def act():
-        choice = dice.randrange(7)
+        choice = dice.randrange(8)
         if choice == 0:
             client.watch(pages=dice.randrange(3))
         elif choice == 1 and client.watches:
@@ -266,6 +323,9 @@ def random_work(dice, client, end):
         elif choice == 5 and dice.random() < 0.05:
             for _ in range(110):
                 client.watch()
+        elif choice == 6:
+            item = client.lock(ttl)
+            world.at(world.now + dice.randrange(ttl), lambda: client.unlock(item))
 
     for _ in range(dice.choice([0, 5, 30])):
         world.at(dice.randrange(world.now, end), act)
@@ -281,7 +341,7 @@ def random_case(seed):
         client.lock(4 * ttl)
     run(client, 1000)
     assert client.deadlines
-    random_work(dice, client, client.world.now + 6 * ttl)
+    random_work(dice, client, ttl, client.world.now + 6 * ttl)
 
     for _ in range(3):
         run(client, dice.randrange(ttl))

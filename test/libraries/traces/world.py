@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 SILENT = "silent"  # nothing arrives, also of what was sent meanwhile
 DOWN = "down"  # connections end, and logins fail at once
 LEADERLESS = "leaderless"  # responses have no revision
-FULL = "full"  # logins fail, and responses to all but renewals say hang_up
+FULL = "full"  # logins fail, and responses that renew nothing say hang_up
+CROWDED = "crowded"  # all responses say hang_up
 REFUSING = "refusing"  # logins and requests are refused
 NO_LOGINS = "no logins"  # logins are refused
 ELECTING = "electing"  # as LEADERLESS, but each response takes long
@@ -84,7 +85,7 @@ class World:
         elif fault != SILENT:
             self._report(connection, delay, self.client.on_opened)
 
-    def send(self, connection, kind, is_bad):
+    def send(self, connection, kind, renews, is_bad):
         self.busy.add(connection)
         server = self.servers[self.server_of[connection]]
         fault = server.fault_at(self.now)
@@ -99,7 +100,7 @@ class World:
 
         def respond(connection):
             self.busy.discard(connection)
-            hangs_up = fault == FULL and kind != "renewal"
+            hangs_up = fault == CROWDED or (fault == FULL and not renews)
             serves = fault not in (LEADERLESS, ELECTING)
             is_withheld = fault == WITHHOLDING and kind in ("poll", "load")
             wait = SHORT_WAIT if is_withheld else WAIT

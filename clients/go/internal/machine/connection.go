@@ -18,6 +18,7 @@ type connection struct {
 	// About the request in flight
 	kind      Kind
 	call      *call
+	held      []ItemID // the held items that it renews
 	isRefresh bool
 }
 

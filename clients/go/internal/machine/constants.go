@@ -41,6 +41,8 @@ const (
 	searchSteps    = 6    // a step of the search is this fraction of the time to the deadline
 	minSearchStep  = 100
 	maxSearchStep  = 1000
+
+	renewalsPerLogin = 4 // a login has at least so many round trips
 )
 
 // Timeouts of one attempt

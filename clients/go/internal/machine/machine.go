@@ -116,6 +116,7 @@ func (m *Machine) endAttempt(c *connection, now Millis) {
 	}
 	c.kind = noRequest
 	c.call = nil
+	c.held = nil
 	c.since = now
 }
 
@@ -151,6 +152,13 @@ func (m *Machine) noteItems(c *connection, response Response, now Millis) {
 	if c.kind == KindPoll && c.isRefresh {
 		m.Items.refreshAt = min(m.Items.refreshAt, now+response.Wait)
 	}
+	if len(c.held) > 0 && response.Serves {
+		m.renewalTimes = [2]Millis{m.renewalTimes[1], now - c.since}
+	}
+	if c.kind == KindPoll && len(c.held) > 0 && !response.Serves {
+		// A renewal would fare no better, so the next poll tries first.
+		m.lanes[KindRenewal].notBefore = lane.notBefore + minRetryDelay
+	}
 	if c.kind != KindRenewal {
 		return
 	}
@@ -177,13 +185,13 @@ func (m *Machine) noteItems(c *connection, response Response, now Millis) {
 	}
 }
 
-// hangUp makes room on a member that is nearly full.  Only a renewal can cost a holder its last connection.
+// hangUp makes room on a member that is nearly full.  A holder gives up its last connection only after renewing.
 func (m *Machine) hangUp(c *connection, now Millis) {
 	m.Calls.backOff()
 	isLast := !slices.ContainsFunc(m.connections, func(other *connection) bool {
 		return other.hasServed && other != c && !other.isUnwanted
 	})
-	if isLast && m.Items.isHolding() && c.kind != KindRenewal {
+	if isLast && m.Items.isHolding() && len(c.held) == 0 {
 		return
 	}
 	c.isUnwanted = true
@@ -208,7 +216,7 @@ func (m *Machine) judge(c *connection, failure Failure, now Millis) Verdict {
 	// The members that a search or a move tries can be dead, which says nothing about the link.
 	isSlow := failure == FailureTimeout && (wasCurrent || c.call != nil)
 	if isSlow && c.timeout != nil {
-		c.timeout.noteExpiry()
+		c.timeout.noteExpiry(now - c.since)
 	}
 
 	c.member.failedAt = now

@@ -135,6 +135,12 @@ func (s *Schedule) Refresh() { s.refreshAt = 0 }
 // isHolding reports whether the client holds something.
 func (s *Schedule) isHolding() bool { return len(s.deadlines.entries) > 0 }
 
+// holds reports whether an item is held, and has no new value.
+func (s *Schedule) holds(item ItemID) bool {
+	_, found := s.deadlines.byItem[item]
+	return found
+}
+
 // mostUrgent returns the next deadline, or nil if all have passed, as those of leased keys can.
 func (s *Schedule) mostUrgent(now Millis) *entry {
 	entries := s.deadlines.entries

@@ -12,9 +12,7 @@ type lane struct {
 	waitsSince Millis
 }
 
-func newLane(maximum, growth Millis) *lane {
-	return &lane{timeout: newTimeout(responseTimeout, maximum, growth), waitsSince: Never}
-}
+func newLane(t *timeout) *lane { return &lane{timeout: t, waitsSince: Never} }
 
 // state is everything that the machine remembers.
 type state struct {
@@ -35,6 +33,8 @@ type state struct {
 	extraLoginAt  Millis // the same for a login beside an open connection
 	searchLoginAt Millis // when a search has last begun a login
 	steppedAt     Millis
+	// renewalTimes has how long the last two renewals took.  A single slow one may have met an election.
+	renewalTimes [2]Millis
 }
 
 func newState(origins []Origin, isBound, learns bool, seed uint64) state {
@@ -43,15 +43,16 @@ func newState(origins []Origin, isBound, learns bool, seed uint64) state {
 	if isBound {
 		members.bind(0)
 	}
+	itemsTimeout := newTimeout(responseTimeout, maxTimeout, 100)
 	return state{
 		Items:   &Schedule{},
 		Calls:   newCalls(),
 		Members: members,
 		dice:    dice,
 		lanes: map[Kind]*lane{
-			KindRenewal: newLane(maxTimeout, 25),
-			KindPoll:    newLane(maxTimeout, 25),
-			KindLoad:    newLane(maxLoadTimeout, 100),
+			KindRenewal: newLane(itemsTimeout),
+			KindPoll:    newLane(itemsTimeout),
+			KindLoad:    newLane(newTimeout(responseTimeout, maxLoadTimeout, 100)),
 		},
 		loginTimeout:  newTimeout(loginTimeout, maxTimeout, 25),
 		searchLoginAt: longAgo,

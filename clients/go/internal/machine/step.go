@@ -78,10 +78,10 @@ func (s *step) expireAttempts() (hasExpired bool) {
 	return hasExpired
 }
 
-// findNeeds returns the requests for the current member: a renewal first, and then those that have waited longest.
+// findNeeds returns the requests for the current member: the most urgent first.
 func (s *step) findNeeds() []need {
 	var needs []need
-	if s.isNeeded(KindPoll, s.Items.pollDueAt()) {
+	if s.isNeeded(KindPoll, s.Items.pollDueAt()) && !s.wouldOvertake() {
 		needs = append(needs, need{kind: KindPoll, since: s.lanes[KindPoll].waitsSince})
 	}
 	if s.isNeeded(KindLoad, s.Items.loadDueAt()) {
@@ -93,7 +93,13 @@ func (s *step) findNeeds() []need {
 	}
 	slices.SortStableFunc(needs, func(a, b need) int { return cmp.Compare(a.since, b.since) })
 	if s.needsRenewal() {
-		needs = slices.Insert(needs, 0, need{kind: KindRenewal, since: s.lanes[KindRenewal].waitsSince})
+		renewal := need{kind: KindRenewal, since: s.lanes[KindRenewal].waitsSince}
+		place := 0
+		// On a slow link a renewal is always due.  So an older poll goes first, and renews too.
+		if len(needs) > 0 && needs[0].kind == KindPoll && needs[0].since < renewal.since {
+			place = 1
+		}
+		needs = slices.Insert(needs, place, renewal)
 	}
 	return needs
 }
@@ -107,6 +113,18 @@ func (s *step) isNeeded(kind Kind, dueAt Millis) bool {
 	}
 	lane.waitsSince = min(lane.waitsSince, s.now)
 	return true
+}
+
+// wouldOvertake reports whether a poll could remove or change a key that a renewal in flight would then write again.
+func (s *step) wouldOvertake() bool {
+	for _, c := range s.inFlight(KindRenewal) {
+		for _, item := range c.held {
+			if !s.Items.holds(item) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // needsRenewal reports whether a renewal is to be sent to the current member.  If that is overdue, it searches in its
@@ -165,8 +183,9 @@ func (s *step) search(urgent entry) {
 		}
 	}
 
-	// Logins cost the servers most, so they begin one by one.
-	if len(candidates) > 0 && s.hasCome(s.searchLoginAt+searchStep) {
+	// Logins cost the servers most, so they begin one by one, and no faster than they can succeed.
+	loginTime := renewalsPerLogin * min(s.renewalTimes[0], s.renewalTimes[1])
+	if len(candidates) > 0 && s.hasCome(s.searchLoginAt+max(searchStep, loginTime)) {
 		s.searchLoginAt = s.now
 		m := minBy(candidates, func(m *member) Millis { return m.openedAt })
 		s.open(m, true)
@@ -216,10 +235,8 @@ func (s *step) impatientAt(n need) Millis {
 		return n.since
 	case n.call != nil:
 		return n.since + s.Calls.loginDelay()
-	case endsSoon && n.kind == KindRenewal:
+	case endsSoon && (n.kind == KindPoll || n.kind == KindRenewal):
 		return Never // a search opens another connection in time
-	case endsSoon && n.kind == KindPoll:
-		return n.since + responseTimeout
 	}
 	return n.since + extraLoginDelay
 }
@@ -324,13 +341,19 @@ func (s *step) addItems(c *connection, send *Send) {
 	items := s.Items
 	switch send.Kind {
 	case KindRenewal:
-		send.Due = items.dueItems(ClassHolding, s.now)
+		c.held = items.dueItems(ClassHolding, s.now)
+		send.Due = c.held
 		send.HasPID = items.subscribed.len() == 0 || c != s.subscription
 		c.member.triedAt = s.now
 	case KindLoad:
 		send.Due = items.takeLoading()
 		send.HasPID = false
 	case KindPoll:
+		// Renewing here saves a statement.  The items stay due in case the poll is held up.
+		if len(s.inFlight(KindRenewal)) == 0 {
+			c.held = items.dueItems(ClassHolding, s.now)
+			send.Due = append(send.Due, c.held...)
+		}
 		for _, class := range polledClasses {
 			send.Due = append(send.Due, items.dueItems(class, s.now)...)
 		}

@@ -16,7 +16,7 @@ func newTimeout(minimum, maximum, growth Millis) *timeout {
 // noteSuccess allows twice the time that this attempt has needed.  A longer timeout decays slowly.
 func (t *timeout) noteSuccess(elapsed Millis) { t.set(max(t.duration*9/10, elapsed*2)) }
 
-// noteExpiry allows the next attempt more time.
-func (t *timeout) noteExpiry() { t.set(t.duration + t.duration*t.growth/100) }
+// noteExpiry allows the next attempt more time than this one had.
+func (t *timeout) noteExpiry(elapsed Millis) { t.set(elapsed + elapsed*t.growth/100) }
 
 func (t *timeout) set(duration Millis) { t.duration = min(max(duration, t.minimum), t.maximum) }

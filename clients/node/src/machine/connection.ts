@@ -24,6 +24,8 @@ export class Connection {
 
     kind?: Kind;
     call?: Call;
+    /** The held items that it renews */
+    held: number[] = [];
     isRefresh = false;
 
     /** @param isForRenewal whether the login was begun for one */

@@ -31,6 +31,8 @@ export const REFUSAL_DELAY = 500;
 export const SEARCH_STEPS = 6;
 export const MIN_SEARCH_STEP = 100;
 export const MAX_SEARCH_STEP = 1000;
+/** A login has at least so many round trips */
+export const RENEWALS_PER_LOGIN = 4;
 /** Before the deadline, unless the TTL is short or long */
 export const SEARCH_DURATION = 4500;
 

@@ -96,6 +96,7 @@ export class Machine extends State {
         if (connection.kind && connection.member.origin === 'pool') connection.isUnwanted = true;
         connection.kind = undefined;
         connection.call = undefined;
+        connection.held = [];
         connection.since = now;
     }
 
@@ -133,6 +134,13 @@ export class Machine extends State {
         if (kind === 'poll' && connection.isRefresh) {
             this.items.refreshAt = Math.min(this.items.refreshAt, now + wait);
         }
+        if (connection.held.length > 0 && serves) {
+            this.renewalTimes = [this.renewalTimes[1], now - connection.since];
+        }
+        if (kind === 'poll' && connection.held.length > 0 && !serves) {
+            // A renewal would fare no better, so the next poll tries first.
+            this.lanes.renewal.notBefore = lane.notBefore + c.MIN_RETRY_DELAY;
+        }
         if (kind !== 'renewal') return;
         connection.isSpent = !serves;
         if (!serves) {
@@ -154,15 +162,15 @@ export class Machine extends State {
     }
 
     /**
-     * Makes room on a member that is nearly full. Only a renewal costs a holder its last
-     * connection.
+     * Makes room on a member that is nearly full. A holder gives up its last connection only after
+     * renewing.
      */
     private hangUp(connection: Connection, now: number): void {
         const { member } = connection;
         this.calls.backOff();
         const others = this.where((other) => other !== connection);
         const isLast = !others.some((other) => other.hasServed && !other.isUnwanted);
-        if (isLast && this.items.isHolding() && connection.kind !== 'renewal') return;
+        if (isLast && this.items.isHolding() && connection.held.length === 0) return;
         connection.isUnwanted = true;
         // No refresh is due for this.
         if (connection === this.subscription) this.subscription = undefined;
@@ -185,7 +193,7 @@ export class Machine extends State {
         const wasCurrent = member === members.current;
         // The members that a search or a move tries can be dead, which says nothing about the link.
         const isSlow = failure === 'timeout' && (wasCurrent || kind === 'call');
-        if (isSlow) connection.timeout?.noteExpiry();
+        if (isSlow) connection.timeout?.noteExpiry(now - connection.since);
 
         member.failedAt = now;
         member.lastFailure = failure;

@@ -49,6 +49,10 @@ class Timeline {
         this.entries.splice(this.placeOf(entry), 1);
     }
 
+    has(item: number): boolean {
+        return this.byItem.has(item);
+    }
+
     /** Returns the earliest time, or NEVER. */
     firstAt(): number {
         return this.entries.at(0)?.at ?? c.NEVER;
@@ -130,6 +134,11 @@ export class Schedule {
     /** Returns whether the client holds something. */
     isHolding(): boolean {
         return this.deadlines.entries.length > 0;
+    }
+
+    /** Returns whether an item is held, and has no new value. */
+    holds(item: number): boolean {
+        return this.deadlines.has(item);
     }
 
     /** Returns the next deadline, or nothing if all have passed, as those of leased keys can. */

@@ -28,9 +28,10 @@ export class State {
     readonly items = new Schedule();
     readonly calls = new Calls();
     readonly members: Members;
+    private readonly itemsTimeout = new Timeout(c.RESPONSE_TIMEOUT, c.MAX_TIMEOUT, 100);
     readonly lanes: Record<LaneKind, Lane> = {
-        renewal: new Lane(new Timeout(c.RESPONSE_TIMEOUT, c.MAX_TIMEOUT, 25)),
-        poll: new Lane(new Timeout(c.RESPONSE_TIMEOUT, c.MAX_TIMEOUT, 25)),
+        renewal: new Lane(this.itemsTimeout),
+        poll: new Lane(this.itemsTimeout),
         load: new Lane(new Timeout(c.RESPONSE_TIMEOUT, c.MAX_LOAD_TIMEOUT, 100)),
     };
 
@@ -49,6 +50,8 @@ export class State {
     extraLoginAt = 0;
     /** When a search has last begun a login */
     searchLoginAt = c.LONG_AGO;
+    /** How long the last two renewals took. A single slow one may have met an election. */
+    renewalTimes: [number, number] = [0, 0];
     steppedAt = 0;
 
     constructor(origins: readonly Origin[], isBound: boolean, learns: boolean, seed: number) {

@@ -82,13 +82,11 @@ export class Step {
 
     // What is needed
 
-    /**
-     * Returns the requests for the current member: a renewal, then those that have waited longest.
-     */
+    /** Returns the requests for the current member: the most urgent first. */
     private findNeeds(): Need[] {
         const { items, calls, lanes } = this.state;
         const needs: Need[] = [];
-        if (this.isNeeded('poll', items.pollDueAt())) {
+        if (this.isNeeded('poll', items.pollDueAt()) && !this.wouldOvertake()) {
             needs.push({ kind: 'poll', since: lanes.poll.waitsSince });
         }
         if (this.isNeeded('load', items.loadDueAt())) {
@@ -99,9 +97,25 @@ export class Step {
             needs.push({ kind: 'call', since: call.waitsSince, call });
         }
         needs.sort((a, b) => a.since - b.since); // stable
-        if (this.needsRenewal())
-            needs.unshift({ kind: 'renewal', since: lanes.renewal.waitsSince });
+        if (this.needsRenewal()) {
+            const renewal: Need = { kind: 'renewal', since: lanes.renewal.waitsSince };
+            // On a slow link a renewal is always due. So an older poll goes first, and renews too.
+            const first = needs.at(0);
+            const yields = first?.kind === 'poll' && first.since < renewal.since;
+            needs.splice(yields ? 1 : 0, 0, renewal);
+        }
         return needs;
+    }
+
+    /**
+     * Returns whether a poll could remove or change a key that a renewal in flight would then
+     * write again.
+     */
+    private wouldOvertake(): boolean {
+        for (const connection of this.state.inFlight('renewal')) {
+            if (!connection.held.every((item) => this.state.items.holds(item))) return true;
+        }
+        return false;
     }
 
     /** Returns whether a poll or a load is to be sent. Only one of each is in flight. */
@@ -167,9 +181,11 @@ export class Step {
             if (!idle || idle.isSpent) candidates.push(member);
         }
 
-        // Logins cost the servers most, so they begin one by one.
+        // Logins cost the servers most, so they begin one by one, and no faster than they can
+        // succeed.
+        const loginTime = c.RENEWALS_PER_LOGIN * Math.min(...state.renewalTimes);
         const member = least(candidates, (candidate) => candidate.openedAt);
-        if (member && this.hasCome(state.searchLoginAt + step)) {
+        if (member && this.hasCome(state.searchLoginAt + Math.max(step, loginTime))) {
             state.searchLoginAt = this.now;
             this.open(member, true);
         }
@@ -221,8 +237,7 @@ export class Step {
             .to(current)
             .some((each) => each.kind === 'poll' || each.kind === 'renewal');
         // A search opens another connection in time.
-        if (endsSoon && need.kind === 'renewal') return c.NEVER;
-        if (endsSoon && need.kind === 'poll') return need.since + c.RESPONSE_TIMEOUT;
+        if (endsSoon && (need.kind === 'poll' || need.kind === 'renewal')) return c.NEVER;
         return need.since + c.EXTRA_LOGIN_DELAY;
     }
 
@@ -345,14 +360,20 @@ export class Step {
     private addItems(connection: Connection, send: Send): void {
         const { items } = this.state;
         if (send.kind === 'renewal') {
-            send.due = items.dueItems('holding', this.now);
+            connection.held = items.dueItems('holding', this.now);
+            send.due = connection.held;
             send.hasPid = items.subscribed.size === 0 || connection !== this.state.subscription;
             connection.member.triedAt = this.now;
         } else if (send.kind === 'load') {
             send.due = items.takeLoading();
             send.hasPid = false;
         } else if (send.kind === 'poll') {
-            send.due = POLLED_CLASSES.flatMap((itemClass) => items.dueItems(itemClass, this.now));
+            // Renewing here saves a statement. The items stay due in case the poll is held up.
+            if (this.state.inFlight('renewal').length === 0) {
+                connection.held = items.dueItems('holding', this.now);
+            }
+            const others = POLLED_CLASSES.flatMap((each) => items.dueItems(each, this.now));
+            send.due = [...connection.held, ...others];
             connection.isRefresh = items.isRefresh(this.now);
             send.hasPid = connection.isRefresh;
             if (connection.isRefresh) {

@@ -21,9 +21,9 @@ export class Timeout {
         this.set(Math.max(divide(this.duration * 9, 10), elapsed * 2));
     }
 
-    /** Allows the next attempt more time. */
-    noteExpiry(): void {
-        this.set(this.duration + divide(this.duration * this.growth, 100));
+    /** Allows the next attempt more time than this one had. */
+    noteExpiry(elapsed: number): void {
+        this.set(elapsed + divide(elapsed * this.growth, 100));
     }
 
     private set(duration: number): void {

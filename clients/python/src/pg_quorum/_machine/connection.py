@@ -1,6 +1,6 @@
 """What the state machine knows of a connection."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from .actions import Kind
 from .calls import Call
@@ -26,6 +26,7 @@ class Connection:
     # About the request in flight
     kind: Kind | None = None
     call: Call | None = None
+    held: list[int] = field(default_factory=list)  # the held items that it renews
     is_refresh: bool = False
 
     def is_renewing(self) -> bool:

@@ -26,6 +26,7 @@ SEARCH_DURATION = 4500  # before the deadline, unless the TTL is short or long
 SEARCH_STEPS = 6  # a step of the search is this fraction of the time to the deadline
 MIN_SEARCH_STEP = 100
 MAX_SEARCH_STEP = 1000
+RENEWALS_PER_LOGIN = 4  # a login has at least so many round trips
 
 # Timeouts of one attempt
 LOGIN_TIMEOUT = 5000

@@ -93,6 +93,7 @@ class Machine(State):
             connection.is_unwanted = True  # it is borrowed for one statement
         connection.kind = None
         connection.call = None
+        connection.held = []
         connection.since = now
 
     # Responses
@@ -122,6 +123,11 @@ class Machine(State):
             lane.not_before = 0
         if connection.kind is Kind.POLL and connection.is_refresh:
             self.items.refresh_at = min(self.items.refresh_at, now + response.wait)
+        if connection.held and response.serves:
+            self.renewal_times = (self.renewal_times[1], now - connection.since)
+        if connection.kind is Kind.POLL and connection.held and not response.serves:
+            # A renewal would fare no better, so the next poll tries first.
+            self.lanes[Kind.RENEWAL].not_before = lane.not_before + c.MIN_RETRY_DELAY
         if connection.kind is not Kind.RENEWAL:
             return
         connection.is_spent = not response.serves
@@ -142,13 +148,13 @@ class Machine(State):
             self.items.refresh()
 
     def _hang_up(self, connection: Connection, now: int) -> None:
-        """Make room on a member that is nearly full.  Only a renewal can cost a holder its last connection."""
+        """Make room on a member that is nearly full.  A holder gives up its last connection only after renewing."""
         self.calls.back_off()
         is_last = not any(
             other.has_served and other is not connection and not other.is_unwanted
             for other in self.connections.values()
         )
-        if is_last and self.items.is_holding() and connection.kind is not Kind.RENEWAL:
+        if is_last and self.items.is_holding() and not connection.held:
             return
         connection.is_unwanted = True
         if connection is self.subscription:
@@ -171,7 +177,7 @@ class Machine(State):
         # The members that a search or a move tries can be dead, which says nothing about the link.
         is_slow = failure is Failure.TIMEOUT and (was_current or connection.call is not None)
         if is_slow and connection.timeout is not None:
-            connection.timeout.note_expiry()
+            connection.timeout.note_expiry(now - connection.since)
 
         member.failed_at = now
         member.last_failure = failure

@@ -115,6 +115,10 @@ class Schedule:
         """Return whether the client holds something."""
         return bool(self.deadlines.entries)
 
+    def holds(self, item: int) -> bool:
+        """Return whether an item is held, and has no new value."""
+        return item in self.deadlines.by_item
+
     def most_urgent(self, now: int) -> Entry | None:
         """Return the next deadline, or None if all have passed, as those of leased keys can."""
         entries = self.deadlines.entries

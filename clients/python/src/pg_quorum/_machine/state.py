@@ -32,9 +32,10 @@ class State:
         self.members = Members(origins, learns, self.dice)
         if is_bound:
             self.members.bind(0)
+        items_timeout = Timeout(c.RESPONSE_TIMEOUT, c.MAX_TIMEOUT, 100)
         self.lanes = {
-            Kind.RENEWAL: Lane(Timeout(c.RESPONSE_TIMEOUT, c.MAX_TIMEOUT, 25)),
-            Kind.POLL: Lane(Timeout(c.RESPONSE_TIMEOUT, c.MAX_TIMEOUT, 25)),
+            Kind.RENEWAL: Lane(items_timeout),
+            Kind.POLL: Lane(items_timeout),
             Kind.LOAD: Lane(Timeout(c.RESPONSE_TIMEOUT, c.MAX_LOAD_TIMEOUT, 100)),
         }
 
@@ -47,6 +48,8 @@ class State:
         self.login_at = 0  # the end of the backoff
         self.extra_login_at = 0  # the same for a login beside an open connection
         self.search_login_at = c.LONG_AGO  # when a search has last begun a login
+        # How long the last two renewals took.  A single slow one may have met an election.
+        self.renewal_times = (0, 0)
         self.stepped_at = 0
 
     def to(self, member: Member) -> list[Connection]:

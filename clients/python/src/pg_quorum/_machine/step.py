@@ -79,10 +79,10 @@ class Step:
     # What is needed
 
     def _find_needs(self) -> list[Need]:
-        """Return the requests for the current member: a renewal first, and then those that have waited longest."""
+        """Return the requests for the current member: the most urgent first."""
         state = self.state
         needs = []
-        if self._is_needed(Kind.POLL, state.items.poll_due_at()):
+        if self._is_needed(Kind.POLL, state.items.poll_due_at()) and not self._would_overtake():
             needs.append(Need(Kind.POLL, state.lanes[Kind.POLL].waits_since))
         if self._is_needed(Kind.LOAD, state.items.load_due_at()):
             needs.append(Need(Kind.LOAD, state.lanes[Kind.LOAD].waits_since))
@@ -91,7 +91,10 @@ class Step:
             needs.append(Need(Kind.CALL, call.waits_since, call))
         needs.sort(key=lambda need: need.since)  # stable
         if self._needs_renewal():
-            needs.insert(0, Need(Kind.RENEWAL, state.lanes[Kind.RENEWAL].waits_since))
+            renewal = Need(Kind.RENEWAL, state.lanes[Kind.RENEWAL].waits_since)
+            # On a slow link a renewal is always due.  So an older poll goes first, and renews too.
+            yields = bool(needs) and needs[0].kind is Kind.POLL and needs[0].since < renewal.since
+            needs.insert(1 if yields else 0, renewal)
         return needs
 
     def _is_needed(self, kind: Kind, due_at: int) -> bool:
@@ -102,6 +105,13 @@ class Step:
             return False
         lane.waits_since = min(lane.waits_since, self.now)
         return True
+
+    def _would_overtake(self) -> bool:
+        """Return whether a poll could remove or change a key that a renewal in flight would then write again."""
+        for connection in self.state.in_flight(Kind.RENEWAL):
+            if not all(self.state.items.holds(item) for item in connection.held):
+                return True
+        return False
 
     def _needs_renewal(self) -> bool:
         """Return whether a renewal is to be sent to the current member.  If it is overdue, search in its place."""
@@ -150,8 +160,9 @@ class Step:
             if idle is None or idle.is_spent:
                 candidates.append(member)
 
-        # Logins cost the servers most, so they begin one by one.
-        if candidates and self._has_come(state.search_login_at + step):
+        # Logins cost the servers most, so they begin one by one, and no faster than they can succeed.
+        login_time = c.RENEWALS_PER_LOGIN * min(state.renewal_times)
+        if candidates and self._has_come(state.search_login_at + max(step, login_time)):
             state.search_login_at = self.now
             member = min(candidates, key=lambda candidate: candidate.opened_at)
             self._open(member, is_for_renewal=True)
@@ -192,10 +203,8 @@ class Step:
         if need.call is not None:
             return need.since + self.state.calls.login_delay()
         ends_soon = any(each.kind in (Kind.POLL, Kind.RENEWAL) for each in self.state.to(current))
-        if ends_soon and need.kind is Kind.RENEWAL:
+        if ends_soon and need.kind in (Kind.POLL, Kind.RENEWAL):
             return c.NEVER  # a search opens another connection in time
-        if ends_soon and need.kind is Kind.POLL:
-            return need.since + c.RESPONSE_TIMEOUT
         return need.since + c.EXTRA_LOGIN_DELAY
 
     def _shake_hands(self) -> None:
@@ -287,13 +296,18 @@ class Step:
         """Choose the items of a request.  One with `pid` replaces the subscription of its connection."""
         items = self.state.items
         if send.kind is Kind.RENEWAL:
-            send.due = items.due_items(ItemClass.HOLDING, self.now)
+            connection.held = items.due_items(ItemClass.HOLDING, self.now)
+            send.due += connection.held
             send.has_pid = not items.subscribed or connection is not self.state.subscription
             connection.member.tried_at = self.now
         elif send.kind is Kind.LOAD:
             send.due = items.take_loading()
             send.has_pid = False
         elif send.kind is Kind.POLL:
+            # Renewing here saves a statement.  The items stay due in case the poll is held up.
+            if not self.state.in_flight(Kind.RENEWAL):
+                connection.held = items.due_items(ItemClass.HOLDING, self.now)
+                send.due += connection.held
             for item_class in POLLED_CLASSES:
                 send.due += items.due_items(item_class, self.now)
             connection.is_refresh = items.is_refresh(self.now)
