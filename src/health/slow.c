@@ -183,9 +183,12 @@ report_catch_up(Diagnosis *d, const char *name, const CatchUpReport *report,
 		limit = "  The slow disks of all members are the limit.";
 		step = "make those faster";
 	}
-	figures = psprintf("it lacks %s, and takes %s", say_bytes(report->bytes_left),
-					   report->rate == 0 ? "nothing" :
-					   psprintf("%s/s", say_bytes(report->rate)));
+	figures = psprintf("it lacks %s", say_bytes(report->bytes_left));
+	if (report->rate > 0)
+		figures = psprintf("%s, and takes %s/s", figures,
+						   say_bytes(report->rate));
+	else if (report->outlook == OUTLOOK_NO_GAIN)
+		figures = psprintf("%s, and takes nothing", figures);
 	if (report->write_rate > 0)
 		figures = psprintf("%s while %s/s are written", figures,
 						   say_bytes(report->write_rate));

@@ -99,6 +99,9 @@ goes(seconds_left => \@figures, '0', 'has no time left');
 @figures = figures_of(30, follower(%narrow, writes => 0, rate => 0));
 goes(outlook => \@figures, 'none unknown no-gain', 'nor does one gain that takes nothing');
 
+@figures = figures_of(60, follower(%narrow, writes => 0, rate => MB / 13));
+goes(outlook => \@figures, 'none unknown gains', 'a first lump that takes long causes no warning');
+
 @figures = figures_of(
 	80,
 	sub {

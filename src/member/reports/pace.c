@@ -228,6 +228,9 @@ is_evident(const Pace *pace, Outlook seen, double rate, double write_rate)
 {
 	double		youth = (double) PACE_WINDOW / pace->behind;
 
+	/* on a narrow link, the first lump may still be on its way */
+	if (rate == 0)
+		return pace->behind == PACE_WINDOW;
 	if (seen == OUTLOOK_NO_GAIN)
 		return pace->behind >= NO_GAIN_AFTER;
 	return rate > write_rate * (1 + GAINS_FROM * youth * youth);
