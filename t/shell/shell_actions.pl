@@ -223,6 +223,7 @@ subtest 'wrong command lines' => sub {
 		[ '', 64, 'must be lock, once' ],
 		[ 'lock a', 64, 'needs a name and a command' ],
 		[ q{lock '' true}, 64, 'is empty' ],
+		[ 'lock -h 127.0.0.1 a true', 64, 'name hosts with -d' ],
 		[ 'lock --ttl 1 a true', 64, '--ttl must be between 2 seconds' ],
 		[ 'lock -w soon a true', 64, '--timeout must be a time' ],
 		[ 'lock -n -w 1 a true', 64, 'exclude each other' ],

@@ -40,7 +40,7 @@ Options of lock:
   -n, --nonblock         do not wait if others hold the lock
   -E, --conflict-exit-code=NUMBER
                          the exit status if others hold the lock (1)
-  --capacity=NUMBER      let so many commands run at a time (1)
+  --capacity=NUMBER      make it a semaphore for so many commands (1)
   --ttl=TIME             how long the lock outlasts a failed machine (15s)
 
 Options of once:
@@ -186,6 +186,9 @@ def parse(words: list[str]) -> Arguments:
     name = words[0] if words else None
     command = _take_options(words[1:], options)
 
+    # With psql's habits, "-h HOST" would skip the command and report success.
+    if "help" in options and command:
+        raise Failure("-h shows the help, and runs no command; name hosts with -d or PGHOST")
     if "help" in options or action == "help":
         return Arguments("help")
     if "version" in options:
