@@ -84,8 +84,8 @@ finds_better_member(ClockTime began)
 
 /* Returns whether the call was served. */
 static bool
-call_once(FunctionCallInfo fcinfo, ProxyIsServed is_served, void *arg,
-		  Datum *result)
+try_call(FunctionCallInfo fcinfo, ProxyIsServed is_served, void *arg,
+		 Datum *result)
 {
 	ClockTime	began = clock_now();
 
@@ -104,9 +104,9 @@ call_until_served(FunctionCallInfo fcinfo, ProxyIsServed is_served, void *arg)
 	ClockTime	began = clock_now();
 	Datum		result;
 
-	if (!call_once(fcinfo, is_served, arg, &result) && is_urgent &&
+	if (!try_call(fcinfo, is_served, arg, &result) && is_urgent &&
 		finds_better_member(began))
-		(void) call_once(fcinfo, is_served, arg, &result);
+		(void) try_call(fcinfo, is_served, arg, &result);
 	return result;
 }
 
