@@ -62,7 +62,7 @@ const (
 // Connections
 const (
 	minCallLimit      = 2
-	maxCallLimit      = 64
+	maxCallLimit      = 16
 	backlogDelay      = 10  // a call that has waited so long while others were served is in a backlog
 	burstDuration     = 200 // a backlog that ends sooner is not worth more connections
 	extraLoginDelay   = 50  // a request waits so long for a busy connection before another is worth it

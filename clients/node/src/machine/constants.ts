@@ -51,7 +51,7 @@ export const TICK = 100;
 
 // Connections
 export const MIN_CALL_LIMIT = 2;
-export const MAX_CALL_LIMIT = 64;
+export const MAX_CALL_LIMIT = 16;
 /** A call that has waited so long while others were served is in a backlog */
 export const BACKLOG_DELAY = 10;
 /** A backlog that ends sooner is not worth more connections */

@@ -42,7 +42,7 @@ TICK = 100  # between steps while an attempt is under way
 
 # Connections
 MIN_CALL_LIMIT = 2
-MAX_CALL_LIMIT = 64
+MAX_CALL_LIMIT = 16
 BACKLOG_DELAY = 10  # a call that has waited so long while others were served is in a backlog
 BURST_DURATION = 200  # a backlog that ends sooner is not worth more connections
 EXTRA_LOGIN_DELAY = 50  # a request waits so long for a busy connection before another is worth it
