@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "storage/ipc.h"
 #include "utils/memutils.h"
 
 #include "connect/dial.h"
@@ -178,9 +179,18 @@ condemn_suspect(void)
 
 /* ---------- the comparison; see internal.h ---------- */
 
+/* on_shmem_exit callback: let another session compare in the place of this */
+static void
+release_claim_at_exit(int code, Datum arg)
+{
+	if (comparison != NULL)
+		proxy_defer_comparison(comparison->suspect, 0);
+}
+
 void
 proxy_begin_comparison(void)
 {
+	static bool has_exit_callback = false;
 	int			n = list_length(proxy_members());
 	int			suspect = proxy_connection.member;
 	MemoryContext context;
@@ -189,6 +199,9 @@ proxy_begin_comparison(void)
 	if (comparison != NULL || n == 1 ||
 		!proxy_claim_comparison(suspect, COMPARE_MS))
 		return;
+	if (!has_exit_callback)
+		on_shmem_exit(release_claim_at_exit, (Datum) 0);
+	has_exit_callback = true;
 	context = AllocSetContextCreate(TopMemoryContext, "pg_quorum comparison",
 									ALLOCSET_SMALL_SIZES);
 	old = MemoryContextSwitchTo(context);

@@ -164,6 +164,28 @@ end_commit($cluster->node(1));
 is(keys_in($session->poll($watch)->{items}[0]), 'notified/new', 'the event comes after the COMMIT');
 $proxy->stop;
 
+# One pooled poll waits for a late leader in the place of all.  Its end must leave that place free.
+{
+	my $request = encode_json({ items => [$held] });
+	my $next = IdleSession->new($cluster, 2);
+	my $raft_worker = $cluster->sql(2,
+		"SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
+	my $waiting = $cluster->session_on($cluster->node(2));
+	kill('STOP', $raft_worker) or die "could not stop the raft worker: $!\n";
+	$cluster->send_to($waiting, "SELECT quorum.poll('$request');");
+	wait_until(
+		'the end of the session that polls',
+		sub {
+			$cluster->sql(2,
+					'SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity'
+				  . " WHERE query ~ '^SELECT quorum.poll' AND wait_event_type IS NOT NULL");
+		});
+	kill('CONT', $raft_worker);
+	$cluster->current_sql(2, 'SELECT');
+	ok( decode_json($next->sql("SELECT quorum.poll('$request')"))->{revision},
+		'a pooled poll is served after a waiting one was terminated');
+}
+
 # Sessions on member 3 until it is nearly full.  Each runs the function first.
 sub fill
 {

@@ -19,6 +19,7 @@
  */
 #include "postgres.h"
 
+#include "storage/ipc.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
@@ -65,6 +66,9 @@ typedef struct StepCall
 } StepCall;
 
 static ProbeState *probe;
+
+/* When this session's last probe began; 0 before its first */
+static ClockTime own_probe_began = 0;
 
 Size
 leader_wait_shmem_size(void)
@@ -150,21 +154,40 @@ try_step(Poll *poll, LeaderStep step, int timeout_ms)
 	return error;
 }
 
-/* The same for the probe that began at this time; it ends with the step. */
+/*
+ * Let another poll become the probe.  This is also an on_shmem_exit callback:
+ * the probe of a terminated session would make the leader look late.
+ */
+static void
+end_probe(int code, Datum arg)
+{
+	SpinLockAcquire(&probe->mutex);
+	/* if it took too long, another poll is the probe by now */
+	if (probe->began == own_probe_began)
+		probe->began = 0;
+	SpinLockRelease(&probe->mutex);
+}
+
+/* try_step() for the probe that began at this time; it ends with the step. */
 static ErrorData *
 try_step_as_probe(Poll *poll, LeaderStep step, ClockTime began)
 {
-	ErrorData  *error = try_step(poll, step, poll->max_wait_ms);
-	int64		took_us = clock_now() - began;
+	ErrorData  *error;
+	int64		took_us;
 
+	if (own_probe_began == 0)
+		on_shmem_exit(end_probe, (Datum) 0);
+	own_probe_began = began;
+	error = try_step(poll, step, poll->max_wait_ms);
+	end_probe(0, (Datum) 0);
+	if (error != NULL)
+		return error;
+
+	took_us = clock_now() - began;
 	SpinLockAcquire(&probe->mutex);
-	/* if it took too long, another poll is the probe by now */
-	if (probe->began == began)
-		probe->began = 0;
-	if (error == NULL)
-		probe->usual_us += (took_us - probe->usual_us) / AVERAGE_OVER;
+	probe->usual_us += (took_us - probe->usual_us) / AVERAGE_OVER;
 	SpinLockRelease(&probe->mutex);
-	return error;
+	return NULL;
 }
 
 /*
