@@ -23,6 +23,10 @@ const (
 	// requestSQL is the request $1, or an empty one if the session's prefix is not $2.  NULL accepts any prefix.
 	requestSQL = "CASE WHEN prefix <> $2::pg_catalog.text THEN '{}' ELSE $1::pg_catalog.text END"
 	pollSQL    = "SELECT quorum.poll(" + requestSQL + "), prefix FROM " + prefixSQL
+	// unprefixedPollSQL is pollSQL for a client without a prefix, and costs a server less to plan.  In a session with a
+	// prefix it does nothing, and returns no row.
+	unprefixedPollSQL = "SELECT quorum.poll($1::pg_catalog.text), '' " +
+		"WHERE pg_catalog.texteq(pg_catalog.current_setting('quorum.prefix', true), '')"
 
 	pollStatementName = "pg_quorum_poll"
 )
@@ -57,12 +61,24 @@ func runStatement(
 	return runFallback(ctx, s.conn, requestJSON, prefix)
 }
 
-// runPoll runs pollSQL in one round trip.
+// runPoll returns the row of pollSQL.  That takes one round trip, unless the prefixes differ.
 func runPoll(ctx context.Context, s *session, requestJSON string, prefix *string) (resultRow, error) {
 	if s.isDirect {
 		return runPreparedPoll(ctx, s, requestJSON, prefix)
 	}
-	rows, _ := s.conn.Query(ctx, pollSQL, pgx.QueryExecModeExec, requestJSON, prefix) // rows.Err() has the error
+	if prefix != nil && *prefix == "" {
+		row, err := runUnprepared(ctx, s, unprefixedPollSQL, requestJSON)
+		if err != nil || row.responseJSON != nil {
+			return row, err
+		}
+	}
+	return runUnprepared(ctx, s, pollSQL, requestJSON, prefix)
+}
+
+// runUnprepared runs a statement that leaves nothing in the session, which may be that of a pooler.
+func runUnprepared(ctx context.Context, s *session, sql string, parameters ...any) (resultRow, error) {
+	arguments := append([]any{pgx.QueryExecModeExec}, parameters...)
+	rows, _ := s.conn.Query(ctx, sql, arguments...) // rows.Err() has the error
 	var row resultRow
 	for rows.Next() {
 		// Raw values bypass the codecs that the application may have registered.

@@ -16,6 +16,12 @@ const PREFIX_SQL = `pg_catalog.encode(pg_catalog.convert_to(pg_catalog.replace(
 /** The request $1, or an empty one if the session's prefix is not $2. NULL accepts any prefix. */
 const REQUEST_SQL = `CASE WHEN prefix <> $2::pg_catalog.text THEN '{}' ELSE $1::pg_catalog.text END`;
 const POLL_SQL = `SELECT quorum.poll(${REQUEST_SQL}), prefix FROM ${PREFIX_SQL}`;
+/**
+ * The same for a client without a prefix, which costs a server less to plan. In a session with a
+ * prefix it does nothing, and returns no row.
+ */
+const UNPREFIXED_POLL_SQL = `SELECT quorum.poll($1::pg_catalog.text), ''
+    WHERE pg_catalog.texteq(pg_catalog.current_setting('quorum.prefix', true), '')`;
 
 /**
  * These override the parsers and the timeout that the application has set for its own queries.
@@ -39,6 +45,11 @@ export async function runPoll(
     requestJson: string,
     prefix?: string,
 ): Promise<ResultRow> {
+    if (prefix === '') {
+        const query = { ...QUERY_OPTIONS, text: UNPREFIXED_POLL_SQL, values: [requestJson] };
+        const { rows } = await client.query<ResultRow>(query);
+        if (rows.length > 0) return rows[0];
+    }
     const values = [requestJson, prefix];
     const result = await client.query<ResultRow>({ ...QUERY_OPTIONS, text: POLL_SQL, values });
     return result.rows[0];

@@ -10,7 +10,7 @@ import asyncpg
 
 from ._driver import SessionListener
 from ._loop import Callback
-from ._statement import POLL_SQL, Row, Statement
+from ._statement import POLL_SQL, UNPREFIXED_POLL_SQL, Row, Statement
 from ._wire import NOTIFICATION_CHANNEL, POLL_NOW
 
 # The last row of a statement, or the error with which the server has rejected it
@@ -50,7 +50,7 @@ class Session:
         self.check_usable = check_usable
         self.reparses = reparses
         self.connection: Any = None
-        self.prepared_poll: Any = None  # it has a name only if the connection is direct
+        self.prepared: dict[str, Any] = {}  # statements by their text
         self.is_direct = False  # it is known that no pooler is in between
         self.task: asyncio.Task[Any] | None = None
         self.is_closed = False
@@ -141,21 +141,31 @@ class Session:
         return row
 
     async def _fetch(self, connection: Any, statement: Statement) -> Row:
-        if self.reparses and self.prepared_poll is None and not statement.uses_fallback:
-            # fetch() would ask for the statement's types each time, in a round trip of its own.
-            self.prepared_poll = await connection.prepare(POLL_SQL, name="")
-        self.is_sent = not connection.is_closed()
         if statement.uses_fallback:
+            self.is_sent = not connection.is_closed()
             # asyncpg returns rows only for a single statement, so the last one of the script is sent apart.
             other_statements, _, last_statement = statement.fallback_script().rpartition(";")
             await connection.execute(f"BEGIN; {other_statements}")
             [columns] = await connection.fetch(last_statement)
             await connection.execute("COMMIT")
-        elif self.prepared_poll is not None:
-            [columns] = await self.prepared_poll.fetch(statement.request, statement.prefix)
-        else:
-            [columns] = await connection.fetch(POLL_SQL, statement.request, statement.prefix)
+            return Row(*columns)
+
+        if statement.prefix == "" and not self.is_direct:
+            rows = await self._query(connection, UNPREFIXED_POLL_SQL, statement.request)
+            if rows:
+                return Row(*rows[0])
+        [columns] = await self._query(connection, POLL_SQL, statement.request, statement.prefix)
         return Row(*columns)
+
+    async def _query(self, connection: Any, sql: str, *parameters: str | None) -> Any:
+        """Return the rows of a single statement."""
+        if self.reparses and sql not in self.prepared:
+            # fetch() would ask for the statement's types each time, in a round trip of its own.
+            self.prepared[sql] = await connection.prepare(sql, name="")
+        self.is_sent = not connection.is_closed()
+        if sql in self.prepared:
+            return await self.prepared[sql].fetch(*parameters)
+        return await connection.fetch(sql, *parameters)
 
     async def _set_up_direct(self, connection: Any) -> None:
         """Take notifications, and prepare the poll.  That is state of the session, which a pooler would lose.
@@ -166,7 +176,7 @@ class Session:
         # database would wake this backend.
         await connection.add_listener(NOTIFICATION_CHANNEL, self._on_notification)
         await connection.execute(f"UNLISTEN {NOTIFICATION_CHANNEL}")
-        self.prepared_poll = await connection.prepare(POLL_SQL)
+        self.prepared[POLL_SQL] = await connection.prepare(POLL_SQL)
         self.is_direct = True
         # A poll makes up for the notifications that came before there was a listener.
         self.listener.on_notification(POLL_NOW)

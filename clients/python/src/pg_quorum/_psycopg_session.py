@@ -22,7 +22,7 @@ from psycopg.pq.abc import PGconn
 
 from ._driver import SessionListener
 from ._loop import Callback, Latch, Loop, halt_if_forked, start_thread
-from ._statement import POLL_SQL, Row, Statement
+from ._statement import POLL_SQL, UNPREFIXED_POLL_SQL, Row, Statement
 from ._wire import NOTIFICATION_CHANNEL
 
 Connection = psycopg.Connection[Any]
@@ -187,12 +187,27 @@ class Session:
         """Run a statement.  Raises if that leaves the connection unfit: ConnectionAbortedError after close()."""
         pgconn = connection.pgconn
         self.is_sent = True
+        outcome = None
         if statement.uses_fallback:
             pgconn.send_query(statement.fallback_script().encode())
-        else:
+            outcome = self._receive(connection)
+        elif statement.prefix == "":
+            pgconn.send_query_params(UNPREFIXED_POLL_SQL.encode(), [statement.request.encode()])
+            outcome = self._receive(connection)
+        if outcome is None:
             prefix = None if statement.prefix is None else statement.prefix.encode()
             pgconn.send_query_params(POLL_SQL.encode(), [statement.request.encode(), prefix])
+            outcome = self._receive(connection)
+        assert outcome is not None
 
+        if isinstance(outcome, Row):
+            statement.check_prefix(outcome)
+        self.is_sent = False
+        return outcome
+
+    def _receive(self, connection: Connection) -> Outcome | None:
+        """Wait for the outcome of what was sent.  That is None if there is no row."""
+        pgconn = connection.pgconn
         columns: list[str] = []
         rejection = None
         while not self.is_closed:
@@ -204,14 +219,10 @@ class Session:
             if result is None and rejection is not None:
                 if pgconn.transaction_status != TransactionStatus.IDLE:
                     raise rejection
-                self.is_sent = False
                 return rejection
             if result is None:
-                row = Row(*columns)
-                statement.check_prefix(row)
-                self.is_sent = False
-                return row
-            if result.status == ExecStatus.TUPLES_OK:
+                return Row(*columns) if columns else None
+            if result.status == ExecStatus.TUPLES_OK and result.ntuples > 0:
                 columns = [
                     bytes(result.get_value(0, column) or b"").decode()
                     for column in range(result.nfields)

@@ -16,6 +16,10 @@ PREFIX_SQL = """pg_catalog.encode(pg_catalog.convert_to(pg_catalog.replace(
 # $1 is the request, and $2 the client's prefix or NULL.  Under another prefix, an empty request is run instead.
 REQUEST_SQL = "CASE WHEN prefix <> $2::pg_catalog.text THEN '{}' ELSE $1::pg_catalog.text END"
 POLL_SQL = f"SELECT quorum.poll({REQUEST_SQL}), prefix FROM {PREFIX_SQL}"
+# The same for a client without a prefix, which costs a server less to plan.  In a session with a prefix it does
+# nothing, and returns no row.
+UNPREFIXED_POLL_SQL = """SELECT quorum.poll($1::pg_catalog.text), ''
+    WHERE pg_catalog.texteq(pg_catalog.current_setting('quorum.prefix', true), '')"""
 
 
 def _readable(hex_prefix: str) -> str:
