@@ -354,8 +354,8 @@ const cases = {
         const pool = new Pool();
         pool.on('connect', (connection) => {
             const query = connection.query.bind(connection);
-            connection.query = ({ values: [request, prefix], ...config }) =>
-                query({ ...config, values: [request.replace('"write"', '"other"'), prefix] });
+            connection.query = ({ values: [request, ...others], ...config }) =>
+                query({ ...config, values: [request.replace('"write"', '"other"'), ...others] });
         });
         const quorum = newClient(pool);
         const expected = { sqlstate: '0A000', maybeExecuted: false };
