@@ -120,6 +120,7 @@ sub bar
 	return {
 		text => $host->name . " $kind" . ($terminates ? ', and its sessions end' : ''),
 		hits_all => 1,
+		denies => [ $kind eq 'grant' ? @workers : () ],
 		mend => sub { $alter->($bars{$kind}[1]); $unblock->() }
 	};
 }

@@ -2,6 +2,7 @@
 #
 # A fault has "hosts" that do not serve while it lasts, and can have the functions "mend" and "tend".
 # The latter is called now and then.  With "hits_all", any worker can get errors although all hosts serve.
+# "denies" has the workers that lack their privileges on a member.
 # The workers behind the hosts in "delays" need not get on, but must keep their locks.
 # A fault tells Fleet::Ways what it blocks, unless the gauges of the members see that.
 #

@@ -25,14 +25,22 @@ sub steps
 	return map { /^$token (.*)/ } said($job, 'work');
 }
 
-# The tokens with which a job was told to stop, although the test had not asked for that
+# When a job was told to stop, unless the test had asked for that: a release gives the signal too.
+sub unasked_signal
+{
+	my ($job, $token) = @_;
+	my $worker = $job->{worker};
+	my $asked_at = $job->{stopped_at} // $worker->{closed_at} // Fleet::Ways::NEVER;
+	my $span = $worker->heard($job, "signal $token");
+	return $span && $span->[1] < $asked_at ? $span : undef;
+}
+
+# The tokens with which a job has lost its lock
 sub lost_tokens
 {
 	my ($job) = @_;
 	return if !$job->{lock} || $job->{is_revoked};
-	my $worker = $job->{worker};
-	my $asked_at = $job->{stopped_at} // $worker->{closed_at} // Fleet::Ways::NEVER;
-	my @tokens = grep { $worker->heard($job, "signal $_")->[1] < $asked_at } said($job, 'signal');
+	my @tokens = grep { unasked_signal($job, $_) } said($job, 'signal');
 	push @tokens, latest($job, 'held') // ()
 	  if (latest($job, 'ended') // '') eq 'lost' && !$job->{is_closed};
 	return uniq(@tokens);
@@ -45,7 +53,7 @@ sub deadline
 	my ($job, $token) = @_;
 	my $worker = $job->{worker};
 	my $from = (steps($job, $token))[-1] // $worker->heard($job, "held $token")->[0];
-	my $to = ($worker->heard($job, "signal $token") // $worker->heard($job, 'ended lost'))->[1];
+	my $to = (unasked_signal($job, $token) // $worker->heard($job, 'ended lost'))->[1];
 	my $later = first { $_ > $from + Fleet::Ways::STEP_GAP } $worker->signs_of_life;
 	$to = $later
 	  if $later && $later < $to && $later < ($job->{stopped_at} // $to) && steps($job, $token);

@@ -72,6 +72,9 @@ sub ending
 		unknown => $is_outage
 		  && ($job->{has_timeout} || ($is_call && $job->{command} !~ /get|once/)));
 	return if $has_cause{$end};
+
+	# A call reports a missing privilege at once (clients/README.md#errors).
+	return if $is_call && $job->{met_denial} && $end eq 'failed' && $state eq '42501';
 	return
 	  if $job->{is_closed} && $end !~ /^(?:driver|timeout|compacted)$/;    # clients/README.md#close
 	return 'has ended without cause: ' . latest($job, 'ended');

@@ -35,6 +35,7 @@ sub begin_fault
 {
 	my ($self, $fault, @workers) = @_;
 	my $hits_all = $fault->{hits_all} || any { $fault->{down}{ $_->name } } $self->{site}->members;
+	$self->{is_denied} = { map { ($_->{name} => 1) } @{ $fault->{denies} // [] } };
 	for my $worker (@workers)
 	{
 		next if !$hits_all && !any { $worker->{needs}{$_} } keys %{ $fault->{down} };
@@ -45,7 +46,7 @@ sub begin_fault
 }
 
 # The workers have come to rest.
-sub end_fault { my ($self) = @_; $self->{is_hit} = {}; return }
+sub end_fault { my ($self) = @_; $self->{$_} = {} for qw(is_hit is_denied); return }
 
 # Record what has happened since the last call, in the jobs that have run meanwhile.
 sub observe
@@ -57,6 +58,7 @@ sub observe
 		my $name = $job->{worker}{name};
 		$job->{met_election} ||= $term != $self->{term};
 		$job->{met_fault} ||= $self->{is_hit}{$name};
+		$job->{met_denial} ||= $self->{is_denied}{$name};
 		$job->{follows_fault} = $self->{was_hit}{$name};
 		$job->{seconds} = now() - $job->{began};
 	}
