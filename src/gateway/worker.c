@@ -169,9 +169,29 @@ hear_member(void)
 	MemoryContextReset(handler_context);
 }
 
+/*
+ * etcd must be stopped to replace its history or end its tokens.  Clients such
+ * as Patroni count on that: they read and log in again only when their
+ * connection ends.  One that is newer than the last turn has seen nothing old.
+ */
+static void
+end_outdated_connections(uint64 replacements)
+{
+	static uint64 known_replacements = 0;
+	static ClockTime last_turn = 0;
+
+	if (replacements != known_replacements)
+		conns_drain(last_turn);
+	known_replacements = replacements;
+	last_turn = gateway_now;
+}
+
 static void
 turn(void)
 {
+	/* read first, so that the handlers tell the watches why they end */
+	uint64		replacements = member_replacements();
+
 	gateway_now = clock_now();
 	more_work = poll_turn();
 	conns_reread();
@@ -179,6 +199,7 @@ turn(void)
 	hear_member();
 	calls_reap();
 	run_handlers();
+	end_outdated_connections(replacements);
 	calls_reap();
 	(void) member_calls_send(gateway_requests);
 	conns_flush();
@@ -381,7 +402,7 @@ drain(void)
 	{
 		draining_since = gateway_now = clock_now();
 		listen_close();
-		conns_drain();
+		conns_drain(CLOCK_NEVER);
 		return;
 	}
 	if (!has_drained())

@@ -276,6 +276,7 @@ conn_new(int fd, TlsUse tls, Purpose purpose,
 	conn->state = CONN_UNKNOWN;
 	conn->purpose = purpose;
 	conn->is_unix = address != NULL && address->ss_family == AF_UNIX;
+	conn->accepted_at = gateway_now;
 	conn->last_read = conn->progress_at = gateway_now;
 	dlist_init(&conn->streams);
 	dlist_init(&conn->scheduled);
@@ -421,11 +422,12 @@ conns_have_more(void)
 /* ---------- the server goes ---------- */
 
 /*
- * The server stops: end calls that would not end by themselves, and have each
- * protocol tell its client.  Connections without a request yet are closed.
+ * End the connections that were accepted by this time, as a server does that
+ * stops: end calls that would not end by themselves, and have each protocol tell
+ * its client.  Connections without a request yet are closed.
  */
 void
-conns_drain(void)
+conns_drain(ClockTime accepted_by)
 {
 	dlist_mutable_iter iter;
 
@@ -434,6 +436,8 @@ conns_drain(void)
 		Conn	   *conn = dlist_container(Conn, node, iter.cur);
 		dlist_mutable_iter inner;
 
+		if (conn->accepted_at > accepted_by)
+			continue;
 		if (conn->state == CONN_HANDSHAKE || conn->state == CONN_DETECT)
 			conn_abort(conn);
 		if (conn->state != CONN_OPEN)

@@ -93,6 +93,7 @@ struct Conn
 	bool		rereadable;		/* in the list of connections that may have
 								 * input which epoll does not report */
 	uint32		lingered;		/* bytes discarded in CONN_LINGER */
+	ClockTime	accepted_at;
 	ClockTime	last_read;
 	ClockTime	progress_at;	/* when the socket last accepted bytes, or when
 								 * bytes first had to wait */
@@ -146,7 +147,7 @@ extern void conn_dismiss(Conn *conn);
 extern void conns_flush(void);
 extern void conns_reap(void);
 extern bool conns_have_more(void);	/* input or output that needs no waiting */
-extern void conns_drain(void);
+extern void conns_drain(ClockTime accepted_by);
 extern bool conns_lingering(void);
 extern bool conns_drained(void);
 extern int	conns_limit(void);

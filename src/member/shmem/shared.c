@@ -47,6 +47,7 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->fresh_since, 0);
 	gauge_init(&member_shared->token_key_number, 0);
 	gauge_init(&member_shared->went_back, 0);
+	gauge_init(&member_shared->replacements, 0);
 	SpinLockInit(&member_shared->sleep_mutex);
 	gauge_init(&member_shared->shutting_down, 0);
 	gauge_init(&member_shared->sessions, 0);

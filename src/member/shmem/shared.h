@@ -76,6 +76,11 @@ typedef struct MemberShared
 	Gauge		went_back;
 	int64		kept_revision;
 
+	/* See member_replacements().  Only the raft worker uses the other two. */
+	Gauge		replacements;
+	uint64		history_cluster;	/* the cluster id; 0 at first */
+	int64		history_import; /* StoreMeta.imported_revision */
+
 	/*
 	 * the store contains everything that was committed before this time of
 	 * staleness_clock(); 0: not known (reports/staleness.c)

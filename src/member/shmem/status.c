@@ -299,8 +299,35 @@ publish_store_replaced(int64 revision)
 	{
 		s->kept_revision = s->left_diverged ? 0 : revision;
 		gauge_add(&s->went_back, 1);
+		publish_replacement();
 	}
 	s->left_revision = 0;
 	s->left_diverged = false;
 	SpinLockRelease(&s->mutex);
+}
+
+uint64
+member_replacements(void)
+{
+	return gauge_get(&member_shared->replacements);
+}
+
+void
+publish_replacement(void)
+{
+	gauge_add(&member_shared->replacements, 1);
+}
+
+void
+publish_history(uint64 cluster_id, int64 imported_revision)
+{
+	MemberShared *s = member_shared;
+
+	if (s->history_cluster == cluster_id &&
+		s->history_import == imported_revision)
+		return;
+	if (s->history_cluster != 0)
+		publish_replacement();
+	s->history_cluster = cluster_id;
+	s->history_import = imported_revision;
 }

@@ -334,4 +334,14 @@ extern bool member_store_went_back(uint32 *seen, int64 *kept);
 extern void publish_store_left(bool diverged);
 extern void publish_store_replaced(int64 revision);
 
+/*
+ * Counts the events after which clients cannot go on with what they know: the
+ * history was replaced, as by an import or a recovery, or all tokens have ended.
+ */
+extern uint64 member_replacements(void);
+
+/* For the raft worker: such an event, and what identifies the present history */
+extern void publish_replacement(void);
+extern void publish_history(uint64 cluster_id, int64 imported_revision);
+
 #endif							/* PGQ_MEMBER_STATUS_H */

@@ -253,6 +253,9 @@ take_answer(const Quorum__SealedTokenKey *answer)
 		log_failure("receive");
 		return;
 	}
+	/* the leader has drawn another key, so the clients' tokens end */
+	if (member_token_key_number() != 0)
+		publish_replacement();
 	set_key(answer->number, key);
 	explicit_bzero(key, sizeof(key));
 	stop_asking();

@@ -245,6 +245,8 @@ turn_take_part(ClockTime began)
 	takeover_run();
 	run_core(began);
 	staleness_turn();
+	publish_history(worker->meta.cluster_id,
+					store_meta(worker->store)->imported_revision);
 	token_key_turn();
 	if (!timer_is_set(&worker->held_until))
 		ready_release_held();

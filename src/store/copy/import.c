@@ -805,6 +805,8 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 		import->compacted_revision + import->shift >
 		(has_set ? meta->compacted_revision : 0))
 		meta->compacted_revision = import->compacted_revision + import->shift;
+	if (!meta->awaits_contents)
+		meta->imported_revision = revision;
 	meta->awaits_contents = false;
 	if (has_set && import->history)
 		apply_requests(store);

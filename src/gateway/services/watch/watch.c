@@ -324,6 +324,29 @@ watch_continue(WatchStream *stream)
 	}
 }
 
+/*
+ * watch_end_if_empty() -- end a stream of JSON that has no watch left, and can
+ * get none.  Patroni 3.0 ignores a cancellation, and would wait on it forever.
+ */
+void
+watch_end_if_empty(WatchStream *stream)
+{
+	if (stream->call->json && stream->half_closed && stream->nwatches == 0 &&
+		stream->progress_asked == 0)
+		call_finish(stream->call, GRPC_OK, NULL);
+}
+
+static void
+watch_half_closed(Call *call)
+{
+	WatchStream *stream = call->state;
+
+	if (stream == NULL)
+		return;
+	stream->half_closed = true;
+	watch_end_if_empty(stream);
+}
+
 static void
 watch_drained(Call *call)
 {
@@ -357,6 +380,7 @@ const Method watch_methods[] = {
 		.client_streams = true,
 		.server_streams = true,
 		.message = watch_message,
+		.half_closed = watch_half_closed,
 		.drained = watch_drained,
 		.ended = watch_ended,
 		.follows_store = true

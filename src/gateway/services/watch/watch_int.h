@@ -42,6 +42,7 @@ typedef struct WatchStream
 	int			nwatches;
 	int64		next_id;
 	/* take no requests until the client has read its queued messages */
+	bool		half_closed;	/* the client sends no more requests */
 	bool		paused;
 	uint64		admitted;		/* last batch of events that it was ready for */
 
@@ -82,6 +83,7 @@ typedef struct ClientWatch
 /* watch.c */
 extern void watch_forget(ClientWatch *watch);
 extern void watch_continue(WatchStream *stream);
+extern void watch_end_if_empty(WatchStream *stream);
 extern const char *watch_refusal_reason(StoreError error);
 
 /* watch_tell.c: messages to the client */

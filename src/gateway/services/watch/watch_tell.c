@@ -302,6 +302,7 @@ tell_end(HubWatch *hub, CursorStatus why, void *arg)
 	}
 	set_open(stream, NULL);
 	watch_forget(watch);
+	watch_end_if_empty(stream);
 }
 
 /* HubListener.permitted */
