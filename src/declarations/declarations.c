@@ -109,6 +109,7 @@ const Declaration declarations[] = {
 	{"quorum_if_version(text, text, int8, text, bool) quorum.compare", FN_LOCAL},
 	{"quorum_import(text, text, bool) int8", FN_LOCAL},
 	{"quorum_import_from_etcd(text, text, text, text, bool, text, text, text) int8", FN_LOCAL},
+	{"quorum_import_path(text, text, bool) int8", FN_LOCAL},
 	{"quorum_increment(bytea, int8) int8", FN_WRITE},
 	{"quorum_increment(text, int8) int8", FN_WRITE},
 	{"quorum_install_certificates(text, bytea) text strict", FN_LOCAL},

@@ -669,6 +669,53 @@ awaits_contents(void)
 	return awaits;
 }
 
+/* After the check of a copy.  Returns whether it is a new cluster's first. */
+static bool
+begin_sending(ImportRun *run, List *policy)
+{
+	bool		is_first;
+
+	import_check(run);
+	/* an import that has ended is not repeated, so a new cluster does it now */
+	is_first = awaits_contents();
+	if (is_first)
+		import_first_policy(policy);
+	import_start(run);
+	return is_first;
+}
+
+/* After the last chunk of any other copy */
+static void
+end_sending(List *policy, bool with_logins)
+{
+	FAULT_POINT("import_policy");
+	import_logins(policy, with_logins);
+}
+
+/*
+ * import_load() -- see import.h.
+ */
+void
+import_load(ImportRun *run, Load *load)
+{
+	List	   *policy = NIL;
+	bool		with_logins = false;
+	const char *wrong;
+	bool		is_first;
+
+	if (run->segments != NIL)
+		add_wal(run, load);
+	give_file(run, load);
+	wrong = load_policy(load, &policy, &with_logins);
+	if (wrong != NULL)
+		refuse_file(load, wrong);
+
+	is_first = begin_sending(run, policy);
+	import_file(run, load);
+	if (!is_first)
+		end_sending(policy, with_logins);
+}
+
 /* import(query, revision, replace) */
 PG_FUNCTION_INFO_V1(quorum_import);
 Datum
@@ -677,9 +724,6 @@ quorum_import(PG_FUNCTION_ARGS)
 	ImportRun  *run;
 	Load	   *load;
 	char	   *query;
-	List	   *policy = NIL;
-	bool		with_logins = false;
-	bool		is_first;
 
 	sql_require_writable("import");
 	sql_require_admin();
@@ -688,34 +732,18 @@ quorum_import(PG_FUNCTION_ARGS)
 	run = import_create(fcinfo, 1);
 
 	load = run_query(run, query);
-	if (load != NULL && run->segments != NIL)
-		add_wal(run, load);
 	if (load != NULL)
 	{
-		const char *wrong;
-
-		give_file(run, load);
-		wrong = load_policy(load, &policy, &with_logins);
-		if (wrong != NULL)
-			refuse_file(load, wrong);
-	}
-	import_check(run);
-	/* an import that has ended is not repeated, so a new cluster does it now */
-	is_first = awaits_contents();
-	if (is_first)
-		import_first_policy(policy);
-	import_start(run);
-	if (load != NULL)
-	{
-		import_file(run, load);
+		import_load(run, load);
 		load_end(load);
 	}
 	else
-		(void) run_query(run, query);
-	if (!is_first)
 	{
-		FAULT_POINT("import_policy");
-		import_logins(policy, with_logins);
+		bool		is_first = begin_sending(run, NIL);
+
+		(void) run_query(run, query);
+		if (!is_first)
+			end_sending(NIL, false);
 	}
 	PG_RETURN_INT64(run->result);
 }

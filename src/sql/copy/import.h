@@ -16,6 +16,7 @@
 #ifndef PGQ_SQL_IMPORT_H
 #define PGQ_SQL_IMPORT_H
 
+#include "backup/load.h"
 #include "fmgr.h"
 #include "store/copy/copy.h"
 
@@ -70,5 +71,8 @@ extern void import_discard(uint64 import);
  * and it may fail.  If it fails, the next import discards the chunks.
  */
 extern void import_discard_detached(uint64 import);
+
+/* Check and import a file of etcd; ERROR if it is damaged */
+extern void import_load(ImportRun *run, Load *load);
 
 #endif							/* PGQ_SQL_IMPORT_H */
