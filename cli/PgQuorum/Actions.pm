@@ -15,6 +15,7 @@ use strict;
 use warnings;
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::DefaultCluster;
 use PgQuorum::Discard;
 use PgQuorum::Error;
 use PgQuorum::Judge;
@@ -119,6 +120,7 @@ sub start
 {
 	my ($member) = @_;
 	$member->start;
+	PgQuorum::DefaultCluster::keep($member);
 	if ($member->stage)
 	{
 		warning("member \"$member->{name}\" runs, "
@@ -182,10 +184,14 @@ sub stop
 }
 
 # The command "restart".  It follows an upgrade, so it also adds what a member lacks if an earlier
-# release has made it: logins by certificate, the cluster's roles, and the functions for peers.
+# release has made it: its unit, the rule for Debian's psql, logins by certificate, the cluster's
+# roles, and the functions for peers.
 sub restart
 {
 	my ($member, $option) = @_;
+	$member->must_be_made;
+	PgQuorum::Unit::install($member);
+	PgQuorum::DefaultCluster::keep($member);
 	PgQuorum::Roles::allow_certificates($member);
 	PgQuorum::Restart::restart($member, $option);
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');

@@ -1,11 +1,13 @@
-# PgQuorum::Authority - the commands "renew --authority" and "revoke --member".
+# PgQuorum::Authority - "renew --authority", "revoke --member" and "revoke --earlier-authorities".
 #
-# Both replace the cluster's certificate authority.  Every member has the authority's key, and can
+# They change the cluster's certificate authority.  Every member has the authority's key, and can
 # make any certificate with it.  So only a new authority shuts a lost machine out, and only if no
-# certificate of the old one counts afterwards.  There are two kinds of change:
+# certificate of the old one counts afterwards.  There are three kinds of change:
 #
 #   routine   the clients' certificates of the old authority stay valid until that expires
 #   revoke    all certificates of the old authority end at once
+#   retire    the authority stays, and the certificates of those before it end.  This shuts out
+#             a machine that was removed before a routine change.
 #
 # This module decides whether and which change is made, and talks to the operator.  Rollover.pm
 # brings the files to the members.  The variables here mean:
@@ -47,6 +49,17 @@ my %IS_DOWN = map { ($_ => 1) } qw(silent lost refuses);
 
 # The reasons of errors with which a member shows that it can never take files from this command
 my %NEEDS_COPY = map { ($_ => 1) } qw(undefined_schema undefined_function foreign_certificates);
+
+# By the kind of a change
+my %ANNOUNCEMENT = (
+	routine => 'These members will get a new certificate authority',
+	revoke => 'These members will get a new certificate authority',
+	retire => 'These members will keep their certificate authority, and end those before it',
+	'' => 'The last change of the authority will be finished on these members');
+
+my $STEPS_THAT_KEEP_CLIENTS =
+	'To keep the clients, run "pg_quorum renew --authority --keep-clients", '
+  . 'give them new certificates, and then repeat this command.';
 
 # The ids of these members as one text, for comparing two lists
 sub id_list
@@ -92,18 +105,27 @@ sub announce_change
 	  map { "$_->{name} at " . PgQuorum::Address::with_port($_->{host}, $_->{port}) }
 	  $rollover->present;
 	my $member_list = join(', ', sort @members);
-	my $what =
-	  $kind
-	  ? 'These members will get a new certificate authority'
-	  : 'The last change of the authority will be finished on these members';
-	plan("$what, while they serve: $member_list.");
-	return if $kind ne 'revoke';
+	plan("$ANNOUNCEMENT{$kind}, while they serve: $member_list.");
+	my $unfinished = PgQuorum::Rollover::unfinished_change_of($rollover->{own}{notes});
+	return if ($kind || $unfinished || 'routine') eq 'routine';
 
 	my $lost_list = join(', ', map { "\"$_\"" } $rollover->lost);
 	plan("The old key may still be on the machine of $lost_list.") if $lost_list ne '';
 	plan(   'All certificates of the old authority will end at once, also those of clients, '
 		  . 'and so will their connections.');
-	if ($option->{authority} && !$option->{'keep-clients'})
+	if ($kind eq 'retire')
+	{
+		plan('Clients with certificates of the present authority only have to connect again.');
+	}
+	elsif (!$kind)
+	{
+		plan('The change was begun in this way, and --keep-clients cannot undo that.');
+	}
+	elsif (!$option->{authority})
+	{
+		plan($STEPS_THAT_KEEP_CLIENTS);
+	}
+	elsif (!$option->{'keep-clients'})
 	{
 		plan('For a routine change, --keep-clients gives them time.');
 	}
@@ -152,8 +174,8 @@ sub require_all_members
 	return fail($message, $hint);
 }
 
-# The kind of change that still needs a new authority; empty if the present one will do.
-# $is_new tells whether that has come since the command began, by this command or another.
+# The kind of change that is still needed; empty if at most the last one must be finished.
+# $is_new tells whether the authority has come since the command began, by this command or another.
 sub needed_kind
 {
 	my ($rollover, $wanted_kind, $is_new) = @_;
@@ -161,6 +183,13 @@ sub needed_kind
 	# Another command has begun to revoke the authority of this member.
 	return 'revoke' if $rollover->is_being_revoked;
 
+	if ($wanted_kind eq 'retire')
+	{
+		fail('a lost machine has the key of the present authority too', $STEPS_THAT_KEEP_CLIENTS)
+		  if $rollover->is_key_exposed;
+		my $has_earlier = $rollover->lost || $rollover->all_noted('trusts');
+		return $rollover->is_settled && $has_earlier ? 'retire' : '';
+	}
 	if ($wanted_kind eq 'revoke')
 	{
 		my $notes = $rollover->{own}{notes};
@@ -179,7 +208,10 @@ sub needed_kind
 sub distribute_authority
 {
 	my ($rollover, $records, $kind, @lost_names) = @_;
-	my $authority = $kind ? $rollover->new_authority($kind, @lost_names) : $rollover->own_authority;
+	my $authority =
+		$kind eq '' ? $rollover->own_authority
+	  : $kind eq 'retire' ? $rollover->sole_authority
+	  : $rollover->new_authority($kind, @lost_names);
 	my $has_same_members = sub {
 		my @present_records = PgQuorum::Membership::current_members($rollover->{member});
 		return id_list(@present_records) eq id_list(@$records);
@@ -223,12 +255,13 @@ sub change_authority
 		return $rollover if !$kind && $rollover->is_settled;
 		last if $is_last;
 
-		if (!$has_begun || ($kind eq 'revoke' && !$has_announced_revoke))
+		my $revokes = $kind eq 'revoke' || $kind eq 'retire';
+		if (!$has_begun || ($revokes && !$has_announced_revoke))
 		{
 			announce_change($rollover, $option, $kind);
 		}
 		$has_begun = 1;
-		$has_announced_revoke = 1 if $kind eq 'revoke';
+		$has_announced_revoke = 1 if $revokes;
 
 		my $problem = distribute_authority($rollover, \@records, $kind, @lost_names);
 		if ($problem)
@@ -267,8 +300,8 @@ sub report_on_clients
 		warning("clients whose ca.crt is from before the last $chain_length changes "
 			  . 'need the new one now');
 	}
-	say_line('Until then the old key can make certificates too. '
-		  . 'If it may have been copied, repeat this without --keep-clients.');
+	say_line('Until then the old key can make certificates too. If it may have been copied, '
+		  . 'run "pg_quorum revoke --earlier-authorities" as soon as the clients have new files.');
 	return;
 }
 
@@ -409,8 +442,8 @@ sub keep_successor
 # Remove the member of a lost machine from the cluster, unless the notes say that it was removed.
 sub remove_lost_member
 {
-	my ($own, $option, $name) = @_;
-	my $rollover = survey_members($own);
+	my ($rollover, $option, $name) = @_;
+	my $own = $rollover->{own};
 	my @peers = ($rollover->present, $rollover->absent);
 	my $named = first { $_->{name} eq $name || $_->{id} eq $name } @peers;
 	my @removed_names = ($rollover->lost, $rollover->all_noted('revoked'));
@@ -441,6 +474,27 @@ sub remove_lost_member
 	return;
 }
 
+# The member as a PgQuorum::Peers.  Ends the command if it cannot change the authority.
+sub own_peer
+{
+	my ($member) = @_;
+	my $own = PgQuorum::Peers->own($member->must_run);
+	my $obstacle = PgQuorum::Rollover::obstacle($own);
+	fail("member \"$member->{name}\" cannot change the authority: $obstacle") if $obstacle;
+	return $own;
+}
+
+# The command "revoke --earlier-authorities"
+sub revoke_earlier
+{
+	my ($member, $option) = @_;
+	my $rollover = change_authority(own_peer($member), $option, 'retire');
+	say_line('Only certificates of the present authority are accepted.');
+	warning("member \"$_->{name}\" was left out; repeat this command when it runs")
+	  for $rollover->absent;
+	return;
+}
+
 # The command "revoke --member": remove that member, and end the authority whose key it has.
 # $client is the command's argument, which must be missing.
 sub revoke
@@ -449,15 +503,20 @@ sub revoke
 	my $name = $option->{member};
 	fail('name a client or --member, but not both') if defined $client;
 	fail("\"$name\" is not the name of a member") if $name !~ /\A[\w.-]+\z/a;
-	$member->must_run;
-	my $own = PgQuorum::Peers->own($member);
-	my $obstacle = PgQuorum::Rollover::obstacle($own);
-	fail("member \"$member->{name}\" cannot change the authority: $obstacle") if $obstacle;
-	remove_lost_member($own, $option, $name);
+	my $own = own_peer($member);
+	my $survey = survey_members($own);
+	remove_lost_member($survey, $option, $name);
 
-	# This is needed also if a machine of this name was shut out before: its successor may be lost.
-	my $rollover = change_authority($own, $option, 'revoke', $name);
-	report_change($rollover);
+	my $has_only_earlier_key = !$survey->is_key_exposed && any { $_ eq $name } $survey->lost;
+	if ($has_only_earlier_key)
+	{
+		revoke_earlier($member, $option);
+	}
+	else
+	{
+		# Also if a machine of this name was shut out before: its successor may be lost.
+		report_change(change_authority($own, $option, 'revoke', $name));
+	}
 
 	say_line("The old machine of \"$name\" is shut out of these members. This cannot be ended:");
 	say_line('  It keeps the data that it had, with the hashes of passwords. '

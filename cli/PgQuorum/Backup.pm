@@ -21,6 +21,7 @@ use PgQuorum::Contents;
 use PgQuorum::Export;
 use PgQuorum::Files;
 use PgQuorum::Lock;
+use PgQuorum::Ownership;
 
 # Print a closing sentence and the time taken, but only at a terminal: scripts and cron take any
 # output for a problem.
@@ -132,7 +133,7 @@ sub save_to_special_file
 	return $bytes;
 }
 
-# Only the owner may read the new file: it has all values, and the hashes of the passwords.
+# Only the owner may read a first backup: it has all values, and the hashes of the passwords.
 sub save_to_regular_file
 {
 	my ($member, $path) = @_;
@@ -143,6 +144,7 @@ sub save_to_regular_file
 	my $write_content = sub {
 		my ($out, $draft) = @_;
 		$bytes = write_snapshot($member, "\"$path\"", $out);
+		PgQuorum::Ownership::inherit($out, $path) if -s $path;
 		keep_earlier_backup($path, $draft);
 		return 1;
 	};

@@ -162,6 +162,8 @@ sub require_same_options
 	my ($member, $option) = @_;
 	my $name = $member->{name};
 	my $destroy_hint = "To begin anew, run \"pg_quorum destroy --name $name\" first.";
+	$destroy_hint = "Repeat this command with the member's own values. $destroy_hint"
+	  if $member->is_made;
 	if (defined $option->{address}
 		&& !PgQuorum::Address::is_same_host($option->{address}, $member->{address}))
 	{

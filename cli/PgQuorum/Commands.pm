@@ -46,8 +46,11 @@ our %OPTIONS = (
 	'keep-clients' =>
 	  { help => "with --authority: accept the clients' certificates until the old one expires" },
 	member => { value => 'MEMBER', help => 'shut out the machine of this lost member' },
+	'earlier-authorities' => { help => 'end the certificates that --keep-clients has kept' },
 	learner => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
 	yes => { help => 'do not ask' },
+	'if-needed' =>
+	  { help => 'do nothing if all is as asked; the last line is "changed" or "unchanged"' },
 	force => { help => 'go on even if that costs the majority, or takes a working member out' },
 
 	restore => {
@@ -61,6 +64,9 @@ our %OPTIONS = (
 
 	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
 	out => { value => 'FOLDER', help => 'where to write the files (a new folder NAME)' },
+	user => { value => 'USER', help => 'the user of this machine who is to own the files' },
+	prefix =>
+	  { value => 'PREFIX', help => 'how the keys begin that the client may read and write' },
 	days => { value => 'N', help => 'for how many days it is valid (3650)' },
 	privileges => {
 		value => 'LEVEL',
@@ -108,7 +114,7 @@ sub only_checks_backup
 sub only_lists_revocations
 {
 	my ($option, @arguments) = @_;
-	return !@arguments && !$option->{member};
+	return !@arguments && !$option->{member} && !$option->{'earlier-authorities'};
 }
 
 # The commands, in the order of the help
@@ -139,7 +145,7 @@ our @COMMANDS = (
 		heading => 'Make a cluster',
 		summary => 'make the first member of a cluster',
 		about => 'Prints what the other machines have to run.',
-		options => [qw(address port client-url anonymous bin restore bump revision)],
+		options => [qw(address port client-url anonymous bin restore bump revision if-needed)],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::create',
@@ -150,7 +156,7 @@ our @COMMANDS = (
 		about => 'Asks for the token that "create" or "token" has printed, or takes it from '
 		  . 'PG_QUORUM_TOKEN.',
 		arguments => ['[ADDRESS]'],
-		options => [qw(address port client-url anonymous bin learner)],
+		options => [qw(address port client-url anonymous bin learner if-needed)],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::join_cluster',
@@ -193,7 +199,7 @@ our @COMMANDS = (
 		summary => "print the address of the member's web page",
 		about => 'The console shows the cluster, keys, events, locks and users. It is off '
 		  . 'until --mode switches it on, for this member.',
-		options => ['mode'],
+		options => [qw(mode if-needed)],
 		looks => \&only_shows_console,
 		run => 'Console::show',
 	},
@@ -211,12 +217,13 @@ our @COMMANDS = (
 		heading => 'Run the member',
 		summary => 'start the member',
 		not_etcd => $hint_to_run_as_etcd,
+		options => ['if-needed'],
 		run => 'Actions::start',
 	},
 	{
 		name => 'stop',
 		summary => 'stop the member',
-		options => ['yes'],
+		options => [qw(yes if-needed)],
 		not_etcd => $hint_to_run_as_etcd,
 		run => 'Actions::stop',
 	},
@@ -224,7 +231,7 @@ our @COMMANDS = (
 		name => 'restart',
 		summary => 'restart the member, for example after an upgrade',
 		about => 'Members take turns, and a leader hands over first.',
-		options => ['force'],
+		options => [qw(force if-needed)],
 		not_etcd => $hint_to_run_as_etcd,
 		run => 'Actions::restart',
 	},
@@ -256,7 +263,7 @@ our @COMMANDS = (
 		about => 'AMOUNT is a time such as 30min, 12h, 7d or 1month, a number such as "10000 '
 		  . 'revisions", or "all".',
 		arguments => ['[AMOUNT...]'],
-		options => ['yes'],
+		options => [qw(yes if-needed)],
 		looks => \&has_no_arguments,
 		run => 'History::command',
 	},
@@ -268,7 +275,7 @@ our @COMMANDS = (
 		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
-		options => [qw(privileges password new-password certificate drop yes)],
+		options => [qw(privileges password new-password certificate drop yes if-needed)],
 		not_etcd =>
 		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
 		looks => \&has_no_arguments,
@@ -281,11 +288,30 @@ our @COMMANDS = (
 		  . '"off". The member restarts in its turn. '
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
-		options => [qw(anonymous force)],
+		options => [qw(anonymous force if-needed)],
 		not_etcd =>
 		  'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
 		looks => \&has_no_arguments,
 		run => 'Serve::serve',
+	},
+	{
+		name => 'auth',
+		summary => "switch the store's authentication on or off",
+		about => 'STATE is "on" or "off". Without STATE, the command shows it.',
+		arguments => ['[STATE]'],
+		looks => \&has_no_arguments,
+		options => ['if-needed'],
+		run => 'Auth::command',
+	},
+	{
+		name => 'client',
+		summary => 'give a client such as Patroni a user, a prefix and a certificate',
+		about => 'Makes what is missing, and prints the section "etcd3" for the configuration '
+		  . 'of Patroni. Other clients of etcd take the same values.',
+		arguments => ['NAME'],
+		options => [qw(prefix out user days new-password if-needed)],
+		not_etcd => 'Make users with "etcdctl user add".',
+		run => 'Client::command',
 	},
 	{
 		name => 'client-certificate',
@@ -293,9 +319,9 @@ our @COMMANDS = (
 		about => "All members accept it: for etcd's API as the user NAME, and for the role "
 		  . "NAME if that has --certificate.",
 		arguments => ['NAME'],
-		options => [qw(out days)],
+		options => [qw(out user days if-needed)],
 		not_etcd => 'Ask the authority of its --trusted-ca-file.',
-		run => 'Serve::client_certificate',
+		run => 'ClientCertificate::command',
 	},
 	{
 		name => 'revoke',
@@ -303,7 +329,7 @@ our @COMMANDS = (
 		about => 'All that were made for NAME so far are refused, and its connections end. '
 		  . 'Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
-		options => [qw(member force yes)],
+		options => [qw(member earlier-authorities force yes if-needed)],
 		help => {
 			force =>
 			  'go on even if NAME is that of a member, if --member is alive, or if others are down'
@@ -316,7 +342,8 @@ our @COMMANDS = (
 		name => 'renew',
 		heading => 'Its members',
 		summary => 'make a new certificate for the member, and restart it',
-		options => [qw(address port client-url anonymous authority keep-clients yes force)],
+		options =>
+		  [qw(address port client-url anonymous authority keep-clients yes force if-needed)],
 		help => {
 			address => 'move the member to this address',
 			port => 'the port that the member has',
@@ -329,7 +356,7 @@ our @COMMANDS = (
 	{
 		name => 'leave',
 		summary => 'take the member out of the cluster, and stop it',
-		options => ['force'],
+		options => [qw(force if-needed)],
 		not_etcd => 'Remove it with "etcdctl member remove".',
 		run => 'Membership::leave',
 	},
@@ -337,7 +364,7 @@ our @COMMANDS = (
 		name => 'remove',
 		summary => 'take another member out of the cluster',
 		arguments => ['MEMBER'],
-		options => [qw(yes force)],
+		options => [qw(yes force if-needed)],
 		run => 'Membership::remove',
 	},
 	{
@@ -345,7 +372,7 @@ our @COMMANDS = (
 		summary => 'remove a dead member, and let a new one join with its name',
 		about => 'Run it on a member that works. Prints what the new machine has to run.',
 		arguments => ['MEMBER'],
-		options => [qw(yes force)],
+		options => [qw(yes force if-needed)],
 		not_etcd => 'Run "pg_quorum remove", and "etcdctl member add".',
 		run => 'Membership::replace',
 	},
@@ -356,7 +383,7 @@ our @COMMANDS = (
 		  . 'ADDRESS is that of a running member; it is needed if all that this one knows '
 		  . 'have gone. Of two clusters, all members of this one join that at ADDRESS.',
 		arguments => ['[ADDRESS]'],
-		options => [qw(yes force)],
+		options => [qw(yes force if-needed)],
 		not_etcd => 'If it is quarantined, run the command that "pg_quorum doctor" names. '
 		  . 'Otherwise remove it, empty its data directory, and add it again with "etcdctl member add".',
 		run => 'Rejoin::rejoin',
@@ -366,7 +393,7 @@ our @COMMANDS = (
 		summary => 'make the cluster work again when most members are lost',
 		about => 'Run it on any survivor. It asks the others, says what may be lost, founds a '
 		  . 'new cluster on the one with the newest data, and lets the others join.',
-		options => [qw(yes force)],
+		options => [qw(yes force if-needed)],
 		statuses => {
 			0 => 'the cluster works, with all survivors',
 			1 => 'it has refused or failed, or a survivor has not joined'
@@ -378,7 +405,7 @@ our @COMMANDS = (
 		name => 'move',
 		summary => 'move the member to another address',
 		about => 'Run it before or after the machine gets the address.',
-		options => [qw(address port client-url yes force)],
+		options => [qw(address port client-url yes force if-needed)],
 		help => {
 			address => 'the new address',
 			port => 'the port that the member has',
@@ -392,18 +419,20 @@ our @COMMANDS = (
 		summary => 'make another member the leader',
 		about => 'Without MEMBER, it makes sure that the member of this machine does not lead.',
 		arguments => ['[MEMBER]'],
+		options => ['if-needed'],
 		run => 'Membership::transfer',
 	},
 	{
 		name => 'promote',
 		summary => 'give a learner a vote',
 		arguments => ['MEMBER'],
+		options => ['if-needed'],
 		run => 'Membership::promote',
 	},
 	{
 		name => 'destroy',
 		summary => 'remove the member and its data from this machine',
-		options => ['yes'],
+		options => [qw(yes if-needed)],
 		not_etcd => 'Stop it, and remove its data directory.',
 		run => 'Actions::destroy',
 	},

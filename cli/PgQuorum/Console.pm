@@ -77,6 +77,15 @@ sub warn_of_gateway
 	return;
 }
 
+sub warn_of_certificate
+{
+	my ($member) = @_;
+	return if current_setting($member, 'trusted_ca_file') eq '';
+	warning("a browser needs a client certificate there\n"
+		  . 'Hint: Import one into it, or serve a URL such as http://127.0.0.1:2381 too.');
+	return;
+}
+
 sub set_mode
 {
 	my ($member, $mode) = @_;
@@ -124,6 +133,7 @@ sub show
 	{
 		say_line($url);
 	}
+	warn_of_certificate($member) if !grep { /\Ahttp:/i } @urls;
 	warn_of_gateway($member);
 	return;
 }

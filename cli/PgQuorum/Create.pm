@@ -46,7 +46,8 @@ sub hint_to_start_over
 {
 	my ($member) = @_;
 	return
-		"To give up this member and its data, run \"pg_quorum destroy --name $member->{name}\", "
+		'"pg_quorum status" shows what it has. '
+	  . "To give up this member and its data, run \"pg_quorum destroy --name $member->{name}\", "
 	  . 'and repeat this command.';
 }
 
@@ -169,7 +170,14 @@ sub create
 	my $name = $member->{name};
 	PgQuorum::Restore::check_for_new($option);
 	make_first_member($member, $option) if !$member->is_made;
-	fail("member \"$name\" exists already", 'See "pg_quorum status".') if !$member->stage;
+	if (!$member->stage)
+	{
+		fail("member \"$name\" exists already", 'See "pg_quorum status", or add --if-needed.')
+		  if !$option->{'if-needed'};
+		check_gateway_settings($member, $option);
+		PgQuorum::Actions::start($member);
+		return;
+	}
 	if (was_made_by_join($member))
 	{
 		fail(
@@ -298,6 +306,18 @@ sub copy_prefixes
 	return;
 }
 
+# The hint for a member that meets a server with another authority.  That server may be on
+# a machine that was reinstalled, while this member has the data.
+sub hint_for_stranger
+{
+	my ($own, $stranger) = @_;
+	my $record = first { $stranger->is_at($_->{conninfo}) } $own->members;
+	return 'Check the address, and run "pg_quorum doctor" here and there.' if !$record;
+	my $step = $own->reported('leader') ? "replace $record->{name}" : 'doctor';
+	return "That is the address of member \"$record->{name}\". If its machine was reinstalled, "
+	  . "the data is here: run \"pg_quorum $step\" here, and do what it prints.";
+}
+
 # $own is the member of this machine, as a PgQuorum::Peers.
 sub fail_not_joined
 {
@@ -346,7 +366,11 @@ sub compare_with_server
 	if (!$other->{server})
 	{
 		my ($stranger) = PgQuorum::Remote->find($host, $port, sub { return 1 });
-		fail_not_joined($own, "the server at $address has another authority") if $stranger;
+		if ($stranger)
+		{
+			my $hint = hint_for_stranger($own, $other);
+			fail_not_joined($own, "the server at $address has another authority", $hint);
+		}
 	}
 	my $is_known =
 	  $is_member || $was_member || PgQuorum::Repeat::was_fulfilled($member, $option, 'through');

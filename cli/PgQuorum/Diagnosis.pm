@@ -24,6 +24,8 @@ use PgQuorum::Certificates;
 use PgQuorum::Commands;
 use PgQuorum::Common;
 use PgQuorum::Error;
+use PgQuorum::Finding 'finding';
+use PgQuorum::Installation;
 use PgQuorum::Library;
 use PgQuorum::Lineage ();
 
@@ -49,19 +51,6 @@ use constant READ_VIEWS_SQL => <<'SQL';
 SET statement_timeout = '30s';
 SELECT json_build_object('status', s, 'members', (SELECT coalesce(json_agg(m ORDER BY name), '[]') FROM quorum.members m)) FROM quorum.status s
 SQL
-
-# A finding.  $command mends the problem if it is run on the member $run_on; both may be missing.
-sub finding
-{
-	my ($id, $severity, $text, $command, $run_on) = @_;
-	return {
-		id => $id,
-		severity => $severity,
-		text => $text,
-		command => $command,
-		run_on => $run_on
-	};
-}
 
 # Does a diagnosis have a finding with one of these ids?
 sub has_finding
@@ -210,7 +199,8 @@ sub ask
 		  : 'Start the member.';
 		my $stopped =
 		  finding('stopped', 'critical', $text, $member->start_command, $member->{name});
-		return cannot_tell($member, 'is not running', $stopped);
+		my @obstacles = $member->is_launched ? () : PgQuorum::Installation::check_start($member);
+		return cannot_tell($member, 'is not running', @obstacles, $stopped);
 	}
 	if (PgQuorum::Error::has_reason($output, 'undefined_function'))
 	{
@@ -220,7 +210,9 @@ sub ask
 
 	my $first_line = $output =~ s/\n.*//sr;
 	$first_line =~ s/\Apsql:\S* +//;
-	return cannot_tell($member, 'does not answer', finding('no-answer', 'critical', $first_line));
+	my $text = "$first_line. If that lasts, read the server's log, and restart the member.";
+	my $no_answer = finding('no-answer', 'critical', $text, restart_remedy($member));
+	return cannot_tell($member, 'does not answer', $no_answer);
 }
 
 # Have all findings lasted for their GRACE_SECONDS?  $first_seen has the time from which each id is
@@ -378,7 +370,8 @@ sub check_other_authority
 		"A former member runs at $address, and cannot be asked, "
 	  . 'because the certificate authority was changed. Run "pg_quorum doctor" there. '
 	  . 'If it has a leader, two clusters can grant the same lock. '
-	  . 'Give up one side: run "pg_quorum destroy" and "pg_quorum join" on its machines.';
+	  . 'Compare their keys with "pg_quorum status", and give up the side that lacks your data: '
+	  . 'run "pg_quorum destroy" and "pg_quorum join" on its machines.';
 	return finding('other-authority', 'warning', $text);
 }
 
@@ -451,6 +444,9 @@ sub diagnose_incomplete
 sub with_machine
 {
 	my ($member) = @_;
+	my @missing = $member->is_launched ? () : PgQuorum::Installation::check_programs($member);
+	return cannot_tell($member, 'has no PostgreSQL', @missing) if @missing;
+
 	my $diagnosis = is_incomplete($member) ? diagnose_incomplete($member) : of_server($member);
 	my @findings = (check_library($member, $diagnosis), check_one_machine($diagnosis));
 	if ($member->is_made && !$member->is_launched)
@@ -459,6 +455,8 @@ sub with_machine
 		push(@findings, @address_findings);
 		push(@findings, check_certificate($member, $diagnosis));
 		push(@findings, check_other_authority($member, $diagnosis));
+		push(@findings, PgQuorum::Installation::check_unit($member));
+		push(@findings, PgQuorum::Installation::check_default_cluster($member));
 
 		# Without a role, the server has not answered.
 		push(@findings, check_client_urls($member)) if $diagnosis->{role};

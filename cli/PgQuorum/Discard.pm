@@ -17,7 +17,7 @@ package PgQuorum::Discard;
 use strict;
 use warnings;
 use Fcntl 'SEEK_END';
-use List::Util qw(head max min);
+use List::Util qw(head max);
 use POSIX 'strftime';
 use PgQuorum::Child;
 use PgQuorum::Common;
@@ -29,12 +29,6 @@ use PgQuorum::Volume;
 
 # How many copies are kept for each name of a member, and each series
 use constant COPIES => 5;
-
-# By default a member keeps an eighth of its volume free, within these limits
-# (src/member/volume/disks.c).
-use constant { LEAST_RESERVE_BYTES => 48 * 2**20, MOST_RESERVE_BYTES => 256 * 2**20 };
-
-use constant INFINITY => 9**9**9;
 
 # The folder for the copies.  It belongs to this user, and "destroy" leaves it alone.
 sub folder_for_copies
@@ -49,17 +43,6 @@ sub folder_for_copies
 	my $home = PgQuorum::Member::home();
 	return '/var/lib/pg_quorum/.discarded' if $home eq PgQuorum::Member::ROOTS_HOME;
 	return "$home/.discarded";
-}
-
-# Returns how many bytes can be written into a folder without taking the reserve of a member on
-# the same volume.  That may be negative, and is infinite if the file system does not tell.
-sub spare_bytes
-{
-	my ($folder) = @_;
-	my $space = PgQuorum::Volume::space($folder);
-	return INFINITY if !defined $space->{free};
-	my $reserve = max(LEAST_RESERVE_BYTES, min($space->{size} / 8, MOST_RESERVE_BYTES));
-	return $space->{free} - $reserve;
 }
 
 # The digest at the end of a snapshot file; undef if it cannot be read
@@ -116,7 +99,7 @@ sub write_copy
 	}
 
 	# The server sorts the store in temporary files, perhaps on the same disk.
-	my $room = spare_bytes($folder) - $store_bytes;
+	my $room = PgQuorum::Volume::spare_bytes($folder) - $store_bytes;
 	fail("there is too little room in \"$folder\"") if $room < $store_bytes;
 
 	my $write_content = sub {

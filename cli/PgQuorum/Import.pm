@@ -2,6 +2,7 @@
 #
 # One psql copies the file into a temporary table, and then calls the function.  The server checks
 # the backup, and sends it to the members in chunks.  Only the last chunk replaces the store.
+# A file with a "staged" copy (Staging.pm) needs no table.
 #
 # The server reports each chunk in a debug message before it sends it.  That shows the progress,
 # and after a failure whether the last chunk may have gone out.  And when this process is killed,
@@ -50,36 +51,50 @@ my %HINT_FOR = (
 	  'Add "--revision bump", or a greater revision, to restore them as later ones.',
 	import_damaged => 'Take another backup.');
 
-# What psql gets before the rows.  With cluster version 1 and many keys, the last step of an import
-# takes longer than the usual timeout.
-my $SCRIPT_BEFORE_ROWS = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
+# With cluster version 1 and many keys, the last step of an import takes longer than the usual
+# timeout.
+my $SETTINGS = PgQuorum::Snapshot::PROLOGUE . <<'SQL';
 SET pg_quorum.request_timeout = '10min';
 SET client_connection_check_interval = '100ms';
+SQL
+
+my $BEGIN_ROWS = <<'SQL';
 CREATE TEMP TABLE snapshot (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);
 ALTER TABLE snapshot ALTER chunk SET STORAGE EXTERNAL;
 COPY snapshot (chunk) FROM STDIN;
 SQL
 
-# What psql gets after the rows.  It prints "begins" before the call, and "ends" with the outcome.
-sub script_after_rows
+# Only the command uses this function, so the extension does not declare it.
+my $DECLARE_IMPORT_PATH = <<'SQL';
+SELECT probin FROM pg_proc WHERE prosrc = 'quorum_get_status' AND probin IS NOT NULL LIMIT 1 \gset
+CREATE FUNCTION pg_temp.import_path(path text, revision text, replace boolean) RETURNS bigint
+AS :'probin', 'quorum_import_path' LANGUAGE C;
+SQL
+
+# The end of psql's input.  It prints "begins" before the call, and "ends" with the outcome.
+sub final_script
 {
-	my ($revision, $replace) = @_;
+	my ($file, $revision, $replace) = @_;
 	my $arguments = "revision => '$revision', replace => " . ($replace ? 'true' : 'false');
+	my $call = "quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments)";
+	if ($file->{staged})
+	{
+		my $path = $file->{staged}->filename =~ s/'/''/gr;
+		$call = "pg_temp.import_path('$path', $arguments)";
+	}
 	return <<"SQL";
-\\.
 SET client_min_messages = debug1;
 \\warn begins
 \\set ON_ERROR_STOP off
-SELECT quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments) AS revision \\gset
+SELECT $call AS revision \\gset
 \\warn ends :SQLSTATE :revision
 SQL
 }
 
-# Give psql all of its input.  After a signal it gets no more, and so makes no call.
-sub send_input
+sub send_rows
 {
-	my ($import, $child, $file, $final_script) = @_;
-	$child->feed($SCRIPT_BEFORE_ROWS);
+	my ($import, $child, $file) = @_;
+	$child->feed($BEGIN_ROWS);
 	my $send_row = sub {
 		my ($row) = @_;
 		$child->feed('\\\\x' . unpack('H*', $row) . "\n") if !$import->{is_interrupted};
@@ -87,6 +102,23 @@ sub send_input
 		return;
 	};
 	PgQuorum::Snapshot::each_row($file, $send_row);
+	$child->feed("\\.\n") if !$import->{is_interrupted};
+	return;
+}
+
+# Give psql all of its input.  After a signal it gets no more, and so makes no call.
+sub send_input
+{
+	my ($import, $child, $file, $final_script) = @_;
+	$child->feed($SETTINGS);
+	if ($file->{staged})
+	{
+		$child->feed($DECLARE_IMPORT_PATH);
+	}
+	else
+	{
+		send_rows($import, $child, $file);
+	}
 	$child->feed($final_script) if !$import->{is_interrupted};
 	return;
 }
@@ -197,7 +229,7 @@ sub load
 		errors => $on_line,
 		lines => 1);
 	local @SIG{@SIGNALS} = ($on_signal) x @SIGNALS;
-	send_input($import, $child, $file, script_after_rows($revision, $replace));
+	send_input($import, $child, $file, final_script($file, $revision, $replace));
 	my $has_sent_input = !$child->error;
 	$child->finish;    # unchecked: what psql has said tells more than its status
 	if ($child->error)

@@ -106,6 +106,8 @@ sub advise_revoke
 	return if $member->is_launched || defined $option->{member};
 	say_line("Its machine still has the authority's key. "
 		  . "If it is lost, shut it out: pg_quorum revoke --member $name");
+	say_line('That cuts off all clients with certificates. '
+		  . '"pg_quorum doctor" leads through steps that keep them.');
 	return;
 }
 

@@ -2,8 +2,8 @@
 #
 # Its description and its certificates are in a folder that bears its name, below
 # /etc/pg_quorum, or below ~/.pg_quorum for a user who is not root.  Where Debian's
-# tools for clusters are installed, root uses them, so that the instance starts with
-# the machine and appears in pg_lsclusters.
+# tools for clusters are installed, root uses them, so that the instance appears in
+# pg_lsclusters.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -20,6 +20,8 @@ use File::Spec;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::DefaultCluster;
+use PgQuorum::Files;
 use PgQuorum::Sizes;
 use PgQuorum::Unit;
 
@@ -267,6 +269,9 @@ sub initdb
 	$self->set_stage('initdb');
 	if ($self->{cluster})
 	{
+		PgQuorum::DefaultCluster::keep($self);
+		# with --datadir, pg_createcluster would give this to root, and Patroni could make no folder in it
+		make_folder(dirname($self->{data}), 0755, $self->{user}) if dirname($self->{data}) eq "/var/lib/postgresql/$self->{version}";
 		run(undef, undef, 'pg_createcluster', '--port', $self->{port}, '--datadir', $self->{data}, $self->{version}, $self->{cluster}, '--',
 			'--locale=C.UTF-8', '--encoding=UTF8', '--data-checksums');
 		# initdb has synced the contents of the data folder, but pg_createcluster syncs nothing
@@ -409,12 +414,22 @@ sub cause_of_failure
 {
 	my ($log) = @_;
 	my $details = qr/(?:.*\b(?:DETAIL|HINT): .*\n)*/;
-	my ($fatal) = $log =~ /\b(FATAL: .*\n$details)/;
+	my ($fatal) = $log =~ /\b((?:FATAL|PANIC): .*\n$details)/;
 	return '' if !$fatal;
 
 	# Why a socket has failed stands only in the line before the warning about it.
 	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: .*\n.*\bFATAL: /;
 	return ($socket // '') . $fatal;
+}
+
+# Why the last start has failed, for "doctor"; '' if it has not.
+sub start_failure { my ($self) = @_; return -r $self->file('start-failure') ? read_file($self->file('start-failure')) : '' }
+
+sub forget_start_failure
+{
+	my ($self) = @_;
+	remove_file($self->file('start-failure')) if -e $self->file('start-failure');
+	return;
 }
 
 sub start
@@ -427,9 +442,10 @@ sub start
 	my $logged = -s $self->log_file || 0;
 	my ($status, $output) = PgQuorum::Unit::must_use_systemd($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
 	# Debian's unit ignores the exit status of the program that starts the server
-	return if $status == 0 && $self->is_running;
+	return $self->forget_start_failure if $status == 0 && $self->is_running;
 	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);    # unchecked: it only adds to the error
 	my $cause = cause_of_failure($log) || $output;
+	replace_files({ name => $self->file('start-failure'), content => $cause, mode => 0600 });    # unchecked: the disk may be full
 	fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . $self->log_file . '".');
 	return;
 }
@@ -480,6 +496,7 @@ sub remove
 	}
 	sync_paths(dirname($self->{data})) if rmdir($self->{data});
 	PgQuorum::Unit::remove($self);
+	PgQuorum::DefaultCluster::release($self);
 	remove_folder($self->file($_)) for grep { $_ ne 'member' } files_in($self->file(''));
 	sync_paths($self->file(''));
 	remove_folder($self->file(''));

@@ -277,6 +277,7 @@ sub leave
 
 	# A new authority replaces all keys with which this machine could log in to the others.
 	PgQuorum::Certificates::make($member, authority => 1);
+	write_file($member->file('left'), '', oct(644));
 	say_line("Member \"$member->{name}\" has left the cluster. "
 		  . 'Its data is still there; "pg_quorum destroy" removes it.');
 	return;

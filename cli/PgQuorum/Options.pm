@@ -172,6 +172,7 @@ sub drop_unused_options
 	for my $name (sort keys %$option)
 	{
 		next if $is_used{$name};
+		fail("\"$command->{name}\" does not take --if-needed") if $name eq 'if-needed';
 		warning("\"$command->{name}\" does not use --$name");
 		delete $option->{$name};
 	}

@@ -16,6 +16,7 @@
 #               as long as some members may not have it
 #   retires     a value that "trusts" will have when that change is finished
 #   lost        "ID NAME" of a member whose machine keeps the key; counts once it is removed
+#   outdated    a value of "lost", if that machine has only the key of an earlier authority
 #   revoked     the name of a member whose machine has been shut out
 #   left-out    "ID AUTHORITY": a member that has missed a change, and an authority that it may
 #               still have

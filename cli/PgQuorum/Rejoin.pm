@@ -142,7 +142,8 @@ sub find_named_contact
 		{
 			fail(
 				"the server at $peer->{name} belongs to another cluster, with another authority",
-				'Check the address. To discard this member and join that cluster, '
+				'Check the address, and which side has your data: see "pg_quorum status" on both. '
+				  . 'To discard this member and join that cluster, '
 				  . 'run "pg_quorum destroy" and "pg_quorum join".');
 		}
 
@@ -206,7 +207,8 @@ sub fail_without_cluster
 	elsif (any { has_other_authority($_) } @others)
 	{
 		$hint .=
-		  ' If they work with another authority, run "pg_quorum destroy" and "pg_quorum join".';
+		  ' If they have another authority, they may be new and empty. Only if they have the data, '
+		  . 'run "pg_quorum destroy" and "pg_quorum join".';
 	}
 	return fail(join("\n  ", @lines), $hint);
 }

@@ -33,6 +33,7 @@ use PgQuorum::Error;
 use PgQuorum::Import;
 use PgQuorum::Majority;
 use PgQuorum::Snapshot;
+use PgQuorum::Staging;
 
 # The fields of a summary that a restore replaces, what the messages call their entries, and what
 # they say that a changed entry gets
@@ -84,6 +85,7 @@ sub load
 	my ($member, $option, $file) = @_;
 	my $revision = wanted_revision($option);
 	my @psql = as_user($member->{user}, $member->psql);
+	local $file->{staged} = PgQuorum::Staging::stage($member, $file);
 	PgQuorum::Import::load($file, $revision, $option->{replace}, @psql);
 	my $size = PgQuorum::Backup::size_in_words($file->{size});
 	PgQuorum::Backup::summary_at_terminal("Restored $size.");

@@ -128,11 +128,17 @@ sub revoke_client
 }
 
 # "pg_quorum revoke [NAME]": revoke the certificates of a client, or without a name list the
-# revocations.  --member is left to Authority.pm.  Ends the command if the member does not run,
+# revocations.  Authorities are left to Authority.pm.  Ends the command if the member does not run,
 # or if the cluster does not take the change.
 sub command
 {
 	my ($member, $option, $name) = @_;
+	if ($option->{'earlier-authorities'})
+	{
+		fail('--earlier-authorities goes with neither a client nor --member')
+		  if defined($name // $option->{member});
+		return PgQuorum::Authority::revoke_earlier($member, $option);
+	}
 	return PgQuorum::Authority::revoke($member, $option, $name) if defined $option->{member};
 	$member->must_run;
 	return list_revocations($member) if !defined $name;

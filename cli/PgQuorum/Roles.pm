@@ -20,8 +20,10 @@ package PgQuorum::Roles;
 use strict;
 use warnings;
 use List::Util 'uniq';
+use MIME::Base64 'decode_base64';
 use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
 use PgQuorum::Access;
+use PgQuorum::Auth;
 use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Majority;
@@ -128,6 +130,14 @@ sub read_password
 	# Clients normalize other characters (SASLprep), and the verifier would have to match that.
 	fail('the password has characters other than printable ASCII') if $password =~ /[^ -~]/;
 	return $password;
+}
+
+# The input can be read only once.
+my $given_password;
+
+sub given_password
+{
+	return $given_password //= read_password();
 }
 
 # Returns a hash of the cluster's logins by their names, as far as this member knows them.  Ends
@@ -349,7 +359,7 @@ sub create_or_change_role
 	my $password;
 	if ($option->{password})
 	{
-		$password = read_password();
+		$password = given_password();
 	}
 	elsif ($is_random)
 	{
@@ -383,6 +393,7 @@ sub create_or_change_role
 	report_login($member, $name, $new, $has_new_password);
 	PgQuorum::Access::verify_members($member, $name);
 	warn_of_remaining_access($member, $name, $old, $new, $has_new_password);
+	PgQuorum::Auth::warn_of_roles_without_user($member, $name);
 	return;
 }
 
@@ -398,6 +409,7 @@ sub list_roles
 	}
 	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
 	show_prefixes($member, keys %logins);
+	PgQuorum::Auth::warn_of_roles_without_user($member);
 	return;
 }
 
@@ -415,6 +427,31 @@ sub check_options
 	fail("--$exclusive[0] needs the name of a role") if @exclusive && !defined $name;
 	fail("--$exclusive[0] and --$exclusive[1] do not go together") if @exclusive > 1;
 	return;
+}
+
+sub has_password
+{
+	my ($member, $name, $password) = @_;
+	apply_logins($member, $name);
+	my $verifier = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname = '$name'");
+	my ($salt) = $verifier =~ /:(.*?)\$/;
+	return defined $salt && PgQuorum::Trust::verifier($password, decode_base64($salt)) eq $verifier;
+}
+
+# Is the role as the options of the command say?  For --new-password, any password will do.
+sub is_as_asked
+{
+	my ($member, $option, $name) = @_;
+	check_options($option, $name);
+	check_name($name);
+	PgQuorum::Majority::change($member->must_run, 'nothing was changed', '');
+	my %logins = logins($member);
+	my $login = $logins{$name};
+	return !$login if $option->{drop};
+	return 0 if !$login || ($option->{privileges} // $login->{privileges}) ne $login->{privileges};
+	return $login->{method} eq 'certificate' if $option->{certificate};
+	return $login->{method} eq 'password' if $option->{'new-password'};
+	return !$option->{password} || has_password($member, $name, given_password());
 }
 
 # "pg_quorum role [NAME]": create, change or drop a role, or without a name list the roles.  Ends

@@ -234,6 +234,14 @@ sub lost
 	return @names;
 }
 
+# Has the machine of a removed member the key of the present authority, and not just an earlier one?
+sub is_key_exposed
+{
+	my ($self) = @_;
+	my %is_outdated = map { ($_ => 1) } $self->all_noted('outdated');
+	return any { !$self->is_about_member($_) && !$is_outdated{$_} } $self->all_noted('lost');
+}
+
 # Is the change to this member's authority unfinished on a present member, or has one missed it?
 sub is_under_way
 {
@@ -272,7 +280,30 @@ sub own_authority
 	my ($self) = @_;
 	my %notes = %{ $self->{own}{notes} };
 	$notes{lost} = [ $self->all_noted('lost') ];
+	$notes{outdated} = [ $self->all_noted('outdated') ];
 	return { root => root_of($self->{own}), key => $self->{key}, notes => \%notes };
+}
+
+# Let $notes end all earlier authorities, which makes the keys on the machines of removed members
+# useless.  @lost_names are further such members.
+sub note_revocation
+{
+	my ($self, $notes, @lost_names) = @_;
+	$notes->{unfinished} = ['revoke'];
+	$notes->{retires} = [];
+	$notes->{outdated} = [];
+	$notes->{lost} = [ grep { $self->is_about_member($_) } $self->all_noted('lost') ];
+	$notes->{revoked} = [ @lost_names, $self->lost, $self->all_noted('revoked') ];
+	return;
+}
+
+# Returns this member's $authority, for a change that only ends those before it.
+sub sole_authority
+{
+	my ($self) = @_;
+	my $authority = $self->own_authority;
+	$self->note_revocation($authority->{notes});
+	return $authority;
 }
 
 # Returns a new $authority for a change of this $kind; no member has it yet.  For a "revoke",
@@ -299,14 +330,12 @@ sub new_authority
 	{
 		$notes{retires} = \@still_valid;
 		$notes{lost} = [ $self->all_noted('lost') ];
+		$notes{outdated} = [ grep { !$self->is_about_member($_) } $self->all_noted('lost') ];
 		$notes{revoked} = [ $self->all_noted('revoked') ];
 	}
 	else
 	{
-		# The keys on the machines of removed members become useless.
-		$notes{retires} = [];
-		$notes{lost} = [ grep { $self->is_about_member($_) } $self->all_noted('lost') ];
-		$notes{revoked} = [ @lost_names, $self->lost, $self->all_noted('revoked') ];
+		$self->note_revocation(\%notes, @lost_names);
 	}
 	$new->{notes} = \%notes;
 	return $new;

@@ -1,5 +1,4 @@
-# PgQuorum::Serve - the commands "serve" and "client-certificate": etcd's API on a member, and the
-# certificates of its clients.
+# PgQuorum::Serve - the command "serve": etcd's API on a member.
 #
 # A worker of the server, the "gateway", serves that API at the URLs of the setting
 # pg_quorum.listen_client_urls.  Below, $urls is such a list, with commas between the URLs, and
@@ -14,17 +13,12 @@ package PgQuorum::Serve;
 
 use strict;
 use warnings;
-use File::Spec;
 use List::Util 'any';
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
-use PgQuorum::Files;
-use PgQuorum::Lock;
 use PgQuorum::Options;
 use PgQuorum::Restart;
-use PgQuorum::Revoke;
-use PgQuorum::Roles;
 
 # How long the gateway may take to listen after a start
 use constant LISTEN_SECONDS => 60;
@@ -238,6 +232,24 @@ sub describe_effect_on_clients
 	return @sentences;
 }
 
+sub wanted_settings
+{
+	my ($member, $option, $urls) = @_;
+	return (
+		'pg_quorum.allow_plain_listen' => 'off',
+		$member->gateway_settings($urls, $option->{anonymous}));
+}
+
+# Does the member serve as the argument of "serve" says?
+sub is_served
+{
+	my ($member, $option, $argument) = @_;
+	return 0 if !$member->is_running;
+	my $urls = checked_urls($member, $option, $argument);
+	my @differing = differing_settings($member, wanted_settings($member, $option, $urls));
+	return !@differing && !needs_new_certificate($member, $urls);
+}
+
 # "pg_quorum serve [URLS|off]": let the member serve etcd's API at these URLs, or without an
 # argument say where it does.  If that changes anything, the member restarts when the cluster can
 # spare it.  Ends the command if the URLs or the restart are refused, or if the gateway does not
@@ -245,13 +257,18 @@ sub describe_effect_on_clients
 sub serve
 {
 	my ($member, $option, $argument) = @_;
+	my $restarting = $member->file('serve-restarts');
+	if (defined $argument && -e $restarting)
+	{
+		# An interrupted command has left the member stopped.
+		PgQuorum::Restart::restart($member, {}) if !$member->is_running;
+		remove_file($restarting);
+	}
 	$member->must_run;
 	return report_gateway($member) if !defined $argument;
 
 	my $urls = checked_urls($member, $option, $argument);
-	my %wanted = (
-		'pg_quorum.allow_plain_listen' => 'off',
-		$member->gateway_settings($urls, $option->{anonymous}));
+	my %wanted = wanted_settings($member, $option, $urls);
 	my $needs_certificate = needs_new_certificate($member, $urls);
 	my @differing = differing_settings($member, %wanted);
 	my $must_restart = @differing || $needs_certificate;
@@ -274,7 +291,9 @@ sub serve
 			sub {
 				PgQuorum::Certificates::make($member, urls => $urls) if $needs_certificate;
 				$member->set_own_settings(%wanted);
+				write_file($restarting, '', oct(644));
 				PgQuorum::Restart::restart($member, \%restart_option);
+				remove_file($restarting);
 			});
 	}
 	else
@@ -290,127 +309,6 @@ sub serve
 	}
 	await_gateway($member, $urls);
 	report_gateway($member);
-	return;
-}
-
-# If "$path.crt" and "$path.key" exist and belong together, returns the entries for
-# replace_files() that keep them with the suffix ".old".  Ends the command if that certificate
-# proves a later revocation than $stamp (see Revoke.pm), because the new one would be refused.
-sub backups_of_earlier_files
-{
-	my ($path, $stamp) = @_;
-	return if !-f "$path.crt" || !-f "$path.key";
-	my $certificate = read_file("$path.crt");
-	my $key = read_file("$path.key");
-	my ($certificate_status, $serial_and_public_key) =
-	  capture(undef, $certificate, qw(openssl x509 -noout -serial -pubkey));
-	my ($key_status, $public_key) = capture(undef, $key, qw(openssl pkey -pubout -passin pass:));
-	return if $certificate_status != 0;
-
-	# A key with a passphrase cannot be compared, and is taken to be the right one.
-	return if $key_status == 0 && index($serial_and_public_key, $public_key) < 0;
-
-	if (PgQuorum::Revoke::stamp_in_serial($serial_and_public_key) > $stamp)
-	{
-		fail(
-			"\"$path.crt\" was made after a revocation that this member does not know",
-			'Use a member that is up to date. After a recovery, repeat "pg_quorum revoke".');
-	}
-	return (
-		{ name => "$path.key.old", content => $key, mode => oct(600) },
-		{ name => "$path.crt.old", content => $certificate, mode => oct(600) });
-}
-
-# End the command if the members would not accept this certificate of a client.
-sub verify_client_certificate
-{
-	my ($member, $certificate) = @_;
-	my ($status, $output) = capture(
-		$member->{user}, $certificate,
-		qw(openssl verify -purpose sslclient -CAfile),
-		$member->file('tls/ca.crt'));
-	return if $status == 0;
-	my $in_one_line = join(' ', split(' ', $output));
-	return fail("the members would refuse the new certificate: $in_one_line",
-		'See "pg_quorum doctor".');
-}
-
-# A URL at which a client reaches the member's gateway with TLS, for an example; else "URL"
-sub example_url
-{
-	my ($member) = @_;
-	return 'URL' if !$member->is_running;
-	my %settings = running_settings($member);
-	my ($url) = ($settings{'pg_quorum.listen_client_urls'} // '') =~ m{(https://[^,\s]+)}i;
-	return 'URL' if !defined $url;
-
-	# A client cannot use the address that stands for all of the machine's.
-	$url =~ s{//\K(?:0\.0\.0\.0|\[::\])}{PgQuorum::Address::in_url($member->{address})}e;
-	return $url;
-}
-
-# "pg_quorum client-certificate NAME": write ca.crt, NAME.crt and NAME.key into a folder, and
-# keep earlier ones of that name.  The member need not run.  Ends the command, and leaves these
-# files as they were, if the name or the folder is refused, or the certificate cannot be made.
-sub client_certificate
-{
-	my ($member, $option, $name) = @_;
-	my $days = $option->{days} // PgQuorum::Certificates::DAYS;
-	PgQuorum::Roles::check_name($name);
-	if ($name eq 'ca')
-	{
-		fail("a certificate for \"$name\" would overwrite the authority's, ca.crt",
-			'Choose another name.');
-	}
-	fail('--days is a number from 1 to 36500') if $days !~ /\A[1-9]\d{0,4}\z/a || $days > 36_500;
-
-	my $folder = File::Spec->rel2abs($option->{out} // $name);
-	my $authority = read_file($member->file('tls/ca.crt'), $member->{user});
-	if (-e "$folder/ca.crt"
-		&& !PgQuorum::Certificates::descends_from($member, read_file("$folder/ca.crt")))
-	{
-		fail("\"$folder\" has the certificate of another authority",
-			'Name another folder with --out.');
-	}
-	PgQuorum::Certificates::require_finished($member);
-	if (-e "$folder/ca.key")
-	{
-		fail("\"$folder\" belongs to the member", 'Name another folder with --out.');
-	}
-
-	my $validity = PgQuorum::Certificates::validity($authority, $days);
-	plan("A certificate for \"$name\" will be made in $folder, valid $validity.");
-	my $stamp = PgQuorum::Revoke::last_stamp($member, $name);
-	my $serial = PgQuorum::Revoke::serial_with_stamp($stamp);
-	my ($certificate, $key) = PgQuorum::Certificates::for_client($member, $name, $days, $serial);
-	verify_client_certificate($member, $certificate);
-
-	# The lock is held until this function returns.
-	make_folder($folder, oct(700));
-	my $lock = PgQuorum::Lock::on_folder($folder);
-	my @backups = backups_of_earlier_files("$folder/$name", $stamp);
-	my @new_files = (
-		{ name => "$folder/ca.crt", content => $authority, mode => oct(644) },
-		{ name => "$folder/$name.key", content => $key, mode => oct(600) },
-		{ name => "$folder/$name.crt", content => $certificate, mode => oct(644) });
-
-	# One call writes all, so that a full disk does not leave a new key beside an old certificate.
-	replace_files(@backups, @new_files) or fail("could not write the files in \"$folder\": $!");
-	sync_paths($folder);
-
-	my $url = example_url($member);
-	say_line("Give the client ca.crt, $name.crt and $name.key:");
-	say_line(
-		"  etcdctl --endpoints $url --cacert ca.crt --cert $name.crt --key $name.key endpoint health"
-	);
-	say_line(
-		"Through etcd's API it may do everything, or what the user \"$name\" may if authentication is enabled."
-	);
-	if (@backups)
-	{
-		warning("the earlier files are now $name.crt.old and $name.key.old; "
-			  . "only \"pg_quorum revoke $name\" ends a certificate");
-	}
 	return;
 }
 

@@ -39,8 +39,8 @@ sub random_word { return encode_base64url(random_bytes(18)) }
 # this, since its logs and statistics can contain the statement.
 sub verifier
 {
-	my ($password) = @_;
-	my $salt = random_bytes(16);
+	my ($password, $salt) = @_;
+	$salt //= random_bytes(16);
 	my $salted = my $round = hmac_sha256($salt . pack('N', 1), $password);
 	for (2 .. ITERATIONS) { $round = hmac_sha256($round, $password); $salted ^= $round }
 	my ($stored, $server) = (sha256(hmac_sha256('Client Key', $salted)), hmac_sha256('Server Key', $salted));

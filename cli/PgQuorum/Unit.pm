@@ -3,11 +3,10 @@
 # A server belongs to the unit of whatever has started it, and ends with that unit.  So a command
 # that a timer or an agent runs must not start the server itself, but asks systemd to.
 #
-# There are two kinds of members (Member.pm):
-#
-# - One with the field "cluster" was made with Debian's pg_createcluster.  It has Debian's unit
-#   postgresql@VERSION-CLUSTER.service, and gets only a drop-in file that restarts a killed server.
-# - Any other gets a unit of its own, pg_quorum-NAME.service, which runs "pg_quorum start".
+# The unit runs "pg_quorum start", which also clears up after a power cut.  Its name is
+# pg_quorum-NAME.service, unless the member is one of Debian's clusters.  Then it has the name that
+# Debian's tools expect, postgresql@VERSION-CLUSTER.service, and so hides Debian's template.  That
+# would tie it to postgresql.service, which the users of Patroni stop and disable.
 #
 # Unless a comment says otherwise, a failure of systemctl or of a write ends the command.
 #
@@ -30,12 +29,18 @@ use constant UNIT_FOLDER => '/etc/systemd/system';
 use constant ENABLED_FOLDER => UNIT_FOLDER . '/multi-user.target.wants';
 
 # Restart the server if its postmaster is killed or crashes, but not after a stop by pg_ctl or a
-# start that has failed.  Restart= cannot say that in Debian's unit, which ignores how its server
-# ends.  PostgreSQL itself copes if the kernel kills any other of its processes.
+# start that has failed.  PostgreSQL itself copes if the kernel kills any other of its processes.
 my $RESTART_LINES = <<'UNIT';
 RestartForceExitStatus=SIGKILL SIGABRT SIGSEGV SIGBUS
 RestartSec=1
 OOMPolicy=continue
+UNIT
+
+# What a cluster keeps of Debian's template.  The variable keeps pg_ctlcluster from calling systemd.
+my $DEBIAN_LINES = <<'UNIT';
+Environment=_SYSTEMCTL_SKIP_REDIRECT=1
+ExecReload=/usr/bin/pg_ctlcluster %i reload
+OOMScoreAdjust=-900
 UNIT
 
 # Does systemd run, and may this process manage its units?
@@ -64,12 +69,10 @@ sub unit_name
 	return "pg_quorum-$member->{name}.service";
 }
 
-# The path of the file that this module writes: the member's own unit, or the drop-in file
 sub unit_file
 {
 	my ($member) = @_;
-	my $path = UNIT_FOLDER . '/' . unit_name($member);
-	return has_debian_unit($member) ? "$path.d/pg_quorum.conf" : $path;
+	return UNIT_FOLDER . '/' . unit_name($member);
 }
 
 # In a unit, "%" begins a specifier.
@@ -83,11 +86,13 @@ sub escape_percent
 sub unit_text
 {
 	my ($member) = @_;
-	return "[Service]\n$RESTART_LINES" if has_debian_unit($member);
-
 	my $program = escape_percent("$FindBin::RealBin/$FindBin::RealScript");
 	my $data = escape_percent($member->{data});
 	my $home = escape_percent($member->folder);
+	my $debian_lines = has_debian_unit($member) ? $DEBIAN_LINES : '';
+
+	# pg_ctlcluster fails if a recovery takes long, and the server must go on with it.
+	my $ignore_status = has_debian_unit($member) ? '-' : '';
 	return <<"UNIT";
 [Unit]
 Description=Member $member->{name} of a pg_quorum cluster
@@ -99,74 +104,75 @@ RequiresMountsFor="$data"
 Type=forking
 PIDFile=$data/postmaster.pid
 Environment="PG_QUORUM_HOME=$home" PGCTLTIMEOUT=3600
-ExecStart="$program" start --name $member->{name}
+ExecStart=$ignore_status"$program" start --name $member->{name}
 ExecStop="$program" stop --name $member->{name}
 TimeoutSec=1h
 KillMode=mixed
-$RESTART_LINES
+$debian_lines$RESTART_LINES
 [Install]
 WantedBy=multi-user.target
 UNIT
 }
 
-sub write_unit
+# Must the unit be written?  It may be missing, be that of an earlier release, or run a command that
+# has gone.  Any other file may have the operator's changes, or be a mask.
+sub is_outdated
 {
 	my ($member) = @_;
 	my $file = unit_file($member);
-	make_folder(dirname($file), oct(755));
-	write_file($file, unit_text($member), oct(644));
-	systemctl('daemon-reload');
+	return 1 if !-e $file;
+	my $text = read_file($file);
+	my ($program) = $text =~ /^ExecStart=-?"(.*?)"/m;
+	return 1 if defined $program && !-x ($program =~ s/%%/%/gr);
+	return $text =~ /^Type=oneshot$/m ? 1 : 0;
+}
+
+sub is_enabled
+{
+	my ($unit) = @_;
+	my ($status, $state) = capture(undef, undef, qw(systemctl is-enabled), $unit);
+	return $status == 0 && $state eq "enabled\n";
+}
+
+# Earlier releases added this file to Debian's template.
+sub remove_drop_in
+{
+	my ($member) = @_;
+	my $folder = unit_file($member) . '.d';
+	return if !-e "$folder/pg_quorum.conf";
+	remove_file("$folder/pg_quorum.conf");
+	rmdir($folder);    # unchecked: it may have the operator's files
 	return;
 }
 
-# The unit that must be enabled so that the member starts with the machine; undef if none must
-sub unit_to_enable
-{
-	my ($member) = @_;
-	my $unit = unit_name($member);
-	return $unit if !has_debian_unit($member);
-
-	# Debian's clusters start with postgresql.service, at boot and after an upgrade of PostgreSQL.
-	my $state = systemctl(qw(show --value --property=UnitFileState postgresql.service));
-	return if $state =~ /^enabled$/;
-
-	# Enabling that must not start the clusters of others.
-	my @cluster_units = split(' ', systemctl(qw(show --value --property=Wants postgresql.service)));
-	my $is_only_cluster = @cluster_units == 1 && $cluster_units[0] eq $unit;
-	return 'postgresql.service' if $state =~ /^disabled$/ && $is_only_cluster;
-	return $unit;
-}
-
-# Write the member's unit, and let it start with the machine.  Does nothing without systemd, or
+# Give the member its unit, and let that start with the machine.  Does nothing without systemd, or
 # for another user than root.
 sub install
 {
 	my ($member) = @_;
 	return if !can_use_systemd();
-	write_unit($member);
-	my $unit = unit_to_enable($member);
-	return if !$unit;
-	systemctl('enable', $unit);
+	my $unit = unit_name($member);
+	my $is_outdated = is_outdated($member);
+	return if !$is_outdated && is_enabled($unit);
+	write_file(unit_file($member), unit_text($member), oct(644)) if $is_outdated;
+	remove_drop_in($member);
+
+	# This also loads the file.  An earlier link may lead to Debian's template.
+	systemctl(qw(enable --force), $unit);
 	sync_paths(grep { -d } ENABLED_FOLDER, UNIT_FOLDER);
 	return;
 }
 
-# Undo install(), if the member has a unit and this is root.  postgresql.service stays enabled.
+# Undo install(), if the member has a unit and this is root.
 sub remove
 {
 	my ($member) = @_;
 	return if $> != 0;
+	remove_drop_in($member);
 	my $file = unit_file($member);
 	return if !-e $file;
-
-	my $unit = unit_name($member);
-	my $link = ENABLED_FOLDER . "/$unit";
-	systemctl('disable', $unit) if !has_debian_unit($member) || -l $link;
+	systemctl('disable', unit_name($member));
 	remove_file($file);
-	if (has_debian_unit($member))
-	{
-		rmdir(dirname($file));    # unchecked: it may have the operator's files
-	}
 	systemctl('daemon-reload') if can_use_systemd();
 	return;
 }
@@ -189,22 +195,13 @@ sub must_use_systemd
 	return $has_unit && !runs_inside_unit($member);
 }
 
-# Has an earlier release made the member?  That wrote no drop-in file, or a unit of another type.
-sub has_outdated_unit
-{
-	my ($member) = @_;
-	my $file = unit_file($member);
-	return !-e $file if has_debian_unit($member);
-	return read_file($file) =~ /^Type=oneshot$/m ? 1 : 0;
-}
-
 # Start the member's server, which does not run.  Returns the exit status and the output of
 # systemctl; a start that fails does not end the command.
 sub start
 {
 	my ($member) = @_;
 	my $unit = unit_name($member);
-	write_unit($member) if has_outdated_unit($member);
+	install($member) if is_outdated($member);
 	capture(undef, undef, 'systemctl', 'reset-failed', $unit)
 	  ;    # unchecked: it fails for a unit that is not loaded
 

@@ -19,6 +19,15 @@
 #include "settings/tool.h"
 #include "store/store.h"
 
+/*
+ * For a member whose peers have another authority.  It cannot tell whether they
+ * have shut it out, or are new and empty.
+ */
+#define SHUT_OUT_ADVICE \
+	"If the other machines were reinstalled, this member may have the only copy of the data: " \
+	"stop the members there, and run \"pg_quorum recover\" here.  " \
+	"Only if they have the data and work without this member, it needs \"pg_quorum destroy\" and \"pg_quorum join\"."
+
 typedef enum Answer
 {
 	ANSWER_UNKNOWN,

@@ -140,6 +140,58 @@ member_of_note(const Diagnosis *d, const char *note)
 	return NULL;
 }
 
+static bool
+has_note(const char *kind, const char *value)
+{
+	ListCell   *cell;
+
+	foreach(cell, authority_notes(kind))
+	{
+		if (strcmp(lfirst(cell), value) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void
+examine_unfinished_change(Diagnosis *d)
+{
+	Finding    *finding;
+
+	if (authority_notes("unfinished") == NIL)
+		return;
+	finding = finding_add(d, "authority-change", SEVERITY_WARNING,
+						  "A change of the certificate authority is not finished.  If no command is at work, repeat it.%s",
+						  has_note("unfinished", "revoke") ?
+						  "  This change ends the old authority, whatever the options are now, so clients with its certificates will be cut off." : "");
+	finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
+}
+
+/* The next step in shutting out the machine of the note "ID NAME" */
+static void
+examine_lost_machine(Diagnosis *d, const char *note)
+{
+	const char *name = strchr(note, ' ');
+	Finding    *finding;
+
+	if (name == NULL)
+		return;
+	name++;
+	if (has_note("outdated", note))
+	{
+		finding = finding_add(d, "lost-machine", SEVERITY_ADVICE,
+							  "The machine of the removed member \"%s\" may still have the key of an earlier authority, and so act as any client.  Give all clients certificates of the present authority, and then shut it out.",
+							  name);
+		finding_mend(d, finding, NULL, "pg_quorum revoke --earlier-authorities",
+					 NULL);
+		return;
+	}
+	finding = finding_add(d, "lost-machine", SEVERITY_ADVICE,
+						  "The machine of the removed member \"%s\" may still have the authority's key, and with it all access.  To shut it out while clients go on, first replace the authority.  \"pg_quorum revoke --member %s\" does it at once, and cuts off all clients with certificates.",
+						  name, shell_word(name));
+	finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
+}
+
 /* What the command has noted beside the authority's key */
 static void
 examine_notes(Diagnosis *d)
@@ -148,26 +200,11 @@ examine_notes(Diagnosis *d)
 	List	   *told = NIL;
 	ListCell   *cell;
 
-	if (authority_notes("unfinished") != NIL)
-	{
-		finding = finding_add(d, "authority-change", SEVERITY_WARNING,
-							  "A change of the certificate authority is not finished.  If no command is at work, repeat it.");
-		finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
-	}
+	examine_unfinished_change(d);
 	foreach(cell, authority_notes("lost"))
 	{
-		const char *name = strchr(lfirst(cell), ' ');
-
-		if (name == NULL || d->leader == NULL ||
-			member_of_note(d, lfirst(cell)) != NULL)
-			continue;
-		name++;
-		finding = finding_add(d, "lost-machine", SEVERITY_ADVICE,
-							  "The machine of the removed member \"%s\" may still have the authority's key, and with it all access.  Shut it out; clients with certificates then need new ones.",
-							  name);
-		finding_mend(d, finding, NULL,
-					 psprintf("pg_quorum revoke --member %s", shell_word(name)),
-					 NULL);
+		if (d->leader != NULL && member_of_note(d, lfirst(cell)) == NULL)
+			examine_lost_machine(d, lfirst(cell));
 	}
 	foreach(cell, authority_notes("left-out"))
 	{
@@ -207,7 +244,8 @@ examine_rejections(Diagnosis *d)
 	if (d->tool != TOOL_COMMAND || other == NULL || 2 * rejecting <= voters)
 		return;
 	finding = finding_add(d, "left-out", SEVERITY_CRITICAL,
-						  "Most members seem to have another certificate authority.  If this one was left out of the change, let them take it in.  If it was removed, it needs \"pg_quorum destroy\" and \"pg_quorum join\".");
+						  "Most members seem to have another certificate authority.  If this one was left out of the change, let them take it in.  %s",
+						  SHUT_OUT_ADVICE);
 	finding->command = ROUTINE_CHANGE;
 	finding->run_on = other->record->name;
 }

@@ -49,7 +49,9 @@ advise_replacement(Diagnosis *d, const Known *member)
 	Finding    *finding;
 
 	finding = finding_add(d, "lost-member", SEVERITY_ADVICE,
-						  "If member \"%s\" is lost for good, %s.", name,
+						  "If member \"%s\" is lost for good%s, %s.", name,
+						  standing_refuses(member->report.standing) ?
+						  ", or its machine was reinstalled" : "",
 						  d->tool == TOOL_COMMAND ? "replace it" :
 						  "remove it, and add a new one with an empty data directory");
 	finding_mend(d, finding, sql_remove(member),
@@ -103,12 +105,12 @@ examine_refusing(Diagnosis *d, const Known *member)
 	/* after a recovery and a new authority, neither side can learn more */
 	if (d->leader == NULL && d->tool == TOOL_COMMAND &&
 		member->contact == CONTACT_CERTIFICATE)
-		finding->text = psprintf("%s  If the cluster works there without member \"%s\", this one is shut out, and needs \"pg_quorum destroy\" and \"pg_quorum join\".",
-								 finding->text, d->status.name);
+		finding->text = psprintf("%s  %s", finding->text, SHUT_OUT_ADVICE);
 	/* another server has taken its address */
 	if (d->leader != NULL &&
 		(member->contact == CONTACT_OTHER_MEMBER ||
 		 member->contact == CONTACT_OTHER_CLUSTER ||
+		 member->contact == CONTACT_CERTIFICATE ||
 		 member->contact == CONTACT_NO_EXTENSION))
 		advise_replacement(d, member);
 }
@@ -125,16 +127,25 @@ examine_stalled(Diagnosis *d, const char *name)
 }
 
 static void
+examine_awaited(Diagnosis *d, const Known *member)
+{
+	Finding    *finding;
+
+	finding = finding_add(d, "awaited", SEVERITY_WARNING,
+						  "Member \"%s\" was added, but has not joined.  Start it, or remove it if it will not come.",
+						  member->record->name);
+	/* without a majority, no member can be removed */
+	if (d->leader != NULL)
+		mend_by_removal(d, finding, member);
+}
+
+static void
 examine_peer(Diagnosis *d, const Known *member)
 {
 	const char *name = member->record->name;
 
 	if (member->record->awaited)
-		mend_by_removal(d,
-						finding_add(d, "awaited", SEVERITY_WARNING,
-									"Member \"%s\" was added, but has not joined.  Start it, or remove it if it will not come.",
-									name),
-						member);
+		examine_awaited(d, member);
 	else if (standing_refuses(member->report.standing))
 		examine_refusing(d, member);
 	else if (member->reachable == ANSWER_NO)

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * store.c
- *	  Findings about the store: alarms and quota.
+ *	  Findings about the store: alarms, quota and free space.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -108,6 +108,20 @@ examine_quota(Diagnosis *d)
 	}
 }
 
+/* Warn before the reserve is reached.  From then on, the member's status does. */
+static void
+examine_free_space(Diagnosis *d)
+{
+	uint64		free_mb = gauge_get(&member_shared->disk_free) >> 20;
+	uint64		reserve_mb = gauge_get(&member_shared->disk_reserve) >> 20;
+
+	if (free_mb < reserve_mb || free_mb >= reserve_mb + reserve_mb / 2)
+		return;
+	finding_add(d, "disk-low", SEVERITY_WARNING,
+				"The disk of this member has %d MB left before its reserve, at which writes can be refused.  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
+				(int) (free_mb - reserve_mb));
+}
+
 void
 examine_store(Diagnosis *d)
 {
@@ -117,4 +131,5 @@ examine_store(Diagnosis *d)
 	if (d->corrupt)
 		examine_corruption(d);
 	examine_quota(d);
+	examine_free_space(d);
 }

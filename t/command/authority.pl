@@ -256,13 +256,20 @@ like(
 	on($n1, 'pg_quorum remove n3 --yes'),
 	qr/^0: .*authority's key.*revoke --member n3/s,
 	'"remove" names the key');
+$before = file($n3, 'ca.key');
+like(
+	on($n1, 'pg_quorum revoke --earlier-authorities --yes'),
+	qr/^1: .*key of the present authority/,
+	'which is that of the present authority');
+$n2->must(causes('lost-machine', diagnosis($n2))->{command});
+is(doors($n2, '/srv/app', 'app'), 'sql etcd', 'the first advice keeps the clients');
+$n1->must('pg_quorum client-certificate app --out /srv/new');
 my $advice = causes('lost-machine', diagnosis($n2));
 my ($password) = $n1->token =~ /\.(.*)/;
 my $with_token =
   "psql -XAtw 'host=${\ $n1->address} port=5440 dbname=postgres user=quorum_join password=$password' -c SELECT";
 like(on($n3, $with_token), qr/^0/, 'a token is valid');
-my $session =
-  $n1->start(psql($n2, '/srv/lost', 'member') . " -c 'SELECT 1' -c 'SELECT pg_sleep(600)'");
+my $session = $n1->start(psql($n2, '/srv/app', 'app') . " -c 'SELECT 1' -c 'SELECT pg_sleep(600)'");
 my $open = $n1->start(
 	"openssl s_client -no-CAfile -quiet -connect ${\ $n2->address}:2379 -cert /srv/app/app.crt -key /srv/app/app.key"
 );
@@ -272,24 +279,31 @@ $open->send_line(
 );
 ok($session->hear(qr/1/) && $open->hear(qr/created/), 'the removal has locked nobody out');
 
-$before = file($n3, 'ca.key');
 like(
 	on($n2, "$advice->{command} --yes"),
-	qr/^0: .*is shut out.*cannot be ended/s,
+	qr/^0: .*Only certificates of the present/s,
 	'the machine is shut out');
 have_new_authority('revoked', $n1, $n2);
 is(file($n3, 'ca.key'), $before, 'it has not got the key');
 eventually('open connections have ended', sub { !$session->is_running && !$open->is_running });
 like(on($n3, $with_token), qr/authentication failed/, 'and the token');
-$n1->must('pg_quorum client-certificate app --out /srv/new');
 
 for my $host ($n1, $n2)
 {
-	eventually('a new certificate is accepted',
+	eventually(
+		'the client that was prepared is accepted',
 		sub { doors($host, '/srv/new', 'app') eq 'sql etcd' });
 	is(doors($host, '/srv/lost', 'member') . doors($host, '/srv/app', 'app'), '', 'no old one is');
 	unlike(diagnosis($host)->(), qr/lost-machine|\bauthority/, 'the advice is gone');
 }
+
+like(
+	on($n2, 'pg_quorum revoke --member n3 --yes'),
+	qr/^0: .*is shut out.*cannot be ended/s,
+	'a further revocation replaces the authority at once');
+have_new_authority('revoked again', $n1, $n2);
+eventually('which ends all certificates', sub { doors($n2, '/srv/new', 'app') eq '' });
+$n1->must('pg_quorum client-certificate app --out /srv/new');
 
 my $count = $n2->sql("SELECT quorum.get('count')") + 1;
 ok($writer->hear(qr/^$count$/m), 'the writer goes on');

@@ -178,7 +178,7 @@ sub completes
 save("$folder/completion", command('completion') =~ s/\A0: //r);
 is(completes(''), join(' ', map { $_->{name} } @commands), 'bash completes the commands');
 is(completes(qw(help destr)), 'destroy', 'also after "help"');
-is(completes(qw(destroy --)), '--name --yes --data --help', 'the options of a command');
+is(completes(qw(destroy --)), '--name --yes --if-needed --data --help', 'the options of a command');
 is(completes(qw(stop --name), @$_), $name, 'and the names of members') for ['ip'], [qw(= ip)];
 
 my $file = "$folder/home/$name/member";

@@ -14,6 +14,7 @@
 #   Hosts::Network   the bridge and its faults; the bed has these methods too
 #   Hosts::Names     the name server; likewise
 #   Hosts::Host      a machine: commands, files, power, addresses, clock
+#   Hosts::Debian    a machine that boots with systemd, and installs packages
 #   Hosts::Member    the command pg_quorum and SQL; a host has these methods too
 #   Hosts::Slow      a narrow link and a slow disk; likewise
 #   Hosts::Wire      the delay between a host and the bridge
@@ -95,12 +96,13 @@ sub new
 	return $self;
 }
 
-# A new host that runs.  family => 4 or 6 gives it only that kind of address.
+# A new host that runs.  family => 4 or 6 gives it only that kind of address.  "class" names
+# a subclass of Hosts::Host.
 sub add
 {
 	my ($self, $name, %args) = @_;
 	croak "there is a host \"$name\" already" if $self->host($name);
-	my $host = Hosts::Host->new($self, $name, %args);
+	my $host = ($args{class} // 'Hosts::Host')->new($self, $name, %args);
 	push @{ $self->{hosts} }, $host;
 	$self->name($host->dns_name, $host->addresses);
 	return $host;

@@ -20,6 +20,9 @@ my %full_disk = (
 	'/bin/mv' => '/bin/cat',
 	'2 in */pg_hba.conf)' => '1 in */postgresql.conf)');
 
+# The shell completes options that have come since.
+my %new_options = ('--name --yes --data --help' => '--name --yes --if-needed --data --help');
+
 # For each release, the texts in its tests that are replaced, and why
 my %changes = (
 	ca28a80 => {
@@ -42,6 +45,7 @@ my %changes = (
 	},
 	'751f9a5' => {
 		%full_disk,
+		%new_options,
 
 		# Since 1.2.0, "restore --replace" says on the standard error what it discards.
 		'--revision 7000 - <binary' => '--revision 7000 - <binary 2>plan',
@@ -52,6 +56,8 @@ my %changes = (
 		'qr/^0: .*has moved/s' => 'qr/^0: .*(?:has moved|is set up for)/s',
 	},
 	'5af3427' => {
+		%new_options,
+
 		# This release refused a repeated "join", which 1.1.0 took.
 		'! 1 ! not as a learner' => '! 0 ! not as a learner',
 

@@ -50,13 +50,24 @@ sub new
 	weaken($self->{bed});
 	make_path($self->{logs});
 	Hosts::System::write_file($self->{clock}, pack('q', 0));
-	Hosts::System::must(
-		qw(mkfs.ext4 -q -b 4096 -J size=16 -E),
-		'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
-		$self->{disk}, $args{disk} // '4G');
+	$self->format_disk($args{disk});
 	$self->power_on;
 	return $self;
 }
+
+sub format_disk
+{
+	my ($self, $size) = @_;
+	unlink($self->{disk});
+	Hosts::System::must(
+		qw(mkfs.ext4 -q -b 4096 -J size=16 -E),
+		'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
+		$self->{disk}, $size // '4G');
+	return;
+}
+
+# The program that the first process becomes when it gets a line of input; by default none
+sub init_command { return }
 
 sub name { my ($self) = @_; return $self->{name} }
 sub dns_name { my ($self) = @_; return "$self->{name}.test" }
@@ -196,7 +207,8 @@ sub power_on
 			Hosts::Network::ipv4(Hosts::Network::GATEWAY),
 			Hosts::Network::ipv6(Hosts::Network::GATEWAY),
 			$self->{family},
-			$first_pid
+			$first_pid,
+			$self->init_command
 		],
 		merge => 1,
 		wrapped => 1);

@@ -27,9 +27,22 @@ END
 	if ($tester && $$ == $tester)
 	{
 		kill('KILL', $systemd) if $systemd;
+		Hosts::System::write_file("$cgroup/cgroup.kill", 1) if -e "$cgroup/cgroup.kill";
 		wait_until('the end of the control group',
 			sub { system("find '$cgroup' -depth -type d -delete 2>/dev/null"); !-d $cgroup }, 60);
 	}
+}
+
+# The folder of a control group that ends with the test.  Skips all tests if systemd cannot run.
+sub control_group
+{
+	return $cgroup if $tester;
+	plan(skip_all => 'systemd is not installed')
+	  unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
+	plan(skip_all => 'systemd needs a control group of its own')
+	  unless $hierarchy && mkdir($cgroup);
+	$tester = $$;
+	return $cgroup;
 }
 
 # Start it, or skip all tests.  From now on, the host's commands run among its processes.  Returns
@@ -37,12 +50,7 @@ END
 sub start
 {
 	my ($host) = @_;
-	plan(skip_all => 'systemd is not installed')
-	  unless -x '/lib/systemd/systemd' && -e '/lib/systemd/system/postgresql@.service';
-	plan(skip_all => 'systemd needs a control group of its own')
-	  unless $hierarchy && mkdir($cgroup);
-	$tester = $$;
-	$job = $host->start([ 'bash', $script, $cgroup ], merge => 1);
+	$job = $host->start([ 'bash', $script, control_group() ], merge => 1);
 	wait_until('the start of systemd',
 		sub { !$job->is_running || -e $host->path('/run/systemd/private') });
 	plan(skip_all => 'systemd has ended with status ' . $job->status . ': ' . $job->output)

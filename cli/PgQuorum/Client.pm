@@ -1,0 +1,241 @@
+# PgQuorum::Client - the command "client": all that a client of etcd's API needs to get in.
+#
+# That is a user of the store, a role of the same name that may use a prefix, a certificate, and a
+# password.  The command makes only what is missing.  The password stays in the file NAME.password,
+# beside the certificate.  So a repetition prints the same lines, and after a restore it gives the
+# user the password that the client has.
+#
+# $option is the hash of the command's options.  $name has passed Roles::check_name().
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Client.pm
+
+package PgQuorum::Client;
+
+use strict;
+use warnings;
+use Fcntl qw(O_NOFOLLOW O_RDONLY);
+use JSON::PP;
+use List::Util 'first';
+use PgQuorum::Address;
+use PgQuorum::ClientCertificate;
+use PgQuorum::Common;
+use PgQuorum::Files;
+use PgQuorum::Majority;
+use PgQuorum::Member;
+use PgQuorum::Roles;
+use PgQuorum::Serve;
+use PgQuorum::Trust;
+
+sub check_request
+{
+	my ($member, $option, $name) = @_;
+	fail('the user "root" is not for a client', 'Choose another name.') if $name eq 'root';
+	if (($option->{prefix} // '') eq '')
+	{
+		fail('the client needs a prefix for its keys',
+			'Add --prefix. For Patroni that is its namespace and its scope: /service/demo/.');
+	}
+	$member->must_run;
+	PgQuorum::ClientCertificate::check_request($member, $option, $name);
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The password
+
+sub password_file
+{
+	my ($option, $name) = @_;
+	return PgQuorum::ClientCertificate::folder_of($option, $name) . "/$name.password";
+}
+
+# The password in the client's folder, or undef.  It gets printed, so no link is followed.
+sub kept_password
+{
+	my ($option, $name) = @_;
+	my $path = password_file($option, $name);
+	return if !-e $path;
+	sysopen(my $in, $path, O_RDONLY | O_NOFOLLOW) or fail("could not open \"$path\": $!");
+	my $text = read_all($in) // fail("could not read \"$path\": $!");
+	my ($password) = $text =~ /\A(?:\xEF\xBB\xBF)?\s*([!-~]+)\s*\z/a;
+	return $password // fail(
+		"\"$path\" does not have one word of printable ASCII",
+		'Correct it, or remove it and add --new-password.');
+}
+
+sub keep_password
+{
+	my ($option, $name, $password) = @_;
+	my $path = password_file($option, $name);
+	replace_files(PgQuorum::ClientCertificate::client_file($option, $path, "$password\n", oct(600)))
+	  or fail("could not write \"$path\": $!");
+	sync_paths(PgQuorum::ClientCertificate::folder_of($option, $name));
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The user
+
+# What the store must have, in order.  Each is a condition in SQL, and the call that makes it true.
+sub requirements
+{
+	my ($name, $prefix, $password) = @_;
+	my $secret = PgQuorum::Member::quote($password);
+	my $key = PgQuorum::Member::quote($prefix);
+	my $user = "SELECT FROM quorum.users WHERE name = '$name'";
+	my $role = "SELECT FROM quorum.roles WHERE name = '$name'";
+
+	# No byte of UTF-8 is 255, so the range ends where the last one is greater by one.
+	my $end = unpack('H*', $prefix =~ s/(.)\z/chr(ord($1) + 1)/esr);
+	my $range = "key = $key AND range_end_bytes = decode('$end', 'hex')";
+
+	# A password can be checked only while authentication is enabled.
+	my $is_right = "CASE WHEN has_password AND (quorum.auth_status()).enabled "
+	  . "THEN quorum.user_check_password('$name', $secret) ELSE has_password END";
+	return (
+		[ "EXISTS ($role)", "role_add('$name')" ],
+		[
+			"EXISTS ($role AND permission = 'readwrite' AND $range)",
+			"role_grant_permission('$name', 'readwrite', $key, prefix => true)"
+		],
+		[ "EXISTS ($user)", "user_add('$name', $secret)" ],
+		[ "EXISTS ($user AND '$name' = ANY (roles))", "user_grant_role('$name', '$name')" ],
+		[
+			"coalesce((SELECT $is_right FROM quorum.users WHERE name = '$name'), false)",
+			"user_change_password('$name', $secret)"
+		]);
+}
+
+sub run_secretly
+{
+	my ($member, $sql) = @_;
+	my $outcome = 'the client is not set up';
+	return PgQuorum::Majority::change($member, $outcome, PgQuorum::Roles::STOP_LOGGING . $sql);
+}
+
+# End the command rather than lock out a client of this name that has its files elsewhere.
+sub require_no_password
+{
+	my ($member, $option, $name) = @_;
+	my $query = "SELECT has_password FROM quorum.users WHERE name = '$name'";
+	return if run_secretly($member, $query) ne 't';
+	return fail(
+		"the user \"$name\" has a password, which is not in \""
+		  . password_file($option, $name) . '"',
+		'Give each machine its own name, or copy the folder. --new-password ends the old one.');
+}
+
+sub set_up_user
+{
+	my ($member, $option, $name, $password, $sets_password) = @_;
+	my @requirements = requirements($name, $option->{prefix}, $password);
+	$requirements[-1][0] = 'false' if $sets_password;
+	run_secretly($member,
+		join('', map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } @requirements));
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The lines of the configuration
+
+# HOST:PORT of the best URL with TLS, or undef
+sub endpoint_among
+{
+	my (@urls) = @_;
+	my @addresses = map { PgQuorum::Serve::addresses_of($_) } grep { /\Ahttps:/i } @urls;
+	my $address = first { !PgQuorum::Address::is_loopback($_->[0]) } @addresses;
+	$address //= $addresses[0] // return;
+	return PgQuorum::Address::with_port(@$address);
+}
+
+# The endpoints of all members.  Ends the command if there are none.
+sub endpoints
+{
+	my ($member) = @_;
+	my $json = run_secretly($member, 'SELECT json_agg(m ORDER BY name) FROM quorum.members m');
+	my (@endpoints, @missing);
+	for my $record (@{ JSON::PP->new->decode($json) })
+	{
+		my $endpoint = endpoint_among(@{ $record->{client_urls} // [] });
+		push(@endpoints, $endpoint) if defined $endpoint;
+		push(@missing, $record->{name}) if !defined $endpoint;
+	}
+	fail("no member serves etcd's API with TLS",
+		'Run "pg_quorum serve https://ADDRESS:2379" on each.')
+	  if !@endpoints;
+	warning("member \"$_\" does not serve etcd's API with TLS, and is left out") for @missing;
+	return @endpoints;
+}
+
+# Without use_proxies, Patroni 3.0 would ask for the members before it logs in.
+sub print_configuration
+{
+	my ($option, $name, $password, @endpoints) = @_;
+	my $folder = PgQuorum::ClientCertificate::folder_of($option, $name);
+
+	# JSON is YAML too.
+	my $json = JSON::PP->new->allow_nonref->space_after;
+	my @lines = (
+		[ hosts => \@endpoints ],
+		[ use_proxies => JSON::PP::true ],
+		[ protocol => 'https' ],
+		[ cacert => "$folder/ca.crt" ],
+		[ cert => "$folder/$name.crt" ],
+		[ key => "$folder/$name.key" ],
+		[ username => $name ],
+		[ password => $password ]);
+	say_line('etcd3:');
+	say_line("  $_->[0]: " . $json->encode($_->[1])) for @lines;
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The command
+
+# Has the client all that it needs?
+sub is_set_up
+{
+	my ($member, $option, $name) = @_;
+	check_request($member, $option, $name);
+	return 0 if !PgQuorum::ClientCertificate::are_in_place($option, password_file($option, $name));
+	return 0 if !PgQuorum::ClientCertificate::is_current($member, $option, $name);
+	my @requirements = requirements($name, $option->{prefix}, kept_password($option, $name));
+	return run_secretly($member, 'SELECT ' . join(' AND ', map { $_->[0] } @requirements)) eq 't';
+}
+
+# "pg_quorum client NAME".  The standard output gets only the lines of the configuration.
+sub command
+{
+	my ($member, $option, $name) = @_;
+	check_request($member, $option, $name);
+	my @endpoints = endpoints($member);
+	my $replaces_password = $option->{'new-password'} && !$option->{'if-needed'};
+	my $kept = $replaces_password ? undef : kept_password($option, $name);
+	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
+	my $password = $kept // PgQuorum::Trust::random_word();
+
+	if (!PgQuorum::ClientCertificate::is_current($member, $option, $name))
+	{
+		keep_stdout_for_data(sub { PgQuorum::ClientCertificate::issue($member, $option, $name) });
+	}
+	PgQuorum::ClientCertificate::require_readable($option, $name);
+
+	# The file comes before the store, so that no interruption loses the password.
+	my $is_kept = defined $kept
+	  && PgQuorum::ClientCertificate::are_in_place($option, password_file($option, $name));
+	keep_password($option, $name, $password) if !$is_kept;
+	my $is_enforced = run_secretly($member, 'SELECT enabled FROM quorum.auth_status()') eq 't';
+	my $is_unverified = !$is_enforced && !($kept && $option->{'if-needed'});
+	set_up_user($member, $option, $name, $password, $is_unverified);
+
+	relay(
+		"The user \"$name\" may read and write the keys that begin with \"$option->{prefix}\".\n");
+	warning('it may do everything else too, until you run "pg_quorum auth on"') if !$is_enforced;
+	print_configuration($option, $name, $password, @endpoints);
+	return;
+}
+
+1;

@@ -1,0 +1,29 @@
+# PgQuorum::Finding - one problem in a diagnosis, in the form of quorum.diagnose().
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Finding.pm
+
+package PgQuorum::Finding;
+
+use strict;
+use warnings;
+use Exporter 'import';
+
+our @EXPORT_OK = qw(finding);
+
+# $command mends the problem if it is run on the member $run_on; both may be missing.
+sub finding
+{
+	my ($id, $severity, $text, $command, $run_on) = @_;
+	return {
+		id => $id,
+		severity => $severity,
+		text => $text,
+		command => $command,
+		run_on => $run_on
+	};
+}
+
+1;

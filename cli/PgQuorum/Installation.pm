@@ -1,0 +1,95 @@
+# PgQuorum::Installation - findings about how a member is installed on its machine.
+#
+# Each function gets a member of "create" or "join", and returns a list of findings.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Installation.pm
+
+package PgQuorum::Installation;
+
+use strict;
+use warnings;
+use PgQuorum::DefaultCluster;
+use PgQuorum::Finding 'finding';
+use PgQuorum::Unit;
+
+# Does the member start with the machine, whatever is done to postgresql.service?
+sub check_unit
+{
+	my ($member) = @_;
+	return if !PgQuorum::Unit::can_use_systemd();
+	my $unit = PgQuorum::Unit::unit_name($member);
+	my $file = PgQuorum::Unit::unit_file($member);
+	my $is_enabled = PgQuorum::Unit::is_enabled($unit);
+	return if $is_enabled && !PgQuorum::Unit::is_outdated($member);
+
+	my $severity = 'warning';
+	my $command = 'pg_quorum restart';
+	my $text = "This member may not start with the machine: its unit $unit is "
+	  . ($is_enabled ? 'outdated.' : 'not enabled.');
+	if (-c $file)
+	{
+		$command = "systemctl unmask $unit && $command";
+	}
+	elsif (!PgQuorum::Unit::is_outdated($member))
+	{
+		$command = "systemctl enable $unit";
+	}
+	elsif ($member->{cluster} && !-e $file && PgQuorum::Unit::is_enabled('postgresql.service'))
+	{
+		$severity = 'advice';
+		$text = 'This member starts and stops with postgresql.service. Give it a unit of its own.';
+	}
+	return finding('unit', $severity, $text, $command, $member->{name});
+}
+
+# Do Debian's client programs choose the server that they would without members?
+sub check_default_cluster
+{
+	my ($member) = @_;
+	return if PgQuorum::DefaultCluster::is_kept($member);
+	my $text =
+		'Because of this member, psql and pg_dump may choose another server or version than they '
+	  . 'should. Bring its rule in '
+	  . PgQuorum::DefaultCluster::RULES_FILE
+	  . ' up to date.';
+	return finding('default-cluster', 'advice', $text, 'pg_quorum start', $member->{name});
+}
+
+# Has the member the programs of PostgreSQL?  Without them, nothing else can be asked.
+sub check_programs
+{
+	my ($member) = @_;
+	my ($missing) = grep { !-x } map { "$member->{bin}/$_" } qw(postgres pg_ctl psql);
+	return if !$missing;
+	my $text =
+		"The program \"$missing\" is missing. Install that PostgreSQL and pg_quorum for it, "
+	  . 'or correct "bin" in "'
+	  . $member->file('member')
+	  . '". Then start the member.';
+	return finding('cannot-start', 'critical', $text);
+}
+
+# For a member that is stopped: is there a reason why "start" would not help?
+sub check_start
+{
+	my ($member) = @_;
+	my $failure = join(' ', split(' ', $member->start_failure));
+	return if $member->exists && $failure eq '';
+	my $problem =
+	  $member->exists
+	  ? "The last start has failed ($failure). Remove the cause, and start the member."
+	  : "There is no instance in \"$member->{data}\". Mount its disk, if it has one.";
+
+	# Each of these first steps fails unless the data is elsewhere.
+	my $way_out =
+		"If it cannot be mended, run \"pg_quorum replace $member->{name}\" on a member that works, "
+	  . 'and only after that "pg_quorum destroy" and "pg_quorum join" here. '
+	  . 'If no other member is left, keep its files, and use "pg_quorum create --restore FILE" '
+	  . 'with another name.';
+	return finding('cannot-start', 'critical', "$problem $way_out");
+}
+
+1;

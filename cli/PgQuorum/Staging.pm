@@ -1,0 +1,81 @@
+# PgQuorum::Staging - finding room for a backup while the server restores it.
+#
+# Import.pm gives the server the backup in a temporary table, and the server copies a snapshot file
+# once more.  Both are on the member's volume, beside the new store.  Where that is too small, the
+# file is "staged": the server reads a copy in the folder for temporary files.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Staging.pm
+
+package PgQuorum::Staging;
+
+use strict;
+use warnings;
+use List::Util 'max';
+use PgQuorum::Backup;
+use PgQuorum::Common;
+use PgQuorum::Files;
+use PgQuorum::Member;
+use PgQuorum::Snapshot;
+use PgQuorum::Unpack;
+use PgQuorum::Volume;
+
+# The store and the log each take about the size of the backup.
+use constant LASTING_COPIES => 2;
+
+# A smaller backup is left to the reserve, so that a full member can return to an earlier state.
+use constant HARMLESS_BYTES => 2**20;
+
+# Is it one database of etcd, which the server can read where it is?
+sub is_plain_snapshot
+{
+	my ($file) = @_;
+	return 0 if $file->{is_copy} || defined $file->{wal};
+	return !PgQuorum::Snapshot::is_framed(PgQuorum::Unpack::head_of(@$file{qw(name in)}));
+}
+
+# Returns a File::Temp with a copy of the file, or undef if it has no room or the server cannot
+# read it, as in a container.
+sub copy_for_server
+{
+	my ($member, $file) = @_;
+	my $folder = PgQuorum::Unpack::temporary_folder();
+	return if PgQuorum::Volume::spare_bytes($folder) < $file->{size};
+
+	require File::Temp;
+	my $copy = eval { File::Temp->new(DIR => $folder, TEMPLATE => 'pg_quorum-XXXXXXXX') };
+	PgQuorum::Unpack::fail_to_store($file->{name}) if !$copy;
+	my $path = PgQuorum::Member::quote($copy->filename);
+	return if !chown((stat($member->{data}))[4], -1, $copy);
+	return if !defined $member->try_sql("SELECT pg_read_binary_file($path)");
+
+	# An orderly exit removes the copy.
+	local @SIG{qw(INT TERM HUP)} = (sub { fail('nothing was restored') }) x 3;
+	my $append = sub { write_all($copy, $_[0]) or PgQuorum::Unpack::fail_to_store($file->{name}) };
+	PgQuorum::Snapshot::each_chunk($file, $file->{size}, $append);
+	return $copy;
+}
+
+# Returns the staged copy of a file of Snapshot.pm, which lasts as long as the result; or undef if
+# it needs none.  Ends the command if the server's own copies would take the member's reserve.
+sub stage
+{
+	my ($member, $file) = @_;
+	return if $file->{size} < HARMLESS_BYTES;
+	my $spare = max(PgQuorum::Volume::spare_bytes($member->{data}), 0);
+	my $temporary = $file->{size} * ($file->{is_copy} ? 1 : 2);
+	return if $spare >= $temporary + LASTING_COPIES * $file->{size};
+
+	my $copy = is_plain_snapshot($file) ? copy_for_server($member, $file) : undef;
+	return $copy if $copy || $spare >= $temporary;
+	my ($needed, $left) = map { PgQuorum::Backup::size_in_words($_) } $temporary, $spare;
+	return fail(
+		"nothing was restored: temporary copies of the backup need $needed, "
+		  . "and the member's volume can spare $left",
+		'Enlarge the volume. For a snapshot file, it is enough if the variable TMPDIR names a '
+		  . "folder with room for it, which the server's user can enter.");
+}
+
+1;

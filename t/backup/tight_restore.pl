@@ -1,0 +1,50 @@
+# A volume that can run a store can restore it, and a backup that does not fit leaves the reserve alone.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/backup/tight_restore.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
+use Hosts;
+use Test::More;
+
+my $bed = Hosts->new;
+my $host = $bed->add('n1');
+my $digest = 'SELECT count(*), sum(hashtext(value)) FROM quorum.keys';
+$host->create;
+$host->sql(<<'SQL');
+SET pg_quorum.request_timeout = '2min';
+SELECT count(quorum.put('k/' || i, noise || i))
+FROM (SELECT string_agg(md5(j::text), '') FROM generate_series(1, 15000) j) n (noise), generate_series(1, 200) i
+SQL
+my $contents = $host->sql($digest);
+$host->pg_quorum(qw(backup /srv/backup));
+$host->pg_quorum(qw(destroy --yes));
+
+$host->must(
+	'mount -n --mkdir -t tmpfs -o size=256m volume /srv/volume && mkdir -m 700 /srv/closed');
+my @create = (qw(pg_quorum create --data /srv/volume/n1 --restore /srv/backup), $host->own_options);
+like(
+	($host->run(\@create, env => { TMPDIR => '/srv/closed' }))[2],
+	qr/nothing was restored: .* need \d+.* can spare \d+.*TMPDIR/s,
+	'without another place for the file, the restore is refused');
+$host->must(\@create, env => { TMPDIR => '/srv' });
+$host->adopt_member;
+is($host->sql($digest), $contents, 'with one, 96 MB fit into 256');
+is($host->must('find /srv /srv/closed -maxdepth 1 -name "pg_quorum-*"'), '', 'no copy is left');
+
+# The member gives space back when it gets short.
+my $fill_up = sub {
+	my $free_mb = $host->must('df -m --output=avail /srv/volume | tail -n 1');
+	$host->must('head -c ' . ($free_mb - 60) . 'M /dev/zero >>/srv/volume/other') if $free_mb > 60;
+	return $host->try_sql('SELECT quorum.diagnose()');
+};
+$host->must('mount -n -o remount,size=320m /srv/volume');
+like(causes('disk-low', $fill_up)->{text}, qr/\d+ MB left/, 'the doctor warns before the reserve');
+
+done_testing();

@@ -1,0 +1,123 @@
+# A member on a Debian machine that boots: it starts whatever is done to postgresql.service, leaves
+# psql and pg_dump at their server, and "doctor" knows a step if its PostgreSQL is broken.
+#
+# Needs: the real initdb
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/command/debian_machine.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Findings 'causes';
+use Hosts;
+use Hosts::Debian;
+use Test::More;
+
+Hosts::Debian::require_support();
+my $bed = Hosts->new;
+my $host = $bed->add('n1', class => 'Hosts::Debian');
+my $version = Hosts::Debian::version();
+my $unit = "postgresql\@$version-quorum_n1.service";
+my $rules = '/etc/postgresql-common/user_clusters';
+Hosts::Debian::provide_packages($host->path('/root'));
+$host->must('dpkg -i /root/*.deb');
+
+sub doctor { return ($host->run('pg_quorum doctor --json'))[1] }
+sub runs { return ($host->run('pg_isready -p 5440'))[0] == 0 }
+
+# The port that Debian's programs choose
+sub default_port { return (($host->run('pg_isready'))[1] =~ /:(\d+)/)[0] }
+
+my $first_rules = $host->read_file($rules);
+$host->must('systemctl disable --now postgresql');
+$host->pg_quorum('create', $host->own_options);
+is(default_port(), 5432, 'the only cluster is a member, and is not the default');
+is(($host->run('systemctl is-enabled postgresql'))[1], 'disabled', 'the service stays disabled');
+is($host->must("psql --cluster $version/quorum_n1 -XAtc 'SHOW port'", user => 'postgres'),
+	5440, 'the member can be named');
+is($host->must("stat -c %U /var/lib/postgresql/$version"),
+	'postgres', 'Patroni can make its folder');
+unlike(doctor(), qr/"(?:unit|default-cluster)"/, 'the doctor is content');
+
+$host->must('systemctl start postgresql && systemctl stop postgresql');
+ok(runs(), 'the member does not stop with the service');
+$host->must("pg_ctlcluster $version quorum_n1 stop");
+ok(!runs(), "Debian's tools stop it");
+$host->must("pg_ctlcluster $version quorum_n1 start && systemctl reload $unit");
+ok(runs(), 'and start it');
+
+$host->must("cd /tmp && dpkg-repack -d-Znone postgresql-$version && dpkg -i postgresql-*.deb");
+ok(runs(), 'it runs after an upgrade of PostgreSQL');
+
+$host->must(
+	'systemctl mask postgresql && : >' . $host->data_dir . '/postmaster.pid && sync -f /srv');
+$host->power_cut;
+$host->power_on;
+ok(runs(), 'and after a power cut that has left an empty lock file');
+
+$host->must("systemctl disable $unit");
+$host->must(causes('unit', doctor())->{command});
+is($host->must("systemctl is-enabled $unit"), 'enabled', 'the advice enables a disabled unit');
+
+# ---- A member as release 1.2.0 has left it
+
+$host->write_file($rules, $first_rules);
+$host->must(<<"SHELL");
+set -e
+cd /etc/systemd/system
+systemctl disable --now $unit
+rm $unit
+mkdir $unit.d
+printf '[Service]\\nRestartSec=1\\n' >$unit.d/pg_quorum.conf
+systemctl unmask postgresql
+systemctl enable --now postgresql
+SHELL
+is(default_port(), 5440, 'an earlier member is the default');
+causes('default-cluster', doctor());
+is(causes('unit', doctor())->{severity}, 'advice', 'and depends on the service');
+$host->must('systemctl disable postgresql');
+my $finding = causes('unit', doctor());
+is($finding->{severity}, 'warning', 'which is worse once that is disabled');
+$host->must($finding->{command});
+is(default_port(), 5432, 'a restart takes the default away');
+$host->reboot;
+ok(runs(), 'and lets it start with the machine');
+
+# ---- Beside one of Debian's clusters
+
+$host->must("pg_createcluster --port 5433 $version shop -- --no-sync");
+$host->must(causes('default-cluster', doctor())->{command});
+is(default_port(), 5433, 'the only other cluster is the default, whatever its port is');
+my $own_rule = "* * $version localhost:6000 *";
+$host->append_file($rules, $own_rule);
+$host->pg_quorum('start');
+is(default_port(), 6000, "the operator's rule comes first");
+
+# ---- A broken PostgreSQL
+
+$host->pg_quorum('stop');
+my $data = $host->data_dir;
+my $bin = Hosts::Member::bin();
+for my $case (
+	[ "$data/PG_VERSION", qr/Mount its disk/ ],
+	[ "$bin/psql", qr/Install that PostgreSQL/ ],
+	[ '/etc/pg_quorum/n1/tls/ca.crt', qr/last start has failed.*ca\.crt.*pg_quorum replace n1/ ])
+{
+	my ($file, $advice) = @$case;
+	$host->must("mv $file $file.away");
+	$host->run('pg_quorum start');
+	like(causes('cannot-start', doctor())->{text}, $advice, "without $file");
+	$host->must("mv $file.away $file && pg_quorum stop");
+}
+$host->pg_quorum($_) for qw(start stop);
+unlike(doctor(), qr/cannot-start/, 'a start that succeeds ends the finding');
+
+$host->pg_quorum(qw(destroy --yes));
+is($host->read_file($rules), "$first_rules$own_rule\n", 'the rule goes with the member');
+is($host->must("find /etc/systemd -name '*quorum*'"), '', 'and so does the unit');
+
+done_testing();
