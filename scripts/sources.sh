@@ -73,10 +73,11 @@ find_language()
 		*.sql) language=sql ;;
 		*.proto) language=proto ;;
 		*.go) language=go ;;
+		playbook.yml) language=ansible ;;
 		*.java) language=java ;;
 		*.md|*.txt|*.out|*.tsv|*.json|*.jsonl|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
 		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
-		*.docs|*.install|*.manpages) language=none ;;
+		*.docs|*.install|*.manpages|*.triggers|*.j2) language=none ;;
 		'#!'*|?*.*|Dockerfile) language=unknown ;;
 		*) language=none ;;
 	esac

@@ -41,7 +41,8 @@ file('systemctl', "#!/bin/sh\necho systemctl \$1\n");
 file('health', 'ok');
 
 # The blocks of code that have a row, as "PAGE LANGUAGE NUMBER", and the folders of examples/
-my @covered;
+# t/clients/random_patroni.pl runs the playbook, which takes no lock.
+my @covered = ('examples/ansible');
 
 sub block
 {

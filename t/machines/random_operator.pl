@@ -29,15 +29,11 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use Cwd 'abs_path';
-use File::Path 'remove_tree';
-use File::Temp;
 use Hosts;
 use List::Util 'first';
 use Operator::Round;
-use POSIX ();
-use PostgreSQL::Test::Utils;
 use Releases;
+use Rounds;
 use Test::More;
 
 my $obstacle = Hosts::obstacle();
@@ -48,59 +44,7 @@ if (my $name = $ENV{PGQ_OPERATOR_RELEASE})
 		// BAIL_OUT("there is no release $name"));
 }
 
-my %running;
-
-sub begin_round
-{
-	my ($seed) = @_;
-	my $round = {
-		seed => $seed,
-		logs => abs_path($PostgreSQL::Test::Utils::log_path) . "/seed_$seed",
-		files => File::Temp->newdir
-	};
-	chmod(0755, $round->{files});
-	my $pid = fork() // die "could not fork: $!\n";
-	if ($pid == 0)
-	{
-		local $ENV{TMPDIR} = "$round->{files}";
-		local $SIG{__DIE__} = 'DEFAULT';
-		umask(022);
-		srand();
-		untie(*STDOUT);
-		untie(*STDERR);
-		(open(STDOUT, '>', "$round->{logs}.txt") && open(STDERR, '>&', \*STDOUT))
-		  or POSIX::_exit(1);
-		STDOUT->autoflush;
-		my $has_ended = eval { Operator::Round::play($seed, $round->{logs}); 1 };
-		print "WRONG (the test): $@\n" if !$has_ended;
-		POSIX::_exit($has_ended ? 0 : 1);
-	}
-	$running{$pid} = $round;
-	return;
-}
-
-sub end_round
-{
-	my $round = delete $running{ wait() };
-	my $status = $?;
-	my $transcript = slurp_file("$round->{logs}.txt");
-	my @wrong = $transcript =~ /(WRONG .*\n)/g;
-	return remove_tree($round->{logs}) if ok($status == 0 && !@wrong, "seed $round->{seed}");
-	return diag(
-		@wrong,
-		"To repeat it: PGQ_FAULT_SEED=$round->{seed} scripts/test t/machines/random_operator.pl\n",
-		$ENV{PGQ_FAULT_SECONDS} ? "The transcript is $round->{logs}.txt" : $transcript);
-}
-
 # The default round interrupts no command, so it goes the same way on a slow machine.
-my @seeds = split(/,/, $ENV{PGQ_FAULT_SEED} // 18);
-my $until = time() + ($ENV{PGQ_FAULT_SECONDS} // 0);
-while (defined(my $seed = shift(@seeds)))
-{
-	begin_round($seed);
-	end_round() if keys %running >= ($ENV{PGQ_OPERATOR_JOBS} // 1);
-	push(@seeds, $seed + 1) if !@seeds && time() < $until;
-}
-end_round() while %running;
+Rounds::play_all(\&Operator::Round::play, $ENV{PGQ_OPERATOR_JOBS} // 1, 18);
 
 done_testing();

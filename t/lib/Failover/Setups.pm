@@ -1,0 +1,136 @@
+# Failover::Setups - the ways from three empty machines to Patroni on pg_quorum.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/lib/Failover/Setups.pm
+
+package Failover::Setups;
+
+use strict;
+use warnings;
+use Failover::Page;
+use Hosts::Debian;
+use Timeout 'wait_until';
+
+# PostgreSQL is installed already, so its package makes no cluster "main".
+sub install_packages
+{
+	my ($site, $host) = @_;
+	Failover::Page::follow($site, 'Install the packages', only => $host);
+	$host->must([ 'pg_createcluster', Hosts::Debian::version(), qw(main -- --no-sync) ]);
+	Failover::Page::follow($site, 'Free the port 5432', only => $host);
+	return;
+}
+
+sub by_page
+{
+	my ($site) = @_;
+	install_packages($site, $_) for $site->hosts;
+	Failover::Page::follow($site, $_) for 'Make the members', 'Start Patroni';
+	$site->await_replicas;
+	Failover::Page::follow($site, 'Check it');
+	return;
+}
+
+sub by_playbook
+{
+	my ($site) = @_;
+	$site->{has_playbook} = 1;
+	$site->run_playbook;
+	$site->wrong('repeat', 'the second run has changed something') if $site->run_playbook;
+	return;
+}
+
+# Start Patroni with these further settings in its section "etcd3".
+sub start_patroni_with
+{
+	my ($site, @settings) = @_;
+	my $hosts = join(',', map { $_->address . ':2379' } $site->hosts);
+	my $section = 'etcd3: {' . join(', ', "hosts: '$hosts'", @settings) . '}';
+	my $edit = sub { s/pg_quorum client.*>>/echo "$section" >>/s };
+	Failover::Page::follow($site, 'Start Patroni', edit => $edit);
+	return;
+}
+
+sub start_etcd
+{
+	my ($site) = @_;
+	my $peers = join(',', map { $_->name . '=http://' . $_->address . ':2380' } $site->hosts);
+	$site->type($_, <<"SHELL") for $site->hosts;
+cat >/etc/default/etcd <<END
+ETCD_INITIAL_CLUSTER=$peers
+ETCD_INITIAL_ADVERTISE_PEER_URLS=http://\$ADDRESS:2380
+ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380
+ETCD_ADVERTISE_CLIENT_URLS=http://\$ADDRESS:2379
+ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
+END
+install -d -o etcd /var/lib/etcd
+systemctl enable --now --no-block etcd
+SHELL
+	$site->type($_, 'systemctl start etcd') for $site->hosts;
+	return;
+}
+
+# Wait until "patronictl list" shows this leader, and so many servers that run.
+sub await_listed
+{
+	my ($leader, $count) = @_;
+	my $name = $leader->name;
+	my $is_listed = sub {
+		my (undef, $list) = $leader->run('patronictl -c /etc/patroni/config.yml list');
+		my @running = $list =~ /running|streaming/g;
+		return @running >= $count && $list =~ /\b$name\b.*Leader/;
+	};
+	return wait_until("$name is listed as the leader", $is_listed, 180, first_pause => 3);
+}
+
+sub from_etcd
+{
+	my ($site) = @_;
+	start_etcd($site);
+	start_patroni_with($site);
+	my $reign = $site->await_replicas;
+	$site->{promised_reign} = $reign;
+	Failover::Page::follow($site, $_)
+	  for 'Install the packages', 'Pause Patroni', 'Make the members from the snapshot';
+	$site->type($_, 'sed -i /^etcd3:/d /etc/patroni/config.yml') for $site->hosts;
+	Failover::Page::follow($site, 'Resume Patroni');
+	await_listed($reign->{host}, 3);
+	Failover::Page::follow($site, 'End the pause');
+	return;
+}
+
+# Only with what release 1.2.0 has.  The files get the names that "pg_quorum client" would choose.
+sub by_hand
+{
+	my ($site) = @_;
+	my $enable =
+	  "SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()";
+	Failover::Page::follow($site, 'Install the packages');
+	Failover::Page::follow($site, 'Make the members', edit => sub { s/auth on/psql -c "$enable"/ });
+	$site->type($_, <<'SHELL') for $site->hosts;
+set -e
+user=patroni-$NAME
+pg_quorum psql -c "SELECT quorum.role_add('$user'), quorum.user_add('$user', 'secret'), quorum.user_grant_role('$user', '$user'),
+	quorum.role_grant_permission('$user', 'readwrite', '/service/demo/', prefix => true)"
+pg_quorum client-certificate $user --out /etc/patroni/quorum
+echo secret >/etc/patroni/quorum/$user.password
+chown -R postgres /etc/patroni/quorum
+SHELL
+	my $files = '/etc/patroni/quorum';
+	start_patroni_with(
+		$site,
+		'protocol: https, use_proxies: true, username: patroni-$NAME, password: secret',
+		"cacert: $files/ca.crt, cert: $files/patroni-\$NAME.crt, key: $files/patroni-\$NAME.key");
+	return;
+}
+
+# By name: the weight and the function
+our %SETUPS = (
+	page => [ 3, \&by_page ],
+	playbook => [ 3, \&by_playbook ],
+	etcd => [ 2, \&from_etcd ],
+	hand => [ 1, \&by_hand ]);
+
+1;
