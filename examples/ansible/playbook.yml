@@ -24,7 +24,6 @@
           - replication_password is defined
           - restapi_password is defined
         quiet: true
-      run_once: true
 
     - name: Make the folder for Debian's settings
       ansible.builtin.file:
@@ -117,7 +116,7 @@
 
     - name: Switch authentication on
       ansible.builtin.command: pg_quorum auth --if-needed on
-      run_once: true
+      when: inventory_hostname == first
       register: result
       changed_when: result.stdout_lines[-1:] == ['changed']
 

@@ -109,7 +109,7 @@ sub type
 }
 
 # Run the playbook, and return the number of its changes.  In place of ssh, Ansible gets a script
-# that enters the host.
+# that enters the host.  That begins a session too, and so gets its own share of the processors.
 sub run_playbook
 {
 	my ($self) = @_;
@@ -119,11 +119,12 @@ sub run_playbook
 		my ($name, $address) = ($host->name, $host->address);
 		my $ssh = "/run/bed/ssh-$name";
 		Hosts::System::write_file($ssh,
-			"#!/bin/bash\nexec @{[ $host->command([qw(sh -c)]) ]} \"\${!#}\"\n");
+			"#!/bin/bash\nexec setsid --wait @{[ $host->command([qw(sh -c)]) ]} \"\${!#}\"\n");
 		chmod(oct(755), $ssh);
 		$inventory =~ s/^$name .*/$name ansible_host=$address ansible_ssh_executable=$ssh/m;
 	}
 	Hosts::System::write_file('/run/bed/inventory.ini', $inventory);
+	Hosts::System::write_file('/run/bed/.ansible.cfg', "[defaults]\ninternal_poll_interval = 0.05\n");
 	my @variables = (
 		'package_folder=' . PACKAGES,
 		'postgres_version=' . Hosts::Debian::version(),
