@@ -453,6 +453,8 @@ sub start
 sub stop
 {
 	my ($self) = @_;
+	# a start that has timed out may have succeeded later
+	$self->forget_start_failure if -e $self->file('start-failure') && $self->is_running;
 	PgQuorum::Unit::stop($self) if PgQuorum::Unit::must_use_systemd($self);
 	run($self->control('stop')) if $self->is_running;
 	return;

@@ -117,6 +117,7 @@ pg_quorum psql -c "SELECT quorum.role_add('$user'), quorum.user_add('$user', 'se
 pg_quorum client-certificate $user --out /etc/patroni/quorum
 echo secret >/etc/patroni/quorum/$user.password
 chown -R postgres /etc/patroni/quorum
+chown postgres /var/lib/postgresql/*
 SHELL
 	my $files = '/etc/patroni/quorum';
 	start_patroni_with(
