@@ -207,15 +207,21 @@ sub refuse_on_removed_member
 	return;
 }
 
-# A leader that has lost its majority steps down only after a while.  Wait until no survivor
-# reports a leader, but stop at the first one that keeps its leader.
-sub await_loss_of_leader
+sub counts_on_majority
+{
+	my ($peer) = @_;
+	return $peer->reported('leader') || finding($peer, 'election');
+}
+
+# Members notice dead machines only after a while, and one at a time.  Wait until no survivor
+# counts on a majority, but stop at the first one that goes on doing so.
+sub await_loss_of_majority
 {
 	my (@survivors) = @_;
 	for my $peer (@survivors)
 	{
-		next if !$peer->reported('leader');
-		my $has_lost_it = $peer->await(WAIT_SECONDS, sub { !$peer->reported('leader') });
+		next if !counts_on_majority($peer);
+		my $has_lost_it = $peer->await(WAIT_SECONDS, sub { !counts_on_majority($peer) });
 		last if !$has_lost_it;
 	}
 	return;
@@ -241,7 +247,7 @@ sub refuse_if_cluster_works
 	my $voter_count = voters_of($newest);
 	my $has_majority = count_voters_among($newest, @running) > $voter_count / 2;
 
-	await_loss_of_leader(@survivors) if !$has_majority;
+	await_loss_of_majority(@survivors) if !$has_majority;
 	my $with_leader = first { $_->reported('leader') } @survivors;
 	if ($with_leader)
 	{
@@ -690,7 +696,8 @@ sub report_result
 
 	my $missing_names = join(', ', @{ $plan->{missing} });
 	say_line("The missing machines still have the authority's key. "
-		  . 'If none comes back, "pg_quorum renew --authority" shuts them all out.');
+		  . 'If none comes back, "pg_quorum renew --authority" shuts them all out. '
+		  . 'That cuts off clients with certificates; with --keep-clients it takes further steps.');
 	say_line("If one of $missing_names comes back, run \"pg_quorum rejoin\" there. "
 		  . 'To add new machines, run "pg_quorum token".');
 	return;
