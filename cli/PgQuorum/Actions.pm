@@ -62,10 +62,13 @@ sub must_take_part
 }
 
 # Make a token, and print it with the "join" command that other machines have to run.  With
-# $new_name, the text is for the one machine that is to get this name.  The options are not used.
+# $new_name, the text is for the one machine that is to get this name.
 sub invite
 {
-	my ($member, undef, $new_name) = @_;
+	my ($member, $option, $new_name) = @_;
+
+	# Automation logs the output of its commands.
+	return say_line('"pg_quorum token" lets machines join.') if $option->{'if-needed'};
 	my $token = PgQuorum::Trust::make_token($member, TOKEN_MINUTES);
 	my $address = $member->{address};
 	if ($member->{port} != PgQuorum::Member::DEFAULT_PORT)

@@ -59,7 +59,7 @@ my %ANNOUNCEMENT = (
 
 my $STEPS_THAT_KEEP_CLIENTS =
 	'To keep the clients, run "pg_quorum renew --authority --keep-clients", '
-  . 'give them new certificates, and then repeat this command.';
+  . 'give them new certificates, and then run "pg_quorum revoke --earlier-authorities".';
 
 # The ids of these members as one text, for comparing two lists
 sub id_list
@@ -154,6 +154,13 @@ sub require_all_members
 	my ($rollover, $option, $has_begun) = @_;
 	my @absent = $rollover->absent;
 	return if !@absent;
+
+	# A member with the present authority would come back unnoticed, and trust the earlier ones.
+	if ($option->{'earlier-authorities'})
+	{
+		fail("member \"$absent[0]{name}\" cannot take part: $absent[0]{problem}",
+			'Start it or remove it, and repeat this command.');
+	}
 
 	# --force can leave out the others, but not this member.
 	return if $option->{force} && $rollover->{own}{seen};
@@ -442,8 +449,8 @@ sub keep_successor
 # Remove the member of a lost machine from the cluster, unless the notes say that it was removed.
 sub remove_lost_member
 {
-	my ($rollover, $option, $name) = @_;
-	my $own = $rollover->{own};
+	my ($own, $option, $name) = @_;
+	my $rollover = survey_members($own);
 	my @peers = ($rollover->present, $rollover->absent);
 	my $named = first { $_->{name} eq $name || $_->{id} eq $name } @peers;
 	my @removed_names = ($rollover->lost, $rollover->all_noted('revoked'));
@@ -488,10 +495,8 @@ sub own_peer
 sub revoke_earlier
 {
 	my ($member, $option) = @_;
-	my $rollover = change_authority(own_peer($member), $option, 'retire');
+	change_authority(own_peer($member), $option, 'retire');
 	say_line('Only certificates of the present authority are accepted.');
-	warning("member \"$_->{name}\" was left out; repeat this command when it runs")
-	  for $rollover->absent;
 	return;
 }
 
@@ -504,19 +509,11 @@ sub revoke
 	fail('name a client or --member, but not both') if defined $client;
 	fail("\"$name\" is not the name of a member") if $name !~ /\A[\w.-]+\z/a;
 	my $own = own_peer($member);
-	my $survey = survey_members($own);
-	remove_lost_member($survey, $option, $name);
+	remove_lost_member($own, $option, $name);
 
-	my $has_only_earlier_key = !$survey->is_key_exposed && any { $_ eq $name } $survey->lost;
-	if ($has_only_earlier_key)
-	{
-		revoke_earlier($member, $option);
-	}
-	else
-	{
-		# Also if a machine of this name was shut out before: its successor may be lost.
-		report_change(change_authority($own, $option, 'revoke', $name));
-	}
+	# This is needed also if a machine of this name was shut out before: its successor may be lost.
+	my $rollover = change_authority($own, $option, 'revoke', $name);
+	report_change($rollover);
 
 	say_line("The old machine of \"$name\" is shut out of these members. This cannot be ended:");
 	say_line('  It keeps the data that it had, with the hashes of passwords. '

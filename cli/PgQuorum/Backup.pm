@@ -143,8 +143,8 @@ sub save_to_regular_file
 	my $bytes;
 	my $write_content = sub {
 		my ($out, $draft) = @_;
-		$bytes = write_snapshot($member, "\"$path\"", $out);
 		PgQuorum::Ownership::inherit($out, $path) if -s $path;
+		$bytes = write_snapshot($member, "\"$path\"", $out);
 		keep_earlier_backup($path, $draft);
 		return 1;
 	};

@@ -128,6 +128,7 @@ sub require_no_password
 		'Give each machine its own name, or copy the folder. --new-password ends the old one.');
 }
 
+# With $sets_password, the user gets the password even if it seems to have it.
 sub set_up_user
 {
 	my ($member, $option, $name, $password, $sets_password) = @_;
@@ -228,8 +229,7 @@ sub command
 	  && PgQuorum::ClientCertificate::are_in_place($option, password_file($option, $name));
 	keep_password($option, $name, $password) if !$is_kept;
 	my $is_enforced = run_secretly($member, 'SELECT enabled FROM quorum.auth_status()') eq 't';
-	my $is_unverified = !$is_enforced && !($kept && $option->{'if-needed'});
-	set_up_user($member, $option, $name, $password, $is_unverified);
+	set_up_user($member, $option, $name, $password, !$is_enforced);
 
 	relay(
 		"The user \"$name\" may read and write the keys that begin with \"$option->{prefix}\".\n");

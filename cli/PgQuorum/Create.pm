@@ -197,7 +197,7 @@ sub create
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::History::set_default_retention($member);
 	PgQuorum::Repeat::note_success($member, $option);
-	PgQuorum::Actions::invite($member);
+	PgQuorum::Actions::invite($member, $option);
 	$member->set_stage('');
 	return;
 }

@@ -32,25 +32,22 @@ sub is_member
 	  && -e "/etc/postgresql/$cluster->{version}/$cluster->{name}/pg_quorum.conf";
 }
 
-# Debian's clusters, each with its "version", "name" and "port"
-sub clusters
+# A setting of a cluster; undef if it has none, or a mistake in its files
+sub setting_of
 {
-	my @clusters;
-	for my $line (split(/\n/, run(undef, undef, qw(pg_lsclusters --no-header))))
-	{
-		my ($version, $name, $port) = split(' ', $line);
-		push(@clusters, { version => $version, name => $name, port => $port });
-	}
-	return @clusters;
+	my ($cluster, $name) = @_;
+	my @show = (qw(pg_conftool --short), @$cluster{qw(version name)}, 'show', $name);
+	my ($status, $output) = capture(undef, undef, @show);
+	my ($first_word) = $status == 0 ? $output =~ /([^,\s]+)/ : ();
+	return $first_word;
 }
 
-sub socket_folder
+# Debian's clusters, each with its "version" and "name".  pg_lsclusters would fail at a mistake in
+# the files of any.
+sub clusters
 {
-	my ($cluster) = @_;
-	my @show = (qw(pg_conftool --short), @$cluster{qw(version name)}, 'show');
-	my ($status, $folders) = capture(undef, undef, @show, 'unix_socket_directories');
-	my ($first) = $status == 0 ? $folders =~ /([^,\s]+)/ : ();
-	return $first // DEFAULT_SOCKETS;
+	my @files = glob('/etc/postgresql/[0-9]*/*/postgresql.conf');
+	return map { m{([^/]+)/([^/]+)/[^/]+\z} ? { version => $1, name => $2 } : () } @files;
 }
 
 # A rule names a socket.  If it named a cluster that is dropped later, pg_wrapper would print a
@@ -71,9 +68,12 @@ sub needed_rule
 		my @versions = map { m{/([\d.]+)/bin/} } glob('/usr/lib/postgresql/*/bin/psql');
 		return @versions ? rule_for(max(@versions), DEFAULT_SOCKETS, DEFAULT_PORT) : '';
 	}
+	return '' if @others > 1;
 	my ($only) = @others;
-	return '' if @others > 1 || $only->{port} eq DEFAULT_PORT;
-	return rule_for($only->{version}, socket_folder($only), $only->{port});
+	my $port = setting_of($only, 'port') // DEFAULT_PORT;
+	return '' if $port eq DEFAULT_PORT;
+	my $sockets = setting_of($only, 'unix_socket_directories') // DEFAULT_SOCKETS;
+	return rule_for($only->{version}, $sockets, $port);
 }
 
 sub read_rules

@@ -18,6 +18,7 @@ use PgQuorum::Actions;
 use PgQuorum::Address;
 use PgQuorum::Auth;
 use PgQuorum::Authority;
+use PgQuorum::Choose;
 use PgQuorum::Client;
 use PgQuorum::ClientCertificate;
 use PgQuorum::Common;
@@ -90,7 +91,7 @@ sub is_shut_out
 			'The cluster does not know whether it has got a certificate since.');
 	}
 	my $survey = PgQuorum::Authority::survey_members(PgQuorum::Peers->own($member->must_run));
-	return 0 if !$survey->is_settled;
+	return 0 if !$survey->is_settled || $survey->all_noted('left-out');
 	return !$survey->lost && !$survey->all_noted('trusts') if $option->{'earlier-authorities'};
 
 	my $name = $option->{member};
@@ -120,10 +121,17 @@ sub is_moved
 sub is_renewed
 {
 	my ($member, $option) = @_;
+	if ($option->{authority} && !$option->{'keep-clients'})
+	{
+		fail(
+			'"renew --authority" does not take --if-needed without --keep-clients',
+			'The cluster does not know whether somebody has copied its key.');
+	}
 	return 0 if !has_addresses($member, $option);
 	return 1 if !$option->{authority};
 	my $survey = PgQuorum::Authority::survey_members(PgQuorum::Peers->own($member));
-	return $survey->is_settled && !$survey->is_key_exposed && !finds($member, 'authority');
+	return 0 if !$survey->is_settled || $survey->all_noted('left-out');
+	return !$survey->is_key_exposed && !finds($member, 'authority');
 }
 
 sub has_left
@@ -157,6 +165,7 @@ sub is_replaced
 sub is_in_working_cluster
 {
 	my ($member) = @_;
+	return 0 if -e $member->file('recovery');
 	return !finds($member, qw(two-clusters left-behind damaged))
 	  && PgQuorum::Actions::finds_leader($member);
 }
@@ -211,9 +220,10 @@ my %NEEDS_NO_MEMBER = map { ($_ => 1) } qw(stop leave destroy);
 sub lacks_member
 {
 	my ($option) = @_;
+	return 0 if PgQuorum::Choose::find_launched($option);
 	my $roots_home = defined $ENV{PG_QUORUM_HOME} ? undef : PgQuorum::Member::ROOTS_HOME;
 	my @names = map { PgQuorum::Member::names($_) } PgQuorum::Member::home(), $roots_home // ();
-	return !defined $option->{data} && none { $_ eq ($option->{name} // $_) } @names;
+	return none { $_ eq ($option->{name} // $_) } @names;
 }
 
 # Run the command of this row of Commands.pm if it is needed.  $choose_member returns its member,

@@ -65,7 +65,7 @@ COPY snapshot (chunk) FROM STDIN;
 SQL
 
 # Only the command uses this function, so the extension does not declare it.
-my $DECLARE_IMPORT_PATH = <<'SQL';
+use constant DECLARE_IMPORT_PATH => <<'SQL';
 SELECT probin FROM pg_proc WHERE prosrc = 'quorum_get_status' AND probin IS NOT NULL LIMIT 1 \gset
 CREATE FUNCTION pg_temp.import_path(path text, revision text, replace boolean) RETURNS bigint
 AS :'probin', 'quorum_import_path' LANGUAGE C;
@@ -113,7 +113,7 @@ sub send_input
 	$child->feed($SETTINGS);
 	if ($file->{staged})
 	{
-		$child->feed($DECLARE_IMPORT_PATH);
+		$child->feed(DECLARE_IMPORT_PATH);
 	}
 	else
 	{

@@ -55,7 +55,9 @@ sub check_default_cluster
 	  . 'should. Bring its rule in '
 	  . PgQuorum::DefaultCluster::RULES_FILE
 	  . ' up to date.';
-	return finding('default-cluster', 'advice', $text, 'pg_quorum start', $member->{name});
+	my $has_any_rule = PgQuorum::DefaultCluster::read_rules() =~ /^\h*[^#\s]/m;
+	my $severity = $has_any_rule ? 'advice' : 'warning';
+	return finding('default-cluster', $severity, $text, 'pg_quorum start', $member->{name});
 }
 
 # Has the member the programs of PostgreSQL?  Without them, nothing else can be asked.

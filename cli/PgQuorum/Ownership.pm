@@ -26,7 +26,8 @@ sub ids_of
 }
 
 # Give the open $draft the owner, the group, the mode and the ACL of the file at $path, which it is
-# going to replace.  Does nothing if there is no such file.
+# going to replace.  Does nothing if there is no such file.  Call this before writing: an error of
+# a write can show at any close, also at that of cp.
 sub inherit
 {
 	my ($draft, $path) = @_;

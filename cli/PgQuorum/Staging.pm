@@ -17,6 +17,7 @@ use List::Util 'max';
 use PgQuorum::Backup;
 use PgQuorum::Common;
 use PgQuorum::Files;
+use PgQuorum::Import;
 use PgQuorum::Member;
 use PgQuorum::Snapshot;
 use PgQuorum::Unpack;
@@ -37,7 +38,7 @@ sub is_plain_snapshot
 }
 
 # Returns a File::Temp with a copy of the file, or undef if it has no room or the server cannot
-# read it, as in a container.
+# read it, as in a container or with the library of an earlier release.
 sub copy_for_server
 {
 	my ($member, $file) = @_;
@@ -49,7 +50,8 @@ sub copy_for_server
 	PgQuorum::Unpack::fail_to_store($file->{name}) if !$copy;
 	my $path = PgQuorum::Member::quote($copy->filename);
 	return if !chown((stat($member->{data}))[4], -1, $copy);
-	return if !defined $member->try_sql("SELECT pg_read_binary_file($path)");
+	my $trial = PgQuorum::Import::DECLARE_IMPORT_PATH . "SELECT pg_read_binary_file($path)";
+	return if !defined $member->try_sql($trial);
 
 	# An orderly exit removes the copy.
 	local @SIG{qw(INT TERM HUP)} = (sub { fail('nothing was restored') }) x 3;
@@ -59,18 +61,23 @@ sub copy_for_server
 }
 
 # Returns the staged copy of a file of Snapshot.pm, which lasts as long as the result; or undef if
-# it needs none.  Ends the command if the server's own copies would take the member's reserve.
+# it needs none.  Ends the command if the server's own copies would suspend the member.
 sub stage
 {
 	my ($member, $file) = @_;
 	return if $file->{size} < HARMLESS_BYTES;
-	my $spare = max(PgQuorum::Volume::spare_bytes($member->{data}), 0);
+	my $spare = PgQuorum::Volume::spare_bytes($member->{data});
 	my $temporary = $file->{size} * ($file->{is_copy} ? 1 : 2);
 	return if $spare >= $temporary + LASTING_COPIES * $file->{size};
 
 	my $copy = is_plain_snapshot($file) ? copy_for_server($member, $file) : undef;
-	return $copy if $copy || $spare >= $temporary;
-	my ($needed, $left) = map { PgQuorum::Backup::size_in_words($_) } $temporary, $spare;
+	return $copy if $copy;
+
+	# A member goes on until half of its reserve is used.
+	my $free = PgQuorum::Volume::space($member->{data})->{free};
+	my $room = max(($spare + $free) / 2, 0);
+	return if $room >= $temporary;
+	my ($needed, $left) = map { PgQuorum::Backup::size_in_words($_) } $temporary, int($room);
 	return fail(
 		"nothing was restored: temporary copies of the backup need $needed, "
 		  . "and the member's volume can spare $left",

@@ -25,6 +25,9 @@ use PgQuorum::Common;
 
 use constant UNIT_FOLDER => '/etc/systemd/system';
 
+# The command of the packages
+use constant PACKAGED => '/usr/bin/pg_quorum';
+
 # Where "systemctl enable" links the units that start with the machine
 use constant ENABLED_FOLDER => UNIT_FOLDER . '/multi-user.target.wants';
 
@@ -39,6 +42,7 @@ UNIT
 # What a cluster keeps of Debian's template.  The variable keeps pg_ctlcluster from calling systemd.
 my $DEBIAN_LINES = <<'UNIT';
 Environment=_SYSTEMCTL_SKIP_REDIRECT=1
+ExecStartPre=/bin/rm -f /run/%n.stopped
 ExecReload=/usr/bin/pg_ctlcluster %i reload
 OOMScoreAdjust=-900
 UNIT
@@ -75,6 +79,11 @@ sub unit_file
 	return UNIT_FOLDER . '/' . unit_name($member);
 }
 
+sub own_program
+{
+	return "$FindBin::RealBin/$FindBin::RealScript";
+}
+
 # In a unit, "%" begins a specifier.
 sub escape_percent
 {
@@ -86,7 +95,7 @@ sub escape_percent
 sub unit_text
 {
 	my ($member) = @_;
-	my $program = escape_percent("$FindBin::RealBin/$FindBin::RealScript");
+	my $program = escape_percent(own_program());
 	my $data = escape_percent($member->{data});
 	my $home = escape_percent($member->folder);
 	my $debian_lines = has_debian_unit($member) ? $DEBIAN_LINES : '';
@@ -115,7 +124,8 @@ UNIT
 }
 
 # Must the unit be written?  It may be missing, be that of an earlier release, or run a command that
-# has gone.  Any other file may have the operator's changes, or be a mask.
+# has gone or that a package has superseded.
+# Any other file may have the operator's changes, or be a mask.
 sub is_outdated
 {
 	my ($member) = @_;
@@ -123,6 +133,7 @@ sub is_outdated
 	return 1 if !-e $file;
 	my $text = read_file($file);
 	my ($program) = $text =~ /^ExecStart=-?"(.*?)"/m;
+	return 1 if defined $program && $program ne PACKAGED && own_program() eq PACKAGED;
 	return 1 if defined $program && !-x ($program =~ s/%%/%/gr);
 	return $text =~ /^Type=oneshot$/m ? 1 : 0;
 }
@@ -214,7 +225,11 @@ sub start
 sub stop
 {
 	my ($member) = @_;
-	systemctl('stop', unit_name($member));
+	my $unit = unit_name($member);
+	systemctl('stop', $unit);
+
+	# This keeps debian/pg-quorum-common.postinst from starting it.
+	write_file("/run/$unit.stopped", '', oct(644)) if has_debian_unit($member);
 	return;
 }
 

@@ -45,7 +45,7 @@
 
     - name: Install PostgreSQL and Patroni
       ansible.builtin.apt:
-        name: ["postgresql-{{ postgres_version }}", patroni, python3-etcd]
+        name: ["postgresql-{{ postgres_version }}", patroni, python3-etcd, xz-utils]
 
     - name: Copy the packages of pg_quorum
       ansible.builtin.copy:
@@ -60,16 +60,18 @@
       loop: "{{ packages }}"
 
     - name: Look for a member
-      ansible.builtin.command: pg_quorum doctor --json --name {{ inventory_hostname }}
-      register: doctor
-      changed_when: false
-      failed_when: doctor.stdout == '' and 'there is no member' not in doctor.stderr
+      ansible.builtin.find:
+        paths: /etc/pg_quorum/{{ inventory_hostname }}
+        patterns: [member, member.crt, unfinished]
+        recurse: true
+      register: found
 
     - name: Sort the machines by what they have
       ansible.builtin.group_by:
-        key: "member_{{ 'missing' if not doctor.stdout else 'begun' if is_begun else 'made' }}"
+        key: "member_{{ 'missing' if not files else 'made' if is_made else 'begun' }}"
       vars:
-        is_begun: "{{ doctor.stdout is search('.id.: .interrupted.') }}"
+        files: "{{ found.files | map(attribute='path') | map('basename') | list }}"
+        is_made: "{{ 'member.crt' in files and 'unfinished' not in files }}"
       changed_when: false
 
     - name: Start the members that exist

@@ -15,12 +15,12 @@ use Test::More;
 
 my $bed = Hosts->new;
 my $host = $bed->add('n1');
-my $digest = 'SELECT count(*), sum(hashtext(value)) FROM quorum.keys';
+my $digest = "SELECT sum(hashtext(quorum.get('k/' || i))) FROM generate_series(1, 230) i";
 $host->create;
 $host->sql(<<'SQL');
 SET pg_quorum.request_timeout = '2min';
 SELECT count(quorum.put('k/' || i, noise || i))
-FROM (SELECT string_agg(md5(j::text), '') FROM generate_series(1, 15000) j) n (noise), generate_series(1, 200) i
+FROM (SELECT string_agg(md5(j::text), '') FROM generate_series(1, 15000) j) n (noise), generate_series(1, 230) i
 SQL
 my $contents = $host->sql($digest);
 $host->pg_quorum(qw(backup /srv/backup));
@@ -35,7 +35,7 @@ like(
 	'without another place for the file, the restore is refused');
 $host->must(\@create, env => { TMPDIR => '/srv' });
 $host->adopt_member;
-is($host->sql($digest), $contents, 'with one, 96 MB fit into 256');
+is($host->sql($digest), $contents, 'with one, 110 MB fit into 256');
 is($host->must('find /srv /srv/closed -maxdepth 1 -name "pg_quorum-*"'), '', 'no copy is left');
 
 # The member gives space back when it gets short.

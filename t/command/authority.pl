@@ -233,6 +233,10 @@ like(
 	on($n1, 'pg_quorum renew --authority --keep-clients --yes'),
 	qr/^1: .*not all members.*n3: /s,
 	'a change is refused while a member is down');
+like(
+	on($n1, 'pg_quorum revoke --earlier-authorities --yes --force'),
+	qr/^1: .*"n3" cannot take part/,
+	'and so is the end of earlier authorities');
 is(file($n1, 'ca.key'), $before, 'before anything is changed');
 
 like(

@@ -52,6 +52,8 @@ ok(runs(), 'and start it');
 
 $host->must("cd /tmp && dpkg-repack -d-Znone postgresql-$version && dpkg -i postgresql-*.deb");
 ok(runs(), 'it runs after an upgrade of PostgreSQL');
+$host->must('pg_quorum stop && dpkg -i /root/pg-quorum-common_*.deb');
+ok(!runs(), 'no package starts a member that the command has stopped');
 
 $host->must(
 	'systemctl mask postgresql && : >' . $host->data_dir . '/postmaster.pid && sync -f /srv');
@@ -96,6 +98,8 @@ my $own_rule = "* * $version localhost:6000 *";
 $host->append_file($rules, $own_rule);
 $host->pg_quorum('start');
 is(default_port(), 6000, "the operator's rule comes first");
+$host->append_file("/etc/postgresql/$version/shop/postgresql.conf", "a 'mistake\n");
+like($host->pg_quorum('status'), qr/The cluster works/, "a neighbour's mistake stops no command");
 
 # ---- A broken PostgreSQL
 

@@ -58,9 +58,9 @@ reaches($n1, 'role app --password', "$_\n") for qw(one another);
 reaches($n1, $_) for 'role app --certificate', 'role app --new-password', 'role app --drop --yes';
 reaches($n1, $_) for 'client-certificate app --out /srv/app', 'auth on';
 reaches($n1, "client app --out /srv/app --prefix $_") for 'a/', 'a/ --user nobody', 'b/';
-reaches($n1, 'auth off');
 holds($n1, $_)
   for 'client app --out /srv/app --prefix a/ --new-password', 'restart', 'renew', 'history';
+reaches($n1, 'auth off');
 
 $n1->pg_quorum(qw(revoke app --yes));
 reaches($n1, 'client-certificate app --out /srv/app');
@@ -68,21 +68,21 @@ $n1->sql($_) for 'ALTER SYSTEM SET max_files_per_process = 900', 'SELECT pg_relo
 reaches($n1, 'restart');
 reaches($n1, 'move --address n1.test');
 like(outcome($n1, $_), qr/does not take --if-needed/, "$_ has no state")
-  for 'revoke app', 'restore x';
+  for 'revoke app', 'restore x', 'renew --authority';
 
 my $token = $n1->token;
 reaches($n2, "join @{[ $n2->own_options ]} n1.test", $token);
 reaches($n3, "join @{[ $n3->own_options ]} --learner n1.test", $token);
 reaches($n1, $_) for 'promote n3', 'transfer ' . ($bed->followers($n1, $n2, $n3))[0]->name;
-holds($n1, $_) for 'replace n3 --yes', 'recover --yes', 'renew --authority';
+holds($n1, $_) for 'replace n3 --yes', 'recover --yes', 'renew --authority --keep-clients';
 reaches($n1, 'remove n3 --yes');
 $bed->wait_until('the removal', sub { $n3->sql('SELECT role FROM quorum.status') eq 'removed' });
 reaches($n3, 'rejoin --yes');
 
 $n3->pg_quorum('stop');
 reaches($n1, $_) for 'replace n3 --yes', 'renew --authority --keep-clients';
-reaches($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --member n3 --yes';
-holds($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --earlier-authorities';
+reaches($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --earlier-authorities --yes';
+holds($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --member n3';
 reaches($n2, $_) for 'leave', 'destroy --yes';
 
 done_testing();

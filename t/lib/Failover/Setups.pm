@@ -93,7 +93,7 @@ sub from_etcd
 	my $reign = $site->await_replicas;
 	$site->{promised_reign} = $reign;
 	Failover::Page::follow($site, $_)
-	  for 'Install the packages', 'Pause Patroni', 'Make the members from the snapshot';
+	  for 'Move from etcd', 'Pause Patroni', 'Make the members from the snapshot';
 	$site->type($_, 'sed -i /^etcd3:/d /etc/patroni/config.yml') for $site->hosts;
 	Failover::Page::follow($site, 'Resume Patroni');
 	await_listed($reign->{host}, 3);
