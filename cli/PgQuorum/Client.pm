@@ -133,9 +133,25 @@ sub set_up_user
 {
 	my ($member, $option, $name, $password, $sets_password) = @_;
 	my @requirements = requirements($name, $option->{prefix}, $password);
-	$requirements[-1][0] = 'false' if $sets_password;
-	run_secretly($member,
-		join('', map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } @requirements));
+	my ($has_password, $change_password) = @{ pop @requirements };
+	my @steps = map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } @requirements;
+	my $is_right = run_secretly($member, join('', @steps, "SELECT $has_password")) =~ /^t\z/m;
+	return if $is_right && !$sets_password;
+	run_secretly($member, "SELECT quorum.$change_password");
+	warning("the password of \"$name\" has changed: a client with another one is locked out")
+	  if !$is_right;
+	return;
+}
+
+sub report_permissions
+{
+	my ($member, $option, $name) = @_;
+	my $prefix = $option->{prefix};
+	relay("The user \"$name\" may read and write the keys that begin with \"$prefix\".\n");
+	my $key = PgQuorum::Member::quote($prefix);
+	my $others = run_secretly($member,
+		"SELECT string_agg(key, ', ') FROM quorum.roles WHERE name = '$name' AND key <> $key");
+	relay("It keeps its permissions for: $others\n") if $others ne '';
 	return;
 }
 
@@ -152,13 +168,12 @@ sub endpoint_among
 	return PgQuorum::Address::with_port(@$address);
 }
 
-# The endpoints of all members.  Ends the command if there are none.
+# The endpoints of rows of quorum.members.  Ends the command if there are none.
 sub endpoints
 {
-	my ($member) = @_;
-	my $json = run_secretly($member, 'SELECT json_agg(m ORDER BY name) FROM quorum.members m');
+	my (@records) = @_;
 	my (@endpoints, @missing);
-	for my $record (@{ JSON::PP->new->decode($json) })
+	for my $record (@records)
 	{
 		my $endpoint = endpoint_among(@{ $record->{client_urls} // [] });
 		push(@endpoints, $endpoint) if defined $endpoint;
@@ -171,17 +186,30 @@ sub endpoints
 	return @endpoints;
 }
 
-# Without use_proxies, Patroni 3.0 would ask for the members before it logs in.
+# The settings that lead to the members, as pairs.  Patroni goes on to every advertised URL, so
+# use_proxies must keep it from sending its password to one without TLS.
+sub address_settings
+{
+	my ($member) = @_;
+	my $json = run_secretly($member, 'SELECT json_agg(m ORDER BY name) FROM quorum.members m');
+	my @records = @{ JSON::PP->new->decode($json) };
+	my $hosts = [ hosts => [ endpoints(@records) ] ];
+	my $plain = first { !/\Ahttps:/i } map { @{ $_->{client_urls} // [] } } @records;
+	return $hosts if !defined $plain;
+	warning("a member advertises $plain, so Patroni needs use_proxies; "
+		  . 'with that, version 3.0 does not start while the first host is down');
+	return ($hosts, [ use_proxies => JSON::PP::true ]);
+}
+
 sub print_configuration
 {
-	my ($option, $name, $password, @endpoints) = @_;
+	my ($option, $name, $password, @addresses) = @_;
 	my $folder = PgQuorum::ClientCertificate::folder_of($option, $name);
 
 	# JSON is YAML too.
 	my $json = JSON::PP->new->allow_nonref->space_after;
 	my @lines = (
-		[ hosts => \@endpoints ],
-		[ use_proxies => JSON::PP::true ],
+		@addresses,
 		[ protocol => 'https' ],
 		[ cacert => "$folder/ca.crt" ],
 		[ cert => "$folder/$name.crt" ],
@@ -212,7 +240,7 @@ sub command
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
-	my @endpoints = endpoints($member);
+	my @addresses = address_settings($member);
 	my $replaces_password = $option->{'new-password'} && !$option->{'if-needed'};
 	my $kept = $replaces_password ? undef : kept_password($option, $name);
 	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
@@ -231,10 +259,9 @@ sub command
 	my $is_enforced = run_secretly($member, 'SELECT enabled FROM quorum.auth_status()') eq 't';
 	set_up_user($member, $option, $name, $password, !$is_enforced);
 
-	relay(
-		"The user \"$name\" may read and write the keys that begin with \"$option->{prefix}\".\n");
+	report_permissions($member, $option, $name);
 	warning('it may do everything else too, until you run "pg_quorum auth on"') if !$is_enforced;
-	print_configuration($option, $name, $password, @endpoints);
+	print_configuration($option, $name, $password, @addresses);
 	return;
 }
 

@@ -179,6 +179,7 @@ sub is_current
 
 # After check_request(): write the three files, and keep earlier ones of that name.  Ends the
 # command, and leaves the files as they were, if the certificate cannot be made.
+# Returns whether earlier files were kept as backups.
 sub issue
 {
 	my ($member, $option, $name) = @_;
@@ -206,12 +207,7 @@ sub issue
 	# One call writes all, so that a full disk does not leave a new key beside an old certificate.
 	replace_files(@backups, @new_files) or fail("could not write the files in \"$folder\": $!");
 	sync_paths($folder);
-	if (@backups)
-	{
-		warning("the earlier files are now $name.crt.old and $name.key.old; "
-			  . "only \"pg_quorum revoke $name\" ends a certificate");
-	}
-	return;
+	return scalar @backups;
 }
 
 # End the command if --user cannot get to its key.
@@ -219,11 +215,11 @@ sub require_readable
 {
 	my ($option, $name) = @_;
 	my $owner = $option->{user} // return;
-	my $key = folder_of($option, $name) . "/$name.key";
-	my ($status) = capture($owner, undef, qw(test -r), $key);
-	fail("the user \"$owner\" cannot read \"$key\"", 'Let it enter the folders of this path.')
-	  if $status != 0;
-	return;
+	my $folder = folder_of($option, $name);
+	my ($status) = capture($owner, undef, qw(test -r), "$folder/$name.key");
+	return if $status == 0;
+	return fail("the user \"$owner\" cannot read \"$folder/$name.key\"",
+		"Let it enter \"$folder\" and the folders above, as \"chmod a+x\" does, and repeat this.");
 }
 
 # "pg_quorum client-certificate NAME".  The member need not run.
@@ -231,7 +227,12 @@ sub command
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
-	issue($member, $option, $name);
+	my $has_backups = issue($member, $option, $name);
+	if ($has_backups)
+	{
+		warning("the earlier files are now $name.crt.old and $name.key.old; "
+			  . "only \"pg_quorum revoke $name\" ends a certificate");
+	}
 	require_readable($option, $name);
 
 	my $url = example_url($member);

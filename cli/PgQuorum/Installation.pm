@@ -74,15 +74,26 @@ sub check_programs
 	return finding('cannot-start', 'critical', $text);
 }
 
+# For a member that runs: would it start again?
+sub check_configuration
+{
+	my ($member) = @_;
+	my $error = $member->is_running && $member->configuration_error;
+	return if !$error;
+	my $text = "This member would not start again ($error). Correct its configuration.";
+	return finding('cannot-start', 'warning', $text);
+}
+
 # For a member that is stopped: is there a reason why "start" would not help?
 sub check_start
 {
 	my ($member) = @_;
 	my $failure = join(' ', split(' ', $member->start_failure));
 	return if $member->exists && $failure eq '';
+	my $log = $member->log_file;
 	my $problem =
 	  $member->exists
-	  ? "The last start has failed ($failure). Remove the cause, and start the member."
+	  ? "The last start has failed ($failure). See $log, remove the cause, and start the member."
 	  : "There is no instance in \"$member->{data}\". Mount its disk, if it has one.";
 
 	# Each of these first steps fails unless the data is elsewhere.

@@ -419,7 +419,18 @@ sub cause_of_failure
 
 	# Why a socket has failed stands only in the line before the warning about it.
 	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: .*\n.*\bFATAL: /;
-	return ($socket // '') . $fatal;
+
+	# The same holds for what is wrong in a configuration file.
+	my ($setting) = $log =~ /\b(LOG: .*\n)$details.*\bFATAL: +configuration file /;
+	return ($socket // $setting // '') . $fatal;
+}
+
+# Why the configuration files would keep the server from starting, in one line, or ''
+sub configuration_error
+{
+	my ($self) = @_;
+	my (undef, $output) = capture($self->{user}, undef, "$self->{bin}/postgres", '-C', 'port', '-D', $self->config_folder);
+	return join(' ', split(' ', cause_of_failure($output)));
 }
 
 # Why the last start has failed, for "doctor"; '' if it has not.

@@ -103,7 +103,9 @@ sub in_turn
 sub restart
 {
 	my ($member, $option) = @_;
-	in_turn($member, { %{ $option // {} }, needs_turn => 1 }, sub {
+	my $error = !$option->{force} && $member->is_running && $member->configuration_error;
+	fail("the member would not start again: $error", 'Correct its configuration first.') if $error;
+	in_turn($member, { %$option, needs_turn => 1 }, sub {
 			$member->stop;
 			$member->start;
 			$member->settle;

@@ -64,12 +64,14 @@ like(
 	'another folder does not lock it out');
 $host->sql("SELECT quorum.user_change_password('app', 'of a backup')");
 $host->write_file("$folder/app.password", "\xEF\xBB\xBF$config->{password}\r\n");
-$host->must(\@client);
+like(($host->run(\@client))[2], qr/password .* has changed/, 'a change of the password is told');
 like(etcdctl('get', $prefix), qr/^0/, 'a repetition restores the password');
 unlike($host->server_log, qr/\Q$config->{password}/, 'which is not in the log');
 my $next = Load($host->must([ @client, '--new-password' ]))->{etcd3};
 like(etcdctl('get', $prefix), qr/authentication failed/, '--new-password ends it');
 $config = $next;
+($messages) = ($host->run([ @client, '--prefix', 'more/' ]))[2];
+like($messages, qr/\A.*"more\/"\.\n.*keeps .*\Q$prefix\E\n?\z/, 'so are earlier prefixes');
 
 like(
 	on('pg_quorum role shop'),
@@ -113,7 +115,7 @@ sub post
 	my @headers = ('Host: localhost', 'Content-Length: ' . (length($body) + 1));
 	push(@headers, "Authorization: $token") if $token;
 	$connection->send_line(join("\r\n", "POST /v3/$path HTTP/1.1", @headers, '', $body));
-	$connection->hear(qr/"header".*\}/);
+	$connection->hear(qr/"(?:header|code)".*\}/);
 	return $connection;
 }
 
@@ -121,6 +123,21 @@ sub log_in
 {
 	my $connection = post('auth/authenticate', { name => 'app', password => $config->{password} });
 	return ($connection, $connection->output =~ /"token":"(.*?)"/);
+}
+
+ok(!$config->{use_proxies}, 'Patroni may ask for the members');
+like(post('cluster/member/list', {}, $_)->output, qr/clientURLs/, 'and needs no valid token for it')
+  for undef, 'expired';
+like(
+	post('kv/range', { key => encode_base64($prefix, '') })->output,
+	qr/user name is empty/,
+	'but it does for its keys');
+{
+	local @$config{qw(cert key)} = map { "/srv/files/web.$_" } qw(crt key);
+	like(
+		post('cluster/member/list', {})->output,
+		qr/user name is empty/,
+		'a certificate without a user does not get the members');
 }
 
 my %watch = (key => encode_base64($prefix, ''));
@@ -146,5 +163,8 @@ for my $command ('restore --replace files/backup', 'recover --yes')
 my (undef, $token) = log_in();
 ok( post('watch', { create_request => { %watch, start_revision => 2 } }, $token)->hear($last_chunk),
 	'and so does one with an old revision');
+
+$host->pg_quorum('serve', "https://$endpoint,http://127.0.0.1:2378", '--yes');
+ok(Load($host->must(\@client))->{etcd3}{use_proxies}, 'Patroni is kept from a URL without TLS');
 
 done_testing();

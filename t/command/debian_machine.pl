@@ -120,6 +120,12 @@ for my $case (
 $host->pg_quorum($_) for qw(start stop);
 unlike(doctor(), qr/cannot-start/, 'a start that succeeds ends the finding');
 
+$host->pg_quorum('start');
+$host->must("echo 'wrok_mem = 1MB' >>$data/postgresql.auto.conf");
+like(causes('cannot-start', doctor())->{text}, qr/wrok_mem/, 'a wrong setting is found early');
+like(join(' ', $host->run('pg_quorum restart --yes')), qr/^1 .*wrok_mem/s, '"restart" refuses');
+is($host->sql('SELECT 1'), 1, 'so the member goes on');
+
 $host->pg_quorum(qw(destroy --yes));
 is($host->read_file($rules), "$first_rules$own_rule\n", 'the rule goes with the member');
 is($host->must("find /etc/systemd -name '*quorum*'"), '', 'and so does the unit');

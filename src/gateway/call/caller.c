@@ -9,7 +9,7 @@
  * The common name of a certificate counts only for gRPC.  etcd's JSON gateway
  * is itself a client of etcd's gRPC server, which never sees the certificate
  * of the JSON client.  So etcd does not authenticate JSON clients by
- * certificate, and neither do we.
+ * certificate, and neither do we, except for MemberList.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -132,6 +132,18 @@ caller_require_user(const Call *call)
 
 	return error != STORE_OK ? error :
 		store_permissions(call_store(), &caller, &permissions);
+}
+
+bool
+caller_has_user_certificate(const Call *call)
+{
+	StoreCaller caller = {.user = call->peer_user};
+	StorePermissions *permissions;
+
+	if (call->peer_user == NULL)
+		return false;
+	(void) store_auth_enabled(call_store(), &caller.auth_revision);
+	return store_permissions(call_store(), &caller, &permissions) == STORE_OK;
 }
 
 StoreError

@@ -64,4 +64,7 @@ extern StoreError caller_name_command(const Call *call,
 extern StoreError caller_require_user(const Call *call);
 extern StoreError caller_require_admin(const Call *call);
 
+/* Would the certificate alone pass caller_require_user() in gRPC? */
+extern bool caller_has_user_certificate(const Call *call);
+
 #endif							/* PGQ_GATEWAY_CALLER_H */

@@ -120,8 +120,14 @@ answer_list(Call *call)
 	Etcdserverpb__MemberListResponse response =
 		ETCDSERVERPB__MEMBER_LIST_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header;
-	StoreError	error = caller_require_user(call);
+	StoreError	error = STORE_OK;
 
+	/*
+	 * Patroni 3.0 asks for the members before it logs in, and later with a
+	 * token that may have expired.  Its certificate would get them by gRPC.
+	 */
+	if (!call->json || !caller_has_user_certificate(call))
+		error = caller_require_user(call);
 	if (error != STORE_OK)
 	{
 		errors_finish(call, error);

@@ -53,6 +53,11 @@ sub cut_power
 	my ($site, $dice, $replica) = @_;
 	$site->cut_power($replica);
 	sleep($dice->one_of(0, 5, 25));
+
+	# A new process of Patroni finds the other members.  The manual states the limit of use_proxies.
+	my ($survivor) = $site->others($replica);
+	my $config = '/etc/patroni/config.yml';
+	$site->type($survivor, "grep -q use_proxies $config || timeout 240 patronictl -c $config list");
 	return $site->boot($replica);
 }
 
