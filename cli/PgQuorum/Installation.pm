@@ -11,6 +11,7 @@ package PgQuorum::Installation;
 
 use strict;
 use warnings;
+use PgQuorum::Common;
 use PgQuorum::DefaultCluster;
 use PgQuorum::Finding 'finding';
 use PgQuorum::Unit;
@@ -60,11 +61,21 @@ sub check_default_cluster
 	return finding('default-cluster', $severity, $text, 'pg_quorum start', $member->{name});
 }
 
+# The member's user runs the programs, and may see one that this user does not, as on NFS.
+sub is_missing
+{
+	my ($member, $program) = @_;
+	return 0 if -x $program;
+	my ($status) = capture($member->{user}, undef, qw(test -x), $program);
+	return $status != 0;
+}
+
 # Has the member the programs of PostgreSQL?  Without them, nothing else can be asked.
 sub check_programs
 {
 	my ($member) = @_;
-	my ($missing) = grep { !-x } map { "$member->{bin}/$_" } qw(postgres pg_ctl psql);
+	my @programs = map { "$member->{bin}/$_" } qw(postgres pg_ctl psql);
+	my ($missing) = grep { is_missing($member, $_) } @programs;
 	return if !$missing;
 	my $text =
 		"The program \"$missing\" is missing. Install that PostgreSQL and pg_quorum for it, "

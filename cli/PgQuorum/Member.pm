@@ -421,7 +421,7 @@ sub cause_of_failure
 	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: .*\n.*\bFATAL: /;
 
 	# The same holds for what is wrong in a configuration file.
-	my ($setting) = $log =~ /\b(LOG: .*\n)$details.*\bFATAL: +configuration file /;
+	my ($setting) = $log =~ /\b(LOG: .*\n)$details.*\bFATAL: +configuration file /;    # no error of SQL: the server's log
 	return ($socket // $setting // '') . $fatal;
 }
 
@@ -429,7 +429,8 @@ sub cause_of_failure
 sub configuration_error
 {
 	my ($self) = @_;
-	my (undef, $output) = capture($self->{user}, undef, "$self->{bin}/postgres", '-C', 'port', '-D', $self->config_folder);
+	my ($status, $output) = capture($self->{user}, undef, "$self->{bin}/postgres", '-C', 'port', '-D', $self->config_folder);
+	return '' if $status == 0;
 	return join(' ', split(' ', cause_of_failure($output)));
 }
 

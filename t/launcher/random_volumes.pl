@@ -16,8 +16,8 @@ use Errno qw(EIO ENOSYS EOVERFLOW);
 use EtcdCheck 'start_check';
 use EtcdMembers;
 use FaultSeed 'fault_seed';
-use PgQuorum::Discard;
 use PgQuorum::Launcher::Resources;
+use PgQuorum::Volume;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -61,14 +61,14 @@ for my $report (@reports)
 {
 	local $ENV{PGQ_STATFS} = $report;
 	is(lack(), '', "$report: the launcher lacks nothing");
-	cmp_ok(PgQuorum::Discard::spare_bytes($folder),
+	cmp_ok(PgQuorum::Volume::spare_bytes($folder),
 		'>', 2**30, "$report: the command has room for a copy");
 }
 for my $report ('4096 9000000 10 0 0', '4096 -1 10 28556 -1')
 {
 	local $ENV{PGQ_STATFS} = $report;
 	like(lack(), qr/has 40 kB of free space/, "$report: this volume is full");
-	cmp_ok(PgQuorum::Discard::spare_bytes($folder), '<', 0, "$report: also for the command");
+	cmp_ok(PgQuorum::Volume::spare_bytes($folder), '<', 0, "$report: also for the command");
 }
 is(join(' ', glob("$folder/*")), '', 'nothing is left in the folder');
 
