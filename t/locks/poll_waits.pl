@@ -168,8 +168,8 @@ $proxy->stop;
 {
 	my $request = encode_json({ items => [$held] });
 	my $next = IdleSession->new($cluster, 2);
-	my $raft_worker = $cluster->sql(2,
-		"SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
+	my $raft_worker =
+	  $cluster->sql(2, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum raft'");
 	my $waiting = $cluster->session_on($cluster->node(2));
 	kill('STOP', $raft_worker) or die "could not stop the raft worker: $!\n";
 	$cluster->send_to($waiting, "SELECT quorum.poll('$request');");

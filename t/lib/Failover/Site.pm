@@ -124,7 +124,8 @@ sub run_playbook
 		$inventory =~ s/^$name .*/$name ansible_host=$address ansible_ssh_executable=$ssh/m;
 	}
 	Hosts::System::write_file('/run/bed/inventory.ini', $inventory);
-	Hosts::System::write_file('/run/bed/.ansible.cfg', "[defaults]\ninternal_poll_interval = 0.05\n");
+	Hosts::System::write_file('/run/bed/.ansible.cfg',
+		"[defaults]\ninternal_poll_interval = 0.05\n");
 	my @variables = (
 		'package_folder=' . PACKAGES,
 		'postgres_version=' . Hosts::Debian::version(),
