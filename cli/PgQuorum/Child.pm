@@ -19,11 +19,12 @@ use warnings;
 use IO::Handle;
 use IO::Select;
 use POSIX ();
+use Time::HiRes ();
 use PgQuorum::Files;
 use PgQuorum::Terminal;
 
 # If set, this function gets the child's process id once a second or more often, while this process
-# waits for the child's pipes.
+# waits for the child.
 our $WHILE_WAITING;
 
 # An object has these fields:
@@ -187,6 +188,22 @@ sub feed
 	return $self;
 }
 
+# Wait until the child has ended, which can be long after it has closed its pipes.  Returns its
+# status as a shell has it, or undef and $!.
+sub wait_for_end
+{
+	my ($self) = @_;
+	my $flags = $WHILE_WAITING ? POSIX::WNOHANG : 0;
+	my $ended_pid = waitpid($self->{pid}, $flags);
+	while ($ended_pid == 0)
+	{
+		$WHILE_WAITING->($self->{pid});
+		Time::HiRes::sleep(0.001);
+		$ended_pid = waitpid($self->{pid}, $flags);
+	}
+	return $ended_pid == $self->{pid} ? PgQuorum::Terminal::shell_status($?) : undef;
+}
+
 # End the input, read the rest of the output, and wait for the child.  Returns its status as a
 # shell has it.  After an error of this process, or if the child has claimed success without
 # reading all input, the status is PgQuorum::Terminal::NOT_RUN, and error() has the message.
@@ -204,7 +221,7 @@ sub finish
 	}
 	return PgQuorum::Terminal::NOT_RUN if !$self->{pid};
 
-	my $status = PgQuorum::Terminal::status_of($self->{pid});
+	my $status = $self->wait_for_end;
 	delete $self->{pid};
 	$self->abandon('wait for') if !defined $status;
 	if ($self->{has_unread_input} && !$status)

@@ -30,7 +30,14 @@ sub give_up
 sub status_of
 {
 	my ($pid) = @_;
-	return waitpid($pid, 0) != $pid ? undef : $? & 127 ? 128 + ($? & 127) : $? >> 8;
+	return waitpid($pid, 0) != $pid ? undef : shell_status($?);
+}
+
+# The status that a shell gives for one as in $?
+sub shell_status
+{
+	my ($status) = @_;
+	return $status & 127 ? 128 + ($status & 127) : $status >> 8;
 }
 
 # May this process be in the session of a terminal?

@@ -190,6 +190,9 @@ sub count_possible_processes
 		POSIX::_exit(0) if $pid == 0;
 		push @pids, $pid;
 	}
+
+	# One that a signal has stopped would never end.
+	kill('KILL', @pids);
 	for my $pid (@pids)
 	{
 		waitpid($pid, 0);    # unchecked: it has done nothing
