@@ -65,6 +65,7 @@ struct Dial
 
 	PGconn	   *conn;
 	PostgresPollingStatusType polling;
+	bool		has_heard;		/* has anything come from this address? */
 	DialFailure failure;
 };
 
@@ -302,6 +303,7 @@ start_address(Dial *dial, const Server *server)
 	values[2] = server->port[0] != '\0' ? server->port : DEF_PGPORT_STR;
 	why = open_connection(dial);
 	dial->polling = PGRES_POLLING_WRITING;
+	dial->has_heard = false;
 	dial->since = clock_now();
 	if (PQstatus(dial->conn) == CONNECTION_BAD)
 		next_address(dial, why != NULL ? why : PQerrorMessage(dial->conn));
@@ -327,7 +329,10 @@ shake_hands(Dial *dial, const Server *server)
 	const char *address = dial->addresses.text[dial->address];
 
 	if (socket_is_ready(dial))
+	{
+		dial->has_heard |= dial->polling == PGRES_POLLING_READING;
 		dial->polling = PQconnectPoll(dial->conn);
+	}
 	else if (clock_exceeds(dial->since, clock_now(), dial->timeout_ms))
 		next_address(dial,
 					 psprintf("connection to server at \"%s\", port %s timed out",
@@ -444,6 +449,16 @@ dial_wait(Dial *dial, long max_ms, uint32 wait_event)
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}
+}
+
+DialStage
+dial_stage(const Dial *dial)
+{
+	if (dial->conn == NULL || PQstatus(dial->conn) == CONNECTION_STARTED)
+		return DIAL_STAGE_NONE;
+	if (is_connected(dial))
+		return DIAL_STAGE_LOGGED_IN;
+	return dial->has_heard ? DIAL_STAGE_HEARD : DIAL_STAGE_REACHED;
 }
 
 const DialFailure *

@@ -27,6 +27,15 @@ typedef enum DialState
 	DIAL_FAILED
 } DialState;
 
+/* How far an attempt has come with the address that it tries */
+typedef enum DialStage
+{
+	DIAL_STAGE_NONE,
+	DIAL_STAGE_REACHED,			/* the machine has accepted the connection */
+	DIAL_STAGE_HEARD,			/* the server has sent something */
+	DIAL_STAGE_LOGGED_IN
+} DialStage;
+
 /* Why an attempt has failed */
 typedef struct DialFailure
 {
@@ -63,6 +72,9 @@ extern int	dial_events(const Dial *dial);
  * limit).  Processes interrupts.  For processes without an event loop.
  */
 extern DialState dial_wait(Dial *dial, long max_ms, uint32 wait_event);
+
+/* As of the last step */
+extern DialStage dial_stage(const Dial *dial);
 
 /* After DIAL_FAILED; valid until dial_end() */
 extern const DialFailure *dial_failure(const Dial *dial);

@@ -6,8 +6,10 @@
  * A late answer alone means little.  During an election or under load all members
  * are late, and sessions that moved then would only add their logins.  So one
  * session logs in to all members at once, and has each pass a read barrier.  Its
- * own member counts as silent only if another has done either, and it has not
- * followed soon.  That finds one that is dead, frozen or cut off from the others.
+ * own member counts as silent only if another has reached a stage of this, and
+ * it has not followed soon.  A dead machine falls behind at the first stage and a
+ * frozen server at the second, so neither verdict waits for a whole login.  A
+ * member that is cut off from the others falls behind at the barrier.
  *
  * A comparison never blocks.  The session takes its steps while it goes on
  * waiting for its own statement.
@@ -43,13 +45,16 @@ static const char *const pass_barrier =
 "SELECT 1 / count(*) FROM pg_extension WHERE extname = 'pg_quorum'; "
 "SELECT quorum.read_barrier('3s')";
 
+/* The stage that follows those of a login: the read barrier has passed */
+#define STAGE_PASSED			(DIAL_STAGE_LOGGED_IN + 1)
+
 /* The connection to one member; both are NULL when it has ended */
 typedef struct Candidate
 {
 	Dial	   *dial;
 	PGconn	   *conn;
-	ClockTime	logged_in_at;	/* CLOCK_NEVER until then */
-	ClockTime	passed_at;		/* the same for the barrier */
+	int			stage;			/* the highest DialStage, or STAGE_PASSED */
+	ClockTime	reached_at[STAGE_PASSED + 1];	/* each stage up to that */
 	bool		has_refused;	/* for a reason that says nothing of its
 								 * health */
 } Candidate;
@@ -79,6 +84,16 @@ close_candidate(Candidate *candidate)
 }
 
 static void
+reach_stage(Candidate *candidate, int stage)
+{
+	while (candidate->stage < stage)
+	{
+		candidate->stage++;
+		candidate->reached_at[candidate->stage] = clock_now();
+	}
+}
+
+static void
 ignore_notice(void *arg, const PGresult *result)
 {
 }
@@ -88,6 +103,7 @@ step_login(Candidate *candidate)
 {
 	DialState	state = dial_step(candidate->dial);
 
+	reach_stage(candidate, dial_stage(candidate->dial));
 	if (state == DIAL_FAILED)
 	{
 		const DialFailure *failure = dial_failure(candidate->dial);
@@ -100,7 +116,6 @@ step_login(Candidate *candidate)
 		return;
 	candidate->conn = dial_end(candidate->dial);
 	candidate->dial = NULL;
-	candidate->logged_in_at = clock_now();
 	(void) PQsetNoticeReceiver(candidate->conn, ignore_notice, NULL);
 	if (!PQsendQuery(candidate->conn, pass_barrier))
 		close_candidate(candidate);
@@ -119,7 +134,7 @@ step_barrier(Candidate *candidate)
 
 		if (result == NULL)
 		{
-			candidate->passed_at = clock_now();
+			reach_stage(candidate, STAGE_PASSED);
 			close_candidate(candidate);
 		}
 		else if (PQresultStatus(result) == PGRES_FATAL_ERROR)
@@ -134,20 +149,23 @@ step_barrier(Candidate *candidate)
 /* ---------- the verdict ---------- */
 
 /*
- * When the suspect counts as silent, given how far another member has come.  It
- * gets as long again as that one's login took, and some slack.
+ * When the suspect counts as silent, given how far another member has come.  For
+ * its next stage it gets as long again as that one took, and some slack.  The
+ * time of a barrier is not doubled, since it can include an election.
  */
 static ClockTime
 deadline_set_by(const Candidate *other, const Candidate *suspect)
 {
-	ClockTime	led_since = other->logged_in_at;
+	int			next = suspect->stage + 1;
+	ClockTime	led_since;
+	int64		took_us;
 
-	if (suspect->logged_in_at != CLOCK_NEVER)
-		led_since = Max(other->passed_at, suspect->logged_in_at);
-	if (led_since == CLOCK_NEVER || other->has_refused)
+	if (other->stage < next || other->has_refused)
 		return CLOCK_NEVER;
-	return clock_plus_ms(led_since + (other->logged_in_at - comparison->began),
-						 PROXY_SLACK_MS);
+	led_since = Max(other->reached_at[next], suspect->reached_at[suspect->stage]);
+	took_us = other->reached_at[Min(next, DIAL_STAGE_LOGGED_IN)] -
+		comparison->began;
+	return clock_plus_ms(led_since + took_us, PROXY_SLACK_MS);
 }
 
 /* The earliest of these; CLOCK_NEVER while no member is ahead of the suspect */
@@ -212,12 +230,7 @@ proxy_begin_comparison(void)
 	comparison->suspect = suspect;
 	comparison->ncandidates = n;
 	for (int i = 0; i < n; i++)
-	{
-		Candidate  *candidate = &comparison->candidates[i];
-
-		candidate->logged_in_at = candidate->passed_at = CLOCK_NEVER;
-		candidate->dial = proxy_dial_probe(i);
-	}
+		comparison->candidates[i].dial = proxy_dial_probe(i);
 	MemoryContextSwitchTo(old);
 }
 
@@ -238,13 +251,13 @@ proxy_step_comparison(void)
 			step_login(candidate);
 		if (candidate->conn != NULL)
 			step_barrier(candidate);
-		if (candidate->passed_at != CLOCK_NEVER)
+		if (candidate->stage == STAGE_PASSED)
 			proxy_note_alive(i, comparison->began);
 	}
 
 	suspect = &comparison->candidates[comparison->suspect];
 	deadline = suspect_deadline();
-	if (suspect->passed_at == CLOCK_NEVER && !suspect->has_refused)
+	if (suspect->stage < STAGE_PASSED && !suspect->has_refused)
 	{
 		if (now >= deadline)
 			condemn_suspect();
@@ -266,7 +279,7 @@ proxy_end_comparison(void)
 	if (comparison == NULL)
 		return;
 	suspect = &comparison->candidates[comparison->suspect];
-	has_answered = suspect->passed_at != CLOCK_NEVER || suspect->has_refused;
+	has_answered = suspect->stage == STAGE_PASSED || suspect->has_refused;
 	proxy_defer_comparison(comparison->suspect,
 						   clock_plus_ms(comparison->began,
 										 has_answered ? REST_MS : RETRY_MS));

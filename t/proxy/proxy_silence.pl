@@ -29,9 +29,10 @@ my $cluster = QuorumCluster->new(
 # So no member notices by itself that it is cut off, and the clock can be advanced.
 prevent_elections($cluster, leader => 3, timeout => '50s');
 
-# The proxy reaches member N by the link ">N".
+# The proxy reaches member N by the link ">N".  As by default, it asks for TLS first.
 my $members = join('; ',
-	map { "host=127.0.0.1 port=$cluster->{address}{$_} dbname=postgres" } $cluster->members);
+	map { "host=127.0.0.1 port=$cluster->{address}{$_} dbname=postgres sslmode=prefer" }
+	  $cluster->members);
 my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '$members'");
 
 sub ask
@@ -109,6 +110,20 @@ for my $case ([ dead => '>1' ], [ 'cut-off' => $cluster->links_between([1], [ 2,
 		bring_back();
 	};
 }
+
+# The verdict must not cost a login of its own, or a short lock would end on a busy machine.
+subtest 'a poll finds a dead member while logins are slow' => sub {
+	my ($poller) = pool(1);
+	my @blockers = map { $cluster->session($_) } 2, 3;
+	ask($_, 'BEGIN; LOCK pg_db_role_setting') for @blockers;
+	my $before = verdicts();
+	$cluster->set_links('freeze', '>1');
+	$cluster->send_to($poller, "SELECT quorum.poll('{}');");
+	eventually('before any login has ended', sub { verdicts() > $before }, 30);
+	ask($_, 'COMMIT') for @blockers;
+	eventually('then it is served', sub { is_served($poller) }, 30);
+	bring_back();
+};
 
 subtest 'no member hears the leader' => sub {
 	my ($poller) = pool(1);
