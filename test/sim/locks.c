@@ -149,6 +149,9 @@ check_won(const Queue *queue, const Contender *c, int64 known)
 {
 	Place	   *place = find_place(queue, c->token);
 
+	/* the scan too may have seen more than the worker has announced */
+	if (c->revision > history_revision())
+		history_look();
 	sim_check(has_room(queue, c->token, history_revision()),
 			  "\"%s\" has too many holders", queue->prefix);
 	sim_check(!c->waited || exists_at(place, Max(known, c->token)),
