@@ -178,7 +178,8 @@ polled_barrier_passed(PolledSet *set)
 }
 
 void
-polled_renewed(PolledSet *set, const List *keys, const int64 *ttls)
+polled_renewed(PolledSet *set, const List *keys, const int64 *ttls,
+			   bool was_barrier)
 {
 	Assert(set->phase == POLLED_RENEW);
 	for (int i = 0; i < list_length(keys); i++)
@@ -189,7 +190,7 @@ polled_renewed(PolledSet *set, const List *keys, const int64 *ttls)
 	}
 
 	/* the leader has answered, but this member may be far behind it */
-	set->up_to_date = false;
+	set->up_to_date = was_barrier;
 }
 
 /* ---------- answers ---------- */

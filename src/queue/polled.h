@@ -140,8 +140,12 @@ extern bool polled_needs_barrier(const PolledSet *set, const PolledKey *key);
 /* The driver has passed a read barrier; it may do so in any phase. */
 extern void polled_barrier_passed(PolledSet *set);
 
-/* The leader has renewed the leases of a list of keys; 0 in ttls: not found */
-extern void polled_renewed(PolledSet *set, const List *keys, const int64 *ttls);
+/*
+ * The leader has renewed the leases of a list of keys; 0 in ttls: not found.
+ * was_barrier is the result of member_lease_keepalive_many().
+ */
+extern void polled_renewed(PolledSet *set, const List *keys, const int64 *ttls,
+						   bool was_barrier);
 
 /*
  * Set the answer of a key from the store as of this revision, unless it has

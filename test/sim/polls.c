@@ -26,9 +26,10 @@
  */
 #include "postgres.h"
 
+#include "backend.h"
 #include "client.h"
 #include "disk.h"
-#include "member/leases/lease_wire.h"
+#include "member/leases/lease_ask.h"
 #include "member/shmem/revision.h"
 #include "queue/polled.h"
 #include "store/guard.h"
@@ -284,26 +285,26 @@ pass_barrier(PolledSet *set)
 	return true;
 }
 
+static void
+renew_in_backend(void *arg)
+{
+	PolledSet  *set = arg;
+	List	   *keys = polled_due_keys(set);
+	int			nkeys = list_length(keys);
+	int64		leases[LOCKS_PER_CLIENT];
+	int64		ttls[LOCKS_PER_CLIENT];
+	bool		was_barrier;
+
+	for (int i = 0; i < nkeys; i++)
+		leases[i] = ((PolledKey *) list_nth(keys, i))->lease;
+	was_barrier = member_lease_keepalive_many(leases, nkeys, ttls);
+	polled_renewed(set, keys, ttls, was_barrier);
+}
+
 static bool
 renew_keys(PolledSet *set)
 {
-	List	   *keys = polled_due_keys(set);
-	int			nkeys = list_length(keys);
-	char		question[LOCKS_PER_CLIENT * sizeof(int64)];
-	int64		ttls[LOCKS_PER_CLIENT];
-	char	   *answer;
-	uint32		len;
-
-	for (int i = 0; i < nkeys; i++)
-		lease_put_word(question, i, ((PolledKey *) list_nth(keys, i))->lease);
-	answer = client_ask(QUESTION_LEASE_KEEPALIVE, question,
-						nkeys * sizeof(int64), &len);
-	if (answer == NULL)
-		return false;
-	for (int i = 0; i < nkeys; i++)
-		ttls[i] = lease_get_word(answer, i);
-	polled_renewed(set, keys, ttls);
-	return true;
+	return backend_call(renew_in_backend, set) == 0;
 }
 
 static bool

@@ -123,6 +123,19 @@ needs_entry(const Lease *lease)
 }
 
 /*
+ * An index from which on the log has not changed what a renewal says of a lease,
+ * which may be NULL.  Checkpoints do not count, so the member that asks has
+ * mostly applied it.
+ */
+static uint64
+unchanged_since(const Lease *lease)
+{
+	if (lease == NULL)
+		return worker->applied;
+	return Max(lease->changing, lease->adopted);
+}
+
+/*
  * lessor_keepalive() -- renew leases.
  *
  * While the answer waits, each call renews them again, so none expires.
@@ -133,6 +146,7 @@ lessor_keepalive(Question *question, char **answer, uint32 *len)
 	ClockTime	now = clock_now();
 	struct raft_status status;
 	List	   *recorded = NIL;
+	uint64		read_index = question->ticket.index;
 	bool		wait = false;
 
 	if (!lessor_knows(question))
@@ -145,6 +159,7 @@ lessor_keepalive(Question *question, char **answer, uint32 *len)
 		Lease	   *lease = find_lease(question, i, &wait);
 
 		lease_put_word(*answer, i, lease != NULL ? lease->stored.ttl : 0);
+		read_index = Max(read_index, unchanged_since(lease));
 		if (lease == NULL)
 			continue;
 		if (lease->state == LEASE_GIVEN_UP || lease->state == LEASE_REVOKING)
@@ -158,6 +173,8 @@ lessor_keepalive(Question *question, char **answer, uint32 *len)
 			recorded = lappend(recorded, lease);
 		wait |= lease->checkpointed > status.commit;
 	}
+	if (question->ticket.confirmed)
+		question->read_index = read_index;
 	if (recorded != NIL)
 		return lessor_checkpoint(recorded, true) ? QUESTION_WAITS :
 			QUESTION_AGAIN;

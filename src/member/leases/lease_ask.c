@@ -39,9 +39,11 @@ ask_about(QuestionKind kind, const int64 *ids, int n, int words)
 	return answer;
 }
 
-void
+bool
 member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls)
 {
+	bool		was_barrier = false;
+
 	while (n > 0)
 	{
 		int			part = Min(n, LEASES_PER_QUESTION);
@@ -54,7 +56,11 @@ member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls)
 		ids += part;
 		ttls += part;
 		n -= part;
+
+		/* the read index of the last part covers the earlier answers */
+		was_barrier = member_answer_was_barrier();
 	}
+	return was_barrier;
 }
 
 int64

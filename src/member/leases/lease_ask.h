@@ -28,9 +28,9 @@ extern int64 member_lease_keepalive(int64 id);
 
 /*
  * Renew n leases, with one question for several thousand; ttls[i] is for
- * ids[i]
+ * ids[i].  Returns whether that has served as a read barrier too.
  */
-extern void member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls);
+extern bool member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls);
 
 typedef struct MemberLeaseTime
 {

@@ -189,7 +189,10 @@ adopt(Lease *lease, const StoreLease *stored)
 	if (renewed)
 		lease->expiry = clock_now() + recorded_time(stored) * USECS_PER_SEC;
 	if (absent)
+	{
+		lease->adopted = worker->applied;
 		lease->expiry -= tenures_time_after(stored->index);
+	}
 	/* nobody could renew it during the election; as in etcd */
 	if (absent && is_inherited(stored))
 		lease->expiry = clock_plus_ms(lease->expiry, setting_election_timeout);

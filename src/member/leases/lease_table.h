@@ -37,6 +37,7 @@ typedef struct Lease
 	ClockTime	expiry;
 	uint64		checkpointed;	/* the last entry proposed as its checkpoint */
 	uint64		changing;		/* the last that may grant, extend or end it */
+	uint64		adopted;		/* the applied index when it was first read */
 	LeaseState	state;
 	dlist_node	node;			/* in its slot, or in the list of its state */
 } Lease;

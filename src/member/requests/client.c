@@ -612,6 +612,12 @@ member_ask_leader(QuestionKind kind, const char *question, uint32 len,
 }
 
 bool
+member_answer_was_barrier(void)
+{
+	return my_slot()->is_barrier;
+}
+
+bool
 member_try_leader(QuestionKind kind, int timeout_ms, char **answer,
 				  uint32 *answer_len)
 {

@@ -117,6 +117,13 @@ extern char *member_ask_leader(QuestionKind kind, const char *question,
 							   uint32 len, int timeout_ms, uint32 *answer_len);
 
 /*
+ * Right after member_ask_leader(): does this member's store have all that was
+ * committed before the question, and all that the answer rests on?  Then the
+ * caller needs no read barrier.
+ */
+extern bool member_answer_was_barrier(void);
+
+/*
  * Ask an empty question whose failure is no error: the answer is then empty.
  * Returns false if the time is up.
  */

@@ -75,7 +75,7 @@ questions_create(const QuestionType *types)
  */
 static void
 give_answer(uint64 to, uint64 number, Quorum__Answer__Outcome outcome,
-			const char *bytes, uint32 len)
+			const char *bytes, uint32 len, uint64 read_index)
 {
 	Quorum__Answer *answer = palloc(sizeof(*answer));
 	Peer	   *peer;
@@ -85,6 +85,7 @@ give_answer(uint64 to, uint64 number, Quorum__Answer__Outcome outcome,
 	answer->outcome = outcome;
 	answer->payload.data = (uint8_t *) bytes;
 	answer->payload.len = len;
+	answer->read_index = read_index;
 	if (to == worker->meta.member_id)
 		questions_take_answer(to, answer);
 	else if ((peer = peers_find(to)) != NULL)
@@ -95,7 +96,8 @@ static void
 question_answer(Question *question, Quorum__Answer__Outcome outcome,
 				const char *bytes, uint32 len)
 {
-	give_answer(question->from, question->number, outcome, bytes, len);
+	give_answer(question->from, question->number, outcome, bytes, len,
+				question->read_index);
 	dlist_delete(&question->node);
 	worker->questions->count--;
 	worker->questions->bytes -= sizeof(Question) + question->len;
@@ -126,7 +128,7 @@ question_accept(uint64 from, const Quorum__Question *asked)
 		worker->questions->types[asked->kind].handler == NULL)
 	{
 		give_answer(from, asked->number, QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND,
-					NULL, 0);
+					NULL, 0, 0);
 		return;
 	}
 	if (len > QUESTION_MAX_BYTES ||
@@ -134,7 +136,7 @@ question_accept(uint64 from, const Quorum__Question *asked)
 		worker->questions->bytes >= QUESTIONS_MAX_BYTES)
 	{
 		give_answer(from, asked->number, QUORUM__ANSWER__OUTCOME__AGAIN, NULL,
-					0);
+					0, 0);
 		return;
 	}
 	question = MemoryContextAlloc(worker->context, sizeof(Question) + len);
@@ -165,7 +167,7 @@ questions_take(uint64 from, const Quorum__Question *question)
 	raft_status(worker->raft, &status);
 	if (status.role != RAFT_LEADER || status.term != question->term)
 		give_answer(from, question->number, QUORUM__ANSWER__OUTCOME__AGAIN,
-					NULL, 0);
+					NULL, 0, 0);
 	else
 		question_accept(from, question);
 }
@@ -336,6 +338,24 @@ is_overtaken(uint64 from, uint64 number)
 }
 
 /*
+ * Hand an answer to the client.  It never waits for the apply, which may hang on
+ * this member's disk.
+ */
+static void
+complete_question(const Quorum__Answer *answer)
+{
+	RequestSlot *slot = slot_begin_filling(answer->number);
+
+	if (slot == NULL)
+		return;
+	slot->is_barrier = answer->read_index != 0 &&
+		answer->read_index <= worker->applied;
+	slot_set(slot, SLOT_PROPOSED);
+	requests_complete(answer->number, MEMBER_CALL_DONE,
+					  (char *) answer->payload.data, answer->payload.len);
+}
+
+/*
  * questions_take_answer() -- receive the answer to a question.
  */
 void
@@ -355,8 +375,7 @@ questions_take_answer(uint64 from, const Quorum__Answer *answer)
 		}
 	}
 	else if (answered && !is_overtaken(from, answer->number))
-		requests_complete(answer->number, MEMBER_CALL_DONE,
-						  (char *) answer->payload.data, answer->payload.len);
+		complete_question(answer);
 	else if (answer->outcome == QUORUM__ANSWER__OUTCOME__UNKNOWN_KIND)
 		requests_complete(answer->number, MEMBER_CALL_UNSUPPORTED, NULL, 0);
 	else

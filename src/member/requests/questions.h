@@ -35,6 +35,8 @@ typedef struct Question
 	ReadTicket	ticket;			/* none if it needs no read round */
 	/* call the handler when this index is applied */
 	uint64		apply_index;
+	/* the handler may set it for its answer; see Answer in peer.proto */
+	uint64		read_index;
 
 	/*
 	 * Private data of the handler, allocated in worker->context; freed with the

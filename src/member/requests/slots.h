@@ -138,6 +138,7 @@ typedef struct RequestSlot
 	uint32		failures;		/* of workers while they handled the request */
 	uint64		term;			/* in which it was proposed or asked, */
 	ClockTime	sent_at;		/* and when; 0: never */
+	bool		is_barrier;		/* the read index of its answer is applied */
 
 	/*
 	 * If not 0, the answer is in the slot.  It is valid as soon as the store

@@ -233,11 +233,12 @@ key_items_renew(Poll *poll)
 	int			nkeys = list_length(keys);
 	int64	   *leases = palloc(nkeys * sizeof(int64));
 	int64	   *ttls = palloc(nkeys * sizeof(int64));
+	bool		was_barrier;
 
 	for (int i = 0; i < nkeys; i++)
 		leases[i] = ((PolledKey *) list_nth(keys, i))->lease;
-	member_lease_keepalive_many(leases, nkeys, ttls);
-	polled_renewed(&poll->polled, keys, ttls);
+	was_barrier = member_lease_keepalive_many(leases, nkeys, ttls);
+	polled_renewed(&poll->polled, keys, ttls, was_barrier);
 }
 
 /* ---------- commands ---------- */
