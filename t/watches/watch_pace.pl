@@ -19,6 +19,9 @@ use Watchers;
 use constant SESSIONS => 4;
 use constant EVENTS   => 200;
 
+# With another channel, a session gets its events through PostgreSQL's queue.
+use constant WATCH => "LISTEN another; SELECT quorum.watch('k/', prefix => true)";
+
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
@@ -34,7 +37,7 @@ sub times_not_waited { return scalar(() = slurp_file($node->logfile) =~ /notifie
 # PostgreSQL wakes a listener of another database only when it is four pages behind.
 $cluster->sql(1, 'CREATE DATABASE other');
 my $other = Watchers->new($node->connstr('other'), 1, 'LISTEN anything');
-my $watchers = Watchers->new($cluster->conninfo(1), 1, "SELECT quorum.watch('k/', prefix => true)");
+my $watchers = Watchers->new($cluster->conninfo(1), 1, WATCH);
 for my $n (1 .. 60)
 {
 	put_pages(1);
@@ -45,7 +48,7 @@ $_->finish for $other, $watchers;
 
 # A backlog takes many batches.  They must not all wait for the slow listener.
 # A backlog would not end if the pause before it became the interval of its batches.
-$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
+$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, WATCH);
 my $slow = $cluster->session(1);
 my $events = 0;
 for my $case (
@@ -70,13 +73,13 @@ $cluster->close_session($slow);
 $cluster->sql(1, "SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()");
 
 # The notifier knows who listens, and who has read.  The others have all read when an event is put.
-$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, "SELECT quorum.watch('k/', prefix => true)");
+$watchers = Watchers->new($cluster->conninfo(1), SESSIONS, WATCH);
 my @sessions = map {
 	my $session = $cluster->session(1);
 	$cluster->send_to($session, "$_;\nBEGIN;\nSELECT 'begun';");
 	$cluster->hear($session, qr/begun/);
 	$session;
-} 'LISTEN a; LISTEN b; UNLISTEN a', "SELECT quorum.watch('k/1')", 'LISTEN a; LISTEN a; UNLISTEN a',
+} 'LISTEN a; LISTEN b; UNLISTEN a', "LISTEN a; SELECT quorum.watch('k/1')", 'LISTEN a; LISTEN a; UNLISTEN a',
   "SELECT quorum.unwatch(channel) FROM quorum.watch('x')", "LISTEN a;\nDISCARD ALL";
 put_pages(EVENTS);
 $watchers->settles_at(EVENTS, $_) for 0 .. SESSIONS - 1;

@@ -29,7 +29,6 @@
 
 #include "lockfree/gauge.h"
 #include "sql/notify/listeners.h"
-#include "sql/notify/notify.h"
 
 #include "util/compat.h"
 
@@ -99,9 +98,8 @@ note_exit(int code, Datum arg)
 	listeners_remove(NULL);
 }
 
-/* notify_listen() -- this session listens to a channel. */
 void
-notify_listen(const char *channel)
+listeners_add(const char *channel)
 {
 	static bool registered = false;
 	MemoryContext old;

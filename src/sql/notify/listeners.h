@@ -27,6 +27,9 @@ typedef struct ListenerCount
 extern Size listeners_shmem_size(void);
 extern void listeners_shmem_init(void);
 
+/* This session listens to a channel */
+extern void listeners_add(const char *channel);
+
 /* This session no longer listens to a channel; NULL: to any */
 extern void listeners_remove(const char *channel);
 

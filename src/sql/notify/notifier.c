@@ -5,7 +5,8 @@
  *
  * The notifier has the watches of the registry in a hub (src/watch/).  Each
  * turn of the hub is a batch, which is sent in one transaction.  pace.c decides
- * when the next one is due.
+ * when the next one is due.  Most of its notifications bypass PostgreSQL's queue
+ * (bypass/).
  *
  * The positions of the watches go into their slots after the commit.  So the
  * registry always says what has been sent.  After a failure the notifier drops
@@ -51,6 +52,7 @@
 #include "member/member.h"
 #include "member/upkeep/watchdog.h"
 #include "member/shmem/shutdown.h"
+#include "sql/notify/bypass/route.h"
 #include "sql/notify/dispatch.h"
 #include "sql/notify/listeners.h"
 #include "sql/notify/named.h"
@@ -492,6 +494,36 @@ compare_notifications(const ListCell *a, const ListCell *b)
 	return cmp != 0 ? cmp : (int) (x->watch - y->watch);
 }
 
+/* The session whose inbox may take a notification, or -1 */
+static int
+inbox_of(const Notification *notification)
+{
+	return notifier.outpost == 0 ? notification->watch->procno : -1;
+}
+
+/* Leave in the outbox only what must go through PostgreSQL's queue. */
+static void
+route_outbox(void)
+{
+	List	   *rest = NIL;
+	ListCell   *lc;
+
+	foreach(lc, notifier.outbox)
+	{
+		Notification *notification = lfirst(lc);
+
+		route_add(inbox_of(notification), notification->watch->channel,
+				  notification->payload);
+	}
+	route_choose();
+	foreach(lc, notifier.outbox)
+	{
+		if (route_is_queue(inbox_of(lfirst(lc))))
+			rest = lappend(rest, lfirst(lc));
+	}
+	notifier.outbox = rest;
+}
+
 /*
  * Queue the notifications of one turn of the hub.  Returns false if that is
  * not possible now.  A transaction without any gets no transaction id.
@@ -509,6 +541,10 @@ queue_batch(void)
 	hub_turn(notifier.hub);
 	close_source();
 
+	if (notifier.outbox != NIL)
+		local_commit_await();
+	list_sort(notifier.outbox, compare_notifications);
+	route_outbox();
 	if (notifier.outbox != NIL && pace_queue_full())
 	{
 		if (!notifier.warned_full)
@@ -520,9 +556,6 @@ queue_batch(void)
 		return false;
 	}
 	notifier.warned_full = false;
-	if (notifier.outbox != NIL)
-		local_commit_await();
-	list_sort(notifier.outbox, compare_notifications);
 	foreach(lc, notifier.outbox)
 	{
 		Notification *notification = lfirst(lc);
@@ -583,6 +616,7 @@ send_batch(void)
 	PG_END_TRY();
 	MemoryContextSwitchTo(context);
 
+	route_end_batch(committed);
 	if (committed)
 	{
 		registry_lock(LW_EXCLUSIVE);

@@ -18,7 +18,7 @@ extern Size notify_shmem_size(void);
 extern void notify_shmem_init(void);
 extern void notify_register_worker(void);
 
-/* At LISTEN: the notifier will wait for this session to read */
+/* At LISTEN: this session is to get the channel's notifications */
 extern void notify_listen(const char *channel);
 
 /* After UNLISTEN: end the session's watches on a channel; NULL: on all */

@@ -21,6 +21,7 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "sql/notify/bypass/inbox.h"
 #include "sql/notify/listeners.h"
 #include "sql/notify/mailbox.h"
 #include "sql/notify/notify.h"
@@ -45,8 +46,11 @@ registry_size(void)
 Size
 notify_shmem_size(void)
 {
-	return add_size(add_size(registry_size(), overflow_shmem_size()),
-					add_size(listeners_shmem_size(), mailbox_shmem_size()));
+	Size		size = add_size(registry_size(), overflow_shmem_size());
+
+	size = add_size(size, listeners_shmem_size());
+	size = add_size(size, mailbox_shmem_size());
+	return add_size(size, inbox_shmem_size());
 }
 
 /*
@@ -64,6 +68,7 @@ notify_shmem_init(void)
 
 	listeners_shmem_init();
 	mailbox_shmem_init();
+	inbox_shmem_init();
 	overflow_shmem_init();
 	watch_registry = ShmemInitStruct("pg_quorum watches", registry_size(),
 									 &found);
@@ -225,6 +230,24 @@ registry_find_named(const char *channel)
 		if (watch->named &&
 			(watch->state == WATCH_ACTIVE || watch->state == WATCH_ENDED ||
 			 watch->state == WATCH_DENIED) &&
+			strcmp(watch->channel, channel) == 0)
+			return watch;
+	}
+	return NULL;
+}
+
+/*
+ * registry_find_unnamed() -- the watch of a session with this channel; NULL if
+ * there is none.  The lock must be held.
+ */
+SharedWatch *
+registry_find_unnamed(const char *channel)
+{
+	for (int i = 0; i < watch_registry->high_water; i++)
+	{
+		SharedWatch *watch = &watch_registry->slots[i];
+
+		if (watch->state != WATCH_FREE && !watch->named &&
 			strcmp(watch->channel, channel) == 0)
 			return watch;
 	}

@@ -135,6 +135,7 @@ extern SharedWatch *registry_add(const WatchSpec *spec, const char *channel,
 extern int	registry_count(Oid login);
 extern SharedWatch *registry_find(uint64 id);
 extern SharedWatch *registry_find_named(const char *channel);
+extern SharedWatch *registry_find_unnamed(const char *channel);
 extern void registry_free(SharedWatch *watch);
 extern void registry_changed(void);
 extern void registry_wake_notifier(void);

@@ -44,6 +44,8 @@
 #include "util/clock.h"
 #include "member/member.h"
 #include "sql/notify/arguments.h"
+#include "sql/notify/bypass/forward.h"
+#include "sql/notify/bypass/inbox.h"
 #include "sql/notify/listeners.h"
 #include "sql/notify/named.h"
 #include "sql/notify/notify.h"
@@ -594,9 +596,43 @@ session_watch_start(int64 start_revision, WatchSpec *spec, bool named,
 }
 
 /* ----------------------------------------------------------------
- * UNLISTEN and DISCARD ALL
+ * LISTEN, UNLISTEN and DISCARD ALL
  * ----------------------------------------------------------------
  */
+
+/* ChannelTest */
+static bool
+is_own_channel(const char *channel)
+{
+	ListCell   *lc;
+
+	foreach(lc, session_watches)
+	{
+		SessionWatch *own = lfirst(lc);
+
+		if (!own->named && strcmp(own->channel, channel) == 0)
+			return true;
+	}
+	return false;
+}
+
+void
+notify_listen(const char *channel)
+{
+	SharedWatch *watch;
+
+	listeners_add(channel);
+
+	/* some drivers pass on only the channels that they have listened to */
+	if (is_own_channel(channel))
+		return;
+	forward_stop();
+	registry_lock(LW_SHARED);
+	watch = registry_find_unnamed(channel);
+	if (watch != NULL)
+		inbox_disable(watch->procno);
+	registry_unlock();
+}
 
 void
 notify_unlisten(const char *channel)
@@ -677,7 +713,8 @@ quorum_watch(PG_FUNCTION_ARGS)
 											 &store);
 	channel = random_channel();
 	Async_Listen(channel);
-	notify_listen(channel);
+	listeners_add(channel);
+	forward_start(is_own_channel);
 	session_add_watch(&spec, channel, false, store);
 	session_after_call();
 
