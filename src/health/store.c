@@ -108,7 +108,7 @@ examine_quota(Diagnosis *d)
 	}
 }
 
-/* Warn before the reserve is reached.  From then on, the member's status does. */
+/* Warn before the reserve is reached.  After that, the member's status does. */
 static void
 examine_free_space(Diagnosis *d)
 {

@@ -7,8 +7,8 @@
  * are late, and sessions that moved then would only add their logins.  So one
  * session logs in to all members at once, and has each pass a read barrier.  Its
  * own member counts as silent only if another has reached a stage of this, and
- * it has not followed soon.  A dead machine falls behind at the first stage and a
- * frozen server at the second, so neither verdict waits for a whole login.  A
+ * it has not followed soon.  A dead machine falls behind at the first stage and
+ * a frozen server at the second, so neither verdict waits for a whole login.  A
  * member that is cut off from the others falls behind at the barrier.
  *
  * A comparison never blocks.  The session takes its steps while it goes on

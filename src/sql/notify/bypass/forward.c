@@ -49,8 +49,8 @@ static bool flush_is_plain = false;
 static uint64 awaited_batch = 0;
 
 /*
- * Send all that the inbox has.  As when PostgreSQL reads its queue, an ERROR ends
- * the session, since the client would otherwise miss notifications.
+ * Send all that the inbox has.  As when PostgreSQL reads its queue, an ERROR
+ * ends the session, since the client would otherwise miss notifications.
  */
 static void
 forward_inbox(void)
@@ -76,8 +76,8 @@ forward_inbox(void)
 }
 
 /*
- * Open a closed inbox when nothing in the queue can be overtaken.  That takes two
- * calls: the first has PostgreSQL read the queue once more.
+ * Open a closed inbox when nothing in the queue can be overtaken.  That takes
+ * two calls: the first has PostgreSQL read the queue once more.
  */
 static void
 try_to_reopen(void)
