@@ -1,4 +1,5 @@
-# The references of SQL and of the settings have what the catalog and pg_settings have.
+# The references of SQL and of the settings have what the catalog and pg_settings have, and the
+# examples print what the page shows.
 #
 # Also in: quick
 #
@@ -12,11 +13,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use JSON::PP;
-use Manual qw(text_of section rows quoted agree);
+use Manual qw(text_of section rows quoted examples agree);
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('reference', members => 1)->start;
+my $cluster = QuorumCluster->new('reference', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $page = text_of('docs/reference/sql.md');
 
 sub query
@@ -78,6 +79,42 @@ sub split_count
 
 agree(split_count(@signatures, grep { !/\./ } keys %internal),
 	split_count(@declared), 'functions, with the names and defaults of their arguments');
+
+# The manual leaves out the results of the forms for bytea keys and values.
+my @results = query(<<'SQL');
+SELECT proname AS name, replace(coalesce(pg_get_function_result(oid), 'procedure'), 'quorum.', '') AS type
+FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace
+AND (proname ^@ 'as_' OR NOT 'bytea'::regtype = ANY (proargtypes))
+SQL
+agree(
+	[ map { ($_->[0] =~ /(\w+)/)[0] . ': ' . $_->[1] =~ tr/`//dr } rows($page, 'function') ],
+	[ map { "$_->{name}: $_->{type}" } grep { !$internal{ $_->{name} } } @results ],
+	'the types of results');
+
+my @arguments = query(<<'SQL');
+SELECT proname AS function, name, replace(type::regtype::text, 'quorum.', '') AS type
+FROM pg_proc, unnest(proargnames, proargmodes, coalesce(proallargtypes, proargtypes::oid[])) a(name, mode, type)
+WHERE pronamespace = 'quorum'::regnamespace AND coalesce(mode, 'i') <> 'o' AND type <> '"any"'::regtype
+SQL
+my @typed;
+for my $row (rows($page, 'arguments'))
+{
+	for my $name (quoted($row->[0]))
+	{
+		push @typed, map { "$name: $_" } quoted($row->[1]);
+	}
+}
+agree(
+	\@typed,
+	[ map { "$_->{name}: $_->{type}" } grep { !$internal{ $_->{function} } } @arguments ],
+	'the types of arguments');
+
+for my $example (examples($page, 'sql'))
+{
+	my ($sql, $printed) = @$example;
+	my $output = $cluster->node(1)->safe_psql('postgres', "\\t off \\pset format aligned\n$sql");
+	is($output =~ s/ +$//mgr, $printed, 'as printed: ' . $sql =~ s/\n.*//sr);
+}
 
 # ----- Views, tables, types and roles
 
