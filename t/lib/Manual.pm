@@ -15,7 +15,7 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use Test::More;
 
-our @EXPORT_OK = qw(TOP text_of section rows quoted examples agree);
+our @EXPORT_OK = qw(TOP text_of section rows quoted examples transcript agree);
 
 use constant TOP => abs_path(dirname(__FILE__) . '/../..');
 
@@ -65,6 +65,21 @@ sub examples
 		push @examples, [ $1, $2 ];
 	}
 	return @examples ? @examples : croak "there is no example in $language";
+}
+
+# The indented commands of a text, each with the "role" of its prompt (2 for "n2#", 0 for "#"),
+# its "line", and the "output" that the text shows
+sub transcript
+{
+	my ($text) = @_;
+	my $code = join('', $text =~ /^ {4}(.*\n)/mg);
+	my @commands;
+	for my $piece (split(/^(?=(?:n\d)?# )/m, $code))
+	{
+		my ($role, $line, $output) = $piece =~ /\A(?:n(\d))?# (.*<<END\n.*^END|.*?[^\\])\n(.*)/ms;
+		push(@commands, { role => $role // 0, line => $line, output => $output });
+	}
+	return @commands;
 }
 
 # Test that two lists have the same elements, and name all that differ.

@@ -15,6 +15,7 @@ use warnings;
 use Carp;
 use File::Basename 'dirname';
 use Hosts::Debian;
+use Manual 'transcript';
 
 my $text = Hosts::System::read_file(dirname(__FILE__) . '/../../../docs/operate/patroni.md');
 
@@ -24,14 +25,7 @@ sub commands
 	my ($heading) = @_;
 	my ($section) = $text =~ /^#+ \Q$heading\E\n(.*?)(?:^#|\z)/ms
 	  or croak "no section \"$heading\"";
-	my $code = join('', $section =~ /^ {4}(.*\n)/mg);
-	my @commands;
-	for my $piece (split(/^(?=(?:n\d)?# )/m, $code))
-	{
-		my ($role, $line, $output) = $piece =~ /\A(?:n(\d))?# (.*<<END\n.*^END|.*?[^\\])\n(.*)/ms;
-		push(@commands, { role => $role // 0, line => $line, output => $output });
-	}
-	return @commands;
+	return transcript($section);
 }
 
 # Run the commands of a section, which must print what the page shows.
