@@ -77,7 +77,7 @@ find_language()
 		*.java) language=java ;;
 		*.md|*.txt|*.out|*.tsv|*.json|*.jsonl|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
 		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
-		*.docs|*.install|*.manpages|*.triggers|*.j2) language=none ;;
+		*.docs|*.install|*.manpages|*.triggers|*.j2|statefulset.yaml) language=none ;;
 		'#!'*|?*.*|Dockerfile) language=unknown ;;
 		*) language=none ;;
 	esac

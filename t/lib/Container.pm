@@ -96,6 +96,7 @@ sub seccomp
 }
 
 #   user        "root", "bare root" without capabilities, or a number; its group is 0
+#   flags       those of etcd; by default only the data directory
 #   fs_group    a further group
 #   cli, bin    the folders of the command and of PostgreSQL
 #   shm         "absent", or options of its tmpfs
@@ -119,7 +120,7 @@ sub start
 		  . ($pod{user} eq 'root' ? ',+chown,+dac_override,+kill,+setgid,+setuid' : ''));
 	my $self = $class->SUPER::start(
 		$host,
-		[qw(--data-dir /srv/volume/etcd)],
+		$pod{flags} // [qw(--data-dir /srv/volume/etcd)],
 		env => {
 			KUBERNETES_SERVICE_HOST => '127.0.0.1',
 			HOME => '/',
