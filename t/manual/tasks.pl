@@ -30,7 +30,7 @@ sub comparable
 sub follow
 {
 	my ($page, $heading) = @_;
-	for my $command (transcript(section(text_of("docs/operate/$page"), $heading)))
+	for my $command (transcript(section(text_of($page), $heading)))
 	{
 		my $line = $command->{line} =~ s/\b10\.0\.1\.1([0-3])\b/$hosts[$1]->address/ger;
 		$line .= ' --yes' if $line =~ /\b(?:destroy|replace|recover|history)\b/;
@@ -49,22 +49,22 @@ sub follow
 	return;
 }
 
-follow('cluster.md', 'Create a cluster');
+follow('docs/operate/cluster.md', 'Create a cluster');
 $hosts[0]->pg_quorum(qw(psql -c), "SELECT quorum.put('app/color', 'green')");
-follow('cluster.md', $_)
+follow('docs/operate/cluster.md', $_)
   for 'Add a member', 'Remove a member', 'Transfer leadership', 'Restart a member';
-follow('space.md', 'Choose how much to keep');
-follow('backup.md', $_) for 'Backup and restore', 'Return to an earlier copy';
-follow('security.md', 'Replace the authority');
+follow('docs/operate/space.md', 'Choose how much to keep');
+follow('docs/operate/backup.md', $_) for 'Backup and restore', 'Return to an earlier copy';
+follow('docs/operate/security.md', 'Replace the authority');
 
 $hosts[2]->pg_quorum(qw(stop --yes));
-follow('cluster.md', 'Replace a member');
+follow('docs/operate/cluster.md', 'Replace a member');
 
 $hosts[0]->pg_quorum(qw(stop --yes));
-follow('recovery.md', 'Recover from the loss of a majority');
+follow('docs/operate/recovery.md', 'Recover from the loss of a majority');
 
 $hosts[1]->power_cut;
 $hosts[0]->pg_quorum(qw(destroy --yes));
-follow('backup.md', 'Restore into a new cluster');
+follow('docs/operate/backup.md', 'Restore into a new cluster');
 
 done_testing();
