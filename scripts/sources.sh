@@ -74,10 +74,11 @@ find_language()
 		*.proto) language=proto ;;
 		*.go) language=go ;;
 		playbook.yml) language=ansible ;;
+		*.yaml) language=yaml ;;
 		*.java) language=java ;;
 		*.md|*.txt|*.out|*.tsv|*.json|*.jsonl|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
 		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
-		*.docs|*.install|*.manpages|*.triggers|*.j2|statefulset.yaml) language=none ;;
+		*.docs|*.install|*.manpages|*.triggers|*.j2) language=none ;;
 		'#!'*|?*.*|Dockerfile) language=unknown ;;
 		*) language=none ;;
 	esac
