@@ -136,12 +136,13 @@ $_->finish for $one, $named, $pulse;
 # For some time, the proxy's database cannot write notifications
 # ---------------------------------------------------------------------------
 
-my $behind = Watchers->new($conninfo, 1, "SELECT quorum.watch('n/', prefix => true)");
+# With another channel, the session gets its events through PostgreSQL's queue.
+my $behind = Watchers->new($conninfo, 1, "LISTEN another; SELECT quorum.watch('n/', prefix => true)");
 my $log_end = -s $proxy->logfile;
 $since = sql('SELECT quorum.revision()');
 chmod(0, $proxy->data_dir . '/pg_notify');
 sql("SELECT count(quorum.put('n/' || i, repeat('x', 3000))) FROM generate_series(1, 320) i");
-ok($cluster->wait_until('errors', sub { slurp_file($proxy->logfile, $log_end) =~ /ERROR: .*could not access status of transaction/ }),
+ok($cluster->wait_until('errors', sub { slurp_file($proxy->logfile, $log_end) =~ /could not open file "pg_notify/i }),
 	'notifications fail');
 chmod(0700, $proxy->data_dir . '/pg_notify');
 sql("SELECT quorum.put('n/end', 'end')");

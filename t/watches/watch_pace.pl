@@ -52,7 +52,7 @@ $watchers = Watchers->new($cluster->conninfo(1), SESSIONS, WATCH);
 my $slow = $cluster->session(1);
 my $events = 0;
 for my $case (
-	[ 'that stays in a transaction', "SELECT quorum.watch('k/1'); BEGIN", '' ],
+	[ 'that stays in a transaction', "LISTEN another; SELECT quorum.watch('k/1'); BEGIN", '' ],
 	[ 'with one transaction after the other', 'COMMIT', "SELECT 'SELECT pg_sleep(0.45)' FROM generate_series(1, 2000) \\gexec" ])
 {
 	my ($what, $first, $then) = @$case;
