@@ -42,7 +42,8 @@ file('health', 'ok');
 
 # The blocks of code that have a row, as "PAGE LANGUAGE NUMBER", and the folders of examples/
 # t/clients/random_patroni.pl runs the playbook, which takes no lock.
-my @covered = ('examples/ansible');
+# t/kubernetes/statefulset.pl runs the manifest, which takes none either.
+my @covered = ('examples/ansible', 'examples/kubernetes');
 
 sub block
 {

@@ -36,7 +36,10 @@ sub odd_errors
 sub crashes
 {
 	my (@logs) = @_;
-	return join('', map { /^.*was terminated by signal (?:4|6|7|8|11)\b.*\n/mg } @logs);
+	my @crashed = grep { /was terminated by signal (?:4|6|7|8|11)\b/ } @logs;
+	return join('',
+		map { /^.*(?:TRAP:|PANIC:|was terminated by signal|Failed process was running).*\n/mg }
+		  @crashed);
 }
 
 1;

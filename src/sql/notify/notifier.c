@@ -6,7 +6,7 @@
  * The notifier has the watches of the registry in a hub (src/watch/).  Each
  * turn of the hub is a batch, which is sent in one transaction.  pace.c decides
  * when the next one is due.  Most of its notifications bypass PostgreSQL's queue
- * (bypass/).
+ * (src/bypass/).
  *
  * The positions of the watches go into their slots after the commit.  So the
  * registry always says what has been sent.  After a failure the notifier drops
@@ -52,7 +52,7 @@
 #include "member/member.h"
 #include "member/upkeep/watchdog.h"
 #include "member/shmem/shutdown.h"
-#include "sql/notify/bypass/route.h"
+#include "bypass/route.h"
 #include "sql/notify/dispatch.h"
 #include "sql/notify/listeners.h"
 #include "sql/notify/named.h"

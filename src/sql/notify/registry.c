@@ -21,7 +21,7 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
-#include "sql/notify/bypass/inbox.h"
+#include "bypass/inbox.h"
 #include "sql/notify/listeners.h"
 #include "sql/notify/mailbox.h"
 #include "sql/notify/notify.h"

@@ -3,13 +3,13 @@
  * route.h
  *	  The notifier's choice between a session's inbox and PostgreSQL's queue.
  *
- * Private to src/sql/notify/.  procno is the number of the session's process,
+ * Only for src/sql/notify/.  procno is the number of the session's process,
  * or -1 for a notification that always takes the queue.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/bypass/route.h
+ *	  src/bypass/route.h
  *
  *-------------------------------------------------------------------------
  */

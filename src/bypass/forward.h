@@ -3,12 +3,12 @@
  * forward.h
  *	  A backend passes the notifications in its inbox on to its client.
  *
- * Private to src/sql/notify/.
+ * Only for src/sql/notify/.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/bypass/forward.h
+ *	  src/bypass/forward.h
  *
  *-------------------------------------------------------------------------
  */

@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/bypass/inbox.c
+ *	  src/bypass/inbox.c
  *
  *-------------------------------------------------------------------------
  */
@@ -24,7 +24,7 @@
 #include "storage/shmem.h"
 
 #include "lockfree/gauge.h"
-#include "sql/notify/bypass/inbox.h"
+#include "bypass/inbox.h"
 
 #include "util/compat.h"
 

@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/bypass/route.c
+ *	  src/bypass/route.c
  *
  *-------------------------------------------------------------------------
  */
@@ -20,8 +20,8 @@
 #include "nodes/pg_list.h"
 #include "utils/memutils.h"
 
-#include "sql/notify/bypass/inbox.h"
-#include "sql/notify/bypass/route.h"
+#include "bypass/inbox.h"
+#include "bypass/route.h"
 
 /* The notifications of the present batch for one session */
 typedef struct Delivery

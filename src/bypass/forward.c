@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/bypass/forward.c
+ *	  src/bypass/forward.c
  *
  *-------------------------------------------------------------------------
  */
@@ -23,8 +23,8 @@
 #include "miscadmin.h"
 #include "tcop/tcopprot.h"
 
-#include "sql/notify/bypass/forward.h"
-#include "sql/notify/bypass/inbox.h"
+#include "bypass/forward.h"
+#include "bypass/inbox.h"
 
 #include "util/compat.h"
 

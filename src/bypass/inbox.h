@@ -3,12 +3,12 @@
  * inbox.h
  *	  The shared memory in which notifications wait for their session.
  *
- * Private to src/sql/notify/.  README.md has the rules.
+ * Only for src/sql/notify/.  README.md has the rules.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/bypass/inbox.h
+ *	  src/bypass/inbox.h
  *
  *-------------------------------------------------------------------------
  */
