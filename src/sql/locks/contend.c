@@ -218,6 +218,9 @@ stop(Driver *driver)
 	}
 	if (!member_execute_detached(leave) && place->ttl == 0)
 		member_lose_session_lease(place->lease);
+
+	/* the contender has ended with that, so that acquire() can begin anew */
+	(void) contender_executed(place, NULL);
 }
 
 /* Unlike a session's lease, that of a key alone outlasts the session */
