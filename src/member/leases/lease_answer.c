@@ -123,9 +123,9 @@ needs_entry(const Lease *lease)
 }
 
 /*
- * An index from which on the log has not changed what a renewal says of a lease,
- * which may be NULL.  Checkpoints do not count, so the member that asks has
- * mostly applied it.
+ * A log index at or after the last grant, extension or end of a lease.  lease
+ * is NULL if it does not exist.  Checkpoints do not count, so the member that
+ * asks has usually applied this index already.
  */
 static uint64
 unchanged_since(const Lease *lease)
