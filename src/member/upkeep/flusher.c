@@ -12,6 +12,7 @@
  *
  * - starts writing the store's changed pages to disk (writeback.c);
  * - measures the disks, and keeps the WAL within them (volume/);
+ * - makes the next file of the WAL (volume/wal_ahead.c);
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
  * - saves the note of damage (damage_file.c);
@@ -53,6 +54,7 @@
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
 #include "member/volume/disks.h"
+#include "member/volume/wal_ahead.h"
 #include "member/world/world.h"
 #include "util/progress.h"
 #include "util/compat.h"
@@ -139,6 +141,7 @@ member_flusher_main(Datum arg)
 	 */
 	BackgroundWorkerInitializeConnection(NULL, NULL, 0);
 	naming_note_server_prefix();
+	wal_ahead_init();
 
 	before_shmem_exit(flusher_leaves, (Datum) 0);
 	member_shared->flusher_procno = pgq_my_procno();
@@ -147,6 +150,7 @@ member_flusher_main(Datum arg)
 	for (;;)
 	{
 		static uint32 wait_event = 0;
+		bool		polls;
 
 		CHECK_FOR_INTERRUPTS();
 		damage_file_update();
@@ -178,6 +182,7 @@ member_flusher_main(Datum arg)
 		watchdog_watch();
 		progress_note();
 		write_back();
+		polls = wal_ahead_run() || ShutdownRequestPending;
 		if (flusher_wanted())
 		{
 			uint64		wanted = gauge_get(&member_shared->flush_wanted);
@@ -200,7 +205,7 @@ member_flusher_main(Datum arg)
 
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 ShutdownRequestPending ? POLL_MS : RECHECK_MS,
+						 polls ? POLL_MS : RECHECK_MS,
 						 pgq_wait_event(&wait_event, "QuorumFlusher"));
 		ResetLatch(MyLatch);
 

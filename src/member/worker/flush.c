@@ -29,6 +29,7 @@
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
 #include "member/state/worker_state.h"
+#include "member/volume/wal_ahead.h"
 #include "member/world/world.h"
 
 /* So many flushes in a row show that the disk is slow */
@@ -62,6 +63,7 @@ typedef struct Flush
 	ClockTime	period_began;
 
 	int64		pages_written;	/* when the flusher was last woken for them */
+	uint64		stretch;		/* of the WAL, when it was woken for that */
 } Flush;
 
 Flush *
@@ -232,6 +234,18 @@ flush_write_back(void)
 		return;
 	worker->flush->pages_written = written;
 	gauge_add(&member_shared->writeback_asked, 1);
+	wake_procno(member_shared->flusher_procno);
+}
+
+/* The flusher follows the WAL, to have its next file ready */
+void
+flush_report_stretch(void)
+{
+	uint64		stretch = world_wal_end() / WAL_STRETCH_BYTES;
+
+	if (stretch == worker->flush->stretch)
+		return;
+	worker->flush->stretch = stretch;
 	wake_procno(member_shared->flusher_procno);
 }
 

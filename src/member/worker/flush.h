@@ -20,6 +20,7 @@ extern void flush_run(void);
 extern bool flush_is_due(void);
 extern bool flush_delays_apply(void);
 extern void flush_write_back(void);
+extern void flush_report_stretch(void);
 
 /* For the status */
 extern bool flush_hangs(void);

@@ -253,6 +253,7 @@ turn_take_part(ClockTime began)
 	catchup_run(!compaction_is_alone());
 	turn_upkeep();
 	flush_write_back();
+	flush_report_stretch();
 	turn_update_peers();
 	peers_flush();
 	if (!worker->applying)
