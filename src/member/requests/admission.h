@@ -19,7 +19,10 @@
  * How much work (StoreCost) the gateway puts on slots at a time: enough to keep
  * the worker busy.  The rest waits where the connections can take turns.
  */
-#define ADMISSION_WINDOW		(STORE_LONG_COST / 2)
+#define ADMISSION_WINDOW		STORE_LONG_COST
+
+/* A command's way through the log adds about the work of one operation */
+#define ADMISSION_OVERHEAD		STORE_WRITE_COST
 
 extern void admission_create(void);
 

@@ -212,6 +212,8 @@ place(MemberCall *call)
 		}
 		calls->nfree--;
 		slot->work = head->cost.work;
+		if (head->kind == SLOT_COMMAND)
+			slot->work += ADMISSION_OVERHEAD;
 		calls->work += slot->work;
 		if (head->kind == SLOT_READ)
 			calls->read_slot = slot;
