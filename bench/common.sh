@@ -67,6 +67,12 @@ prepare_benchmark()
 	[ $build != only ] || exit 0
 }
 
+require_etcds_generator()
+{
+	"$REPO/scripts/etcd-tools" benchmark >&2
+	[ -x "$PGQ_ETCD_TOOLS/benchmark" ] || die "etcd's load generator could not be built; it needs Go"
+}
+
 remove_data()
 {
 	end_child

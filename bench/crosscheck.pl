@@ -10,8 +10,9 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(file_content run_all KEY_BASE);
+use Bench::Common qw(KEY_BASE);
 use Bench::Etcd;
+use Bench::EtcdGenerator;
 use Bench::Quorum;
 use Bench::Report;
 use File::Path qw(make_path);
@@ -24,7 +25,7 @@ die "unknown argument \"$ARGV[0]\"\n" if @ARGV;
 die "--seconds must be positive\n" if $option{seconds} <= 0;
 
 # Title, clients, the options of our generator, and those of etcd's
-my @keys = qw(--key-size 16 --key-space-size 100000);
+my @keys = Bench::EtcdGenerator::KEYS;
 my @workloads = (
 	[ 'linearizable gets of one key', 200, { workload => 'get', keys => 1 }, 'range', KEY_BASE ],
 	[ 'puts', 1, { workload => 'put' }, qw(put --val-size 256), @keys ],
@@ -36,32 +37,6 @@ my @workloads = (
 		qw(txn-put --txn-ops 10 --val-size 256), @keys
 	],
 	[ 'puts of 4 kB', 64, { workload => 'put', size => 4096 }, qw(put --val-size 4096), @keys ]);
-
-sub with_etcds_generator
-{
-	my ($side, $clients, $total, @arguments) = @_;
-	my $log = "$option{dir}/benchmark.log";
-	my $endpoint = '127.0.0.1:' . $side->client_port($side->leader);
-	my $usage = $side->usage;
-	my $from = $usage->sample_now;
-	run_all(
-		600,
-		[
-			$log, $option{benchmark}, @arguments, '--precise',
-			'--endpoints', $endpoint, '--clients', $clients,
-			'--conns', ceil($clients / 10), '--total', $total
-		]);
-	$side->settle;
-	my $output = file_content($log);
-	my ($rate) = $output =~ m{Requests/sec:\s*(\S+)};
-	my ($p99) = $output =~ /\b99% in (\S+) secs/;
-	die "etcd's generator has failed:\n$output" if !$rate || $output =~ /Error distribution/;
-	return {
-		ops => $rate,
-		p99 => 1e3 * ($p99 // 0),
-		cpu => 1e6 * $usage->between($from, $usage->sample_now) / $total
-	};
-}
 
 # Returns a row for each generator.  etcd's makes as many requests as ours has made.
 sub measure
@@ -75,8 +50,8 @@ sub measure
 		  $side->measure(keys => 100_000, %$load, clients => $clients, seconds => $option{seconds});
 		$ours->{results}{ $side->name } = [$result];
 		$etcds->{results}{ $side->name } = [
-			with_etcds_generator(
-				$side, $clients, ceil($result->{ops} * $option{seconds}), @arguments)
+			Bench::EtcdGenerator::measure(
+				$side, $clients, ceil($result->{ops} * $option{seconds}), $option{benchmark}, @arguments)
 		];
 	}
 	return ($ours, $etcds);

@@ -14,13 +14,14 @@ use Bench::OnHosts::Distance;
 use Bench::OnHosts::Etcd;
 use Bench::OnHosts::Failures;
 use Bench::OnHosts::Quorum;
+use Bench::OnHosts::RemoteClients;
 use Bench::OnHosts::SlowDisks;
 use Getopt::Long;
 use Hosts;
 use List::Util 'max';
 
 my %option = (
-	only => 'follower,leader,crash,far,lossy,leases,flushes,log,snapshot,large',
+	only => 'follower,leader,crash,far,lossy,leases,flushes,log,snapshot,large,tls',
 	rounds => 15,
 	leases => 10_000,
 	delays => '300,1000',
@@ -31,7 +32,7 @@ my %option = (
 GetOptions(
 	\%option,
 	qw(only=s rounds=i seconds=f leases=i delays=s links=s missing=f store=i limit=f alone),
-	qw(etcd=s disks=s logs=s)) or exit 2;
+	qw(etcd=s benchmark=s disks=s logs=s)) or exit 2;
 
 my @sizes = qw(rounds seconds leases delays links missing store limit);
 for my $name (grep { defined $option{$_} } @sizes)
@@ -57,6 +58,7 @@ my %parts = (
 	log => [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'log', link => $_ ] } @links ],
 	snapshot =>
 	  [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'snapshot', link => $_ ] } @links ],
+	tls => [ [ \&Bench::OnHosts::RemoteClients::puts ] ],
 	large => [ [ \&Bench::OnHosts::CatchUp::large_store, room => max(8192, 4 * $option{store}) ] ]);
 my @parts = map { $parts{$_} ? $_ : die "unknown part \"$_\"\n" } split(/,/, $option{only});
 

@@ -19,7 +19,7 @@ use Time::HiRes qw(time sleep);
 use lib "$FindBin::RealBin/../t/lib";
 use Timeout 'happens_within';
 
-our @EXPORT_OK = qw(median summarize spawn run_all run_clients stop_child capture last_line
+our @EXPORT_OK = qw(in_turn median summarize spawn run_all run_clients stop_child capture last_line
   wait_until warm_up tool file_content write_file KEY_BASE VALUE);
 
 # A key is a number of 16 digits, so that pgbench's random() can generate it.
@@ -51,6 +51,13 @@ sub write_file
 	print $fh @lines;
 	close($fh) or die "could not write $file: $!\n";
 	return;
+}
+
+# The side that goes first changes with each round.
+sub in_turn
+{
+	my ($round, @sides) = @_;
+	return $round % 2 ? @sides : reverse(@sides);
 }
 
 sub median

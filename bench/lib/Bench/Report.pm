@@ -13,7 +13,7 @@ package Bench::Report;
 use strict;
 use warnings;
 use Bench::Common qw(median);
-use List::Util qw(first uniq);
+use List::Util qw(first max min uniq);
 
 # The median of the rounds; undef if it was not measured.
 sub value
@@ -84,6 +84,29 @@ sub table
 		$text .= '| ' . join(' | ', @cells) . " |\n";
 	}
 	return $text;
+}
+
+# The ratios of pg_quorum to another side, in the order of the rounds
+sub ratios
+{
+	my ($row, $other, $what) = @_;
+	my ($theirs, $ours) = map { $row->{results}{$_} // [] } $other, 'pg_quorum';
+	my @rounds = grep { $theirs->[$_]{$what} } 0 .. $#$theirs;
+	return map { $ours->[$_]{$what} / $theirs->[$_]{$what} } @rounds;
+}
+
+# A table of one figure: each side's median, and the median and the spread of the rounds' ratios
+sub with_spread
+{
+	my ($other, $what, @rows) = @_;
+	my $unit = { ops => 'a second', p99 => 'p99, ms', disk => 'bytes written' }->{$what};
+	return table(
+		\@rows,
+		[ "$other, $unit", sub { figure(value($_, $other, $what)) } ],
+		[ "pg_quorum, $unit", sub { figure(value($_, 'pg_quorum', $what)) } ],
+		[ 'ratio', sub { figure(median(ratios($_, $other, $what)) || undef) } ],
+		[ 'lowest', sub { figure(min(ratios($_, $other, $what))) } ],
+		[ 'highest', sub { figure(max(ratios($_, $other, $what))) } ]);
 }
 
 # The first row of a workload with as many clients as this row

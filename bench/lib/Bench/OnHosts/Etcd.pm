@@ -62,6 +62,21 @@ sub crash_member
 	return;
 }
 
+# Also serve clients of other hosts, with TLS on this port.
+sub serve_tls
+{
+	my ($self, $port) = @_;
+	for my $host ($self->hosts)
+	{
+		my $urls = 'http://' . Bench::OnHosts::ENDPOINT . ',https://' . $host->address . ":$port";
+		push @{ $self->{commands}{$host} }, '--listen-client-urls', $urls, '--auto-tls';
+		$self->stop_member($host);
+		$self->start_member($host);
+		$self->settle;
+	}
+	return;
+}
+
 # How many snapshots the members have begun to send
 sub snapshots_sent
 {

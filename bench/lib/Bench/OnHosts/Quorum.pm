@@ -54,6 +54,18 @@ sub crash_member
 	return;
 }
 
+# Also serve clients of other hosts, with TLS on this port.
+sub serve_tls
+{
+	my ($self, $port) = @_;
+	for my $host ($self->hosts)
+	{
+		my $urls = 'http://' . Bench::OnHosts::ENDPOINT . ',https://' . $host->address . ":$port";
+		$host->pg_quorum('serve', $urls, '--anonymous');
+	}
+	return;
+}
+
 # How many snapshots the members have begun to send
 sub snapshots_sent
 {

@@ -1,0 +1,149 @@
+# headline.pl - the rows of README.md, from etcd's generator and pgbench; called by bench/headline.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   bench/headline.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/lib";
+use Bench::Common qw(in_turn KEY_BASE);
+use Bench::Etcd;
+use Bench::EtcdGenerator;
+use Bench::Quorum;
+use Bench::Report;
+use File::Path qw(make_path remove_tree);
+use Getopt::Long;
+use List::Util qw(max);
+
+use constant SQL_KEYS => 100_000;
+use constant SQL_SECONDS => 4;
+
+my %option = (
+	only => 'large,ten,put,puts,get,gets,sql_get,sql_put',
+	rounds => 5,
+	scale => 1,
+	set => [],
+	port => 5461);
+GetOptions(\%option,
+	qw(only=s rounds=i scale=f set=s@ alone port=i dir=s bin=s etcd=s benchmark=s))
+  or exit 2;
+die "unknown argument \"$ARGV[0]\"\n" if @ARGV;
+for my $name (qw(rounds scale))
+{
+	die "--$name must be positive\n" if $option{$name} <= 0;
+}
+
+# A row for etcd's generator.  Its p99 needs some hundred requests.
+sub grpc_row
+{
+	my ($title, $clients, $requests, @arguments) = @_;
+	return {
+		title => $title,
+		clients => $clients,
+		requests => max(200, int($requests * $option{scale})),
+		arguments => \@arguments
+	};
+}
+
+my @keys = Bench::EtcdGenerator::KEYS;
+my %rows = (
+	large => grpc_row('puts of 4 kB', 64, 15_000, qw(put --val-size 4096), @keys),
+	ten => grpc_row(
+		'transactions of ten puts', 64, 6000, qw(txn-put --txn-ops 10 --val-size 256), @keys),
+	put => grpc_row('puts', 1, 2000, qw(put --val-size 256), @keys),
+	puts => grpc_row('puts', 200, 25_000, qw(put --val-size 256), @keys),
+	get => grpc_row('linearizable gets', 1, 4000, 'range', KEY_BASE),
+	gets => grpc_row('linearizable gets', 200, 40_000, 'range', KEY_BASE),
+	sql_get => {
+		title => 'linearizable gets',
+		clients => 64,
+		statements => {
+			table => 'SELECT value FROM plain WHERE key = :key::text',
+			pg_quorum => 'SELECT quorum.get(:key::text)'
+		}
+	},
+	sql_put => {
+		title => 'puts',
+		clients => 64,
+		statements => {
+			table => 'INSERT INTO plain VALUES (:key::text, :value::text)'
+			  . ' ON CONFLICT (key) DO UPDATE SET value = excluded.value',
+			pg_quorum => 'SELECT quorum.put(:key::text, :value::text)'
+		}
+	});
+my @rows = map { $rows{$_} // die "unknown row \"$_\"\n" } split(/,/, $option{only});
+my @grpc_rows = grep { $_->{arguments} } @rows;
+my @sql_rows = grep { $_->{statements} } @rows;
+
+sub record
+{
+	my ($row, $side, $result) = @_;
+	push @{ $row->{results}{$side} }, $result;
+	my @figures = map { "$_ " . Bench::Report::figure($result->{$_}) } sort keys %$result;
+	print STDERR "$row->{title}, $row->{clients} clients, $side: ", join('; ', @figures), "\n";
+	return;
+}
+
+sub new_cluster
+{
+	my ($name) = @_;
+	my $dir = "$option{dir}/$name";
+	my $cluster =
+	  $name eq 'etcd'
+	  ? Bench::Etcd->new(dir => $dir, port => $option{port} + 10, program => $option{etcd})
+	  : Bench::Quorum->new(
+		dir => $dir,
+		port => $option{port},
+		grpc_port => $option{port} + 3,
+		bin => $option{bin},
+		options => $option{set});
+	remove_tree($dir);
+	make_path($dir);
+	$cluster->start;
+	$cluster->fill(keys => 1);
+	return $cluster;
+}
+
+sub measure_grpc
+{
+	my (@clusters) = @_;
+	for my $row (@grpc_rows)
+	{
+		my @load = (@$row{qw(clients requests)}, $option{benchmark}, @{ $row->{arguments} });
+		record($row, $_->name, Bench::EtcdGenerator::measure($_, @load)) for @clusters;
+	}
+	return;
+}
+
+sub measure_sql
+{
+	my ($cluster, @sides) = @_;
+	my $draw = sprintf("\\set key random(%d, %d)", KEY_BASE, KEY_BASE + SQL_KEYS - 1);
+	$cluster->load_keys(SQL_KEYS, 0, 4);
+	$cluster->load_table($cluster->leader, SQL_KEYS);
+	for my $row (@sql_rows)
+	{
+		for my $side (@sides)
+		{
+			my $script = "$draw\n$row->{statements}{$side};\n";
+			$cluster->settle;
+			record($row, $side,
+				$cluster->run($script, $row->{clients}, SQL_SECONDS * $option{scale}));
+		}
+	}
+	return;
+}
+
+my @names = (@grpc_rows && !$option{alone} ? 'etcd' : (), 'pg_quorum');
+for my $round (1 .. $option{rounds})
+{
+	my %cluster = map { ($_ => new_cluster($_)) } @names;
+	measure_grpc(@cluster{ in_turn($round, @names) });
+	measure_sql($cluster{pg_quorum}, in_turn($round, qw(table pg_quorum))) if @sql_rows;
+	$_->stop for values %cluster;
+}
+print Bench::Report::with_spread('etcd', $_, @grpc_rows) for qw(ops p99 disk);
+print Bench::Report::with_spread('table', $_, @sql_rows) for qw(ops p99);
