@@ -32,6 +32,21 @@ sub names_in
 	return map { quoted($_->[0]) } rows($page, $table);
 }
 
+# "name: type" for rows that have names in their first cell, and types in their second
+sub with_types
+{
+	my (@rows) = @_;
+	my @typed;
+	for my $row (@rows)
+	{
+		for my $name (quoted($row->[0]))
+		{
+			push @typed, map { "$name: $_" } quoted($row->[1]);
+		}
+	}
+	return @typed;
+}
+
 my %internal = map { ($_ => 1) } names_in('objects');
 
 # ----- Functions
@@ -96,16 +111,8 @@ SELECT proname AS function, name, replace(type::regtype::text, 'quorum.', '') AS
 FROM pg_proc, unnest(proargnames, proargmodes, coalesce(proallargtypes, proargtypes::oid[])) a(name, mode, type)
 WHERE pronamespace = 'quorum'::regnamespace AND coalesce(mode, 'i') <> 'o' AND type <> '"any"'::regtype
 SQL
-my @typed;
-for my $row (rows($page, 'arguments'))
-{
-	for my $name (quoted($row->[0]))
-	{
-		push @typed, map { "$name: $_" } quoted($row->[1]);
-	}
-}
 agree(
-	\@typed,
+	[ with_types(rows($page, 'arguments')) ],
 	[ map { "$_->{name}: $_->{type}" } grep { !$internal{ $_->{function} } } @arguments ],
 	'the types of arguments');
 
@@ -128,24 +135,35 @@ agree(
 	[ keys %columns ],
 	'views, tables and types');
 
-# A description links to a table of the columns, or names them outside of parentheses.  The name
-# of a type stands for its columns.
+for my $name (names_in('relation'))
+{
+	my $section =
+	  $name eq 'quorum.keys'
+	  ? section(text_of('docs/use/keys.md'), 'The keys as a table')
+	  : section($page, $name);
+	my @attributes = query(<<"SQL");
+SELECT attname AS name, replace(atttypid::regtype::text, 'timestamp with time zone', 'timestamptz') AS type
+FROM pg_attribute WHERE attrelid = '$name'::regclass AND attnum > 0 AND NOT attisdropped
+SQL
+	agree(
+		[ with_types(rows($section, 'column')) ],
+		[ map { "$_->{name}: $_->{type}" } @attributes ],
+		"columns of $name, with their types");
+}
+
+# The description of a type names its columns outside of parentheses.  The name of another type
+# stands for the columns of that.
 sub described_columns
 {
-	my ($name, $description) = @_;
-	my $table =
-		$name eq 'quorum.keys' ? text_of('docs/use/keys.md')
-	  : $description =~ /\]\(#/ ? section($page, $name)
-	  : undef;
-	return map { quoted($_->[0]) } rows($table, 'column') if $table;
+	my ($description) = @_;
 	return map { /^(?:kv|event)$/ ? @{ $columns{"quorum.$_"} } : $_ }
 	  grep { /^[a-z]/ && $_ ne 'bytea' } quoted($description =~ s/\(.*?\)//gr);
 }
 
-for my $row (rows($page, 'relation'), rows($page, 'type'))
+for my $row (rows($page, 'type'))
 {
 	my ($name) = quoted($row->[0]);
-	agree([ described_columns($name, $row->[1]) ], $columns{$name}, "columns of $name")
+	agree([ described_columns($row->[1]) ], $columns{$name}, "columns of $name")
 	  if @{ $columns{$name} // [] };
 }
 
