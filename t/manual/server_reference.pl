@@ -17,7 +17,10 @@ use Manual qw(text_of section rows quoted examples agree);
 use QuorumCluster;
 use Test::More;
 
-my $cluster = QuorumCluster->new('reference', conf => "pg_quorum.request_timeout = '60s'")->start;
+my $cluster = QuorumCluster->new(
+	'reference',
+	conf => "pg_quorum.request_timeout = '60s'",
+	setup => 'CREATE ROLE quorum_managed; CREATE ROLE quorum_certificate;')->start;
 my $page = text_of('docs/reference/sql.md');
 
 sub query
@@ -116,6 +119,8 @@ agree(
 	[ map { "$_->{name}: $_->{type}" } grep { !$internal{ $_->{function} } } @arguments ],
 	'the types of arguments');
 
+$cluster->wait_until('the cluster can have logins',
+	sub { defined $cluster->try_sql(1, "SELECT quorum.login_drop('nobody')") });
 for my $example (examples($page, 'sql'))
 {
 	my ($sql, $printed) = @$example;
@@ -167,9 +172,11 @@ for my $row (rows($page, 'type'))
 	  if @{ $columns{$name} // [] };
 }
 
-agree([ map { quoted($_->[0]) } rows(section($page, 'Privileges'), 'role') ],
-	[ map { $_->{rolname} } query("SELECT rolname FROM pg_roles WHERE rolname ^@ 'quorum_'") ],
-	'roles');
+my @roles = map { $_->{rolname} } query(<<'SQL');
+SELECT rolname FROM pg_roles
+WHERE rolname ^@ 'quorum_' AND rolname NOT IN ('quorum_managed', 'quorum_certificate')
+SQL
+agree([ map { quoted($_->[0]) } rows(section($page, 'Privileges'), 'role') ], \@roles, 'roles');
 
 # ----- Settings
 
