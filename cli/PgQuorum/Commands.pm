@@ -24,31 +24,31 @@ use constant VERSION_OF_RELEASE => '1.3.0';    # written by scripts/version
 #   choices    the only values that it takes
 #   help       what it does
 our %OPTIONS = (
-	name => { value => 'MEMBER', help => 'the member, if this machine has several' },
+	name => { value => 'MEMBER', help => 'which member, if this machine has several' },
 	data => {
 		value => 'FOLDER',
-		help => 'the --data-dir of the member of "pg_quorum etcd" that is meant'
+		help => 'choose a member of "pg_quorum etcd" by its --data-dir'
 	},
 	address => {
 		value => 'HOST',
 		help => 'host name or IP address for the other members and clients; with a port as '
 		  . 'HOST:PORT, or [HOST]:PORT for IPv6'
 	},
-	port => { value => 'PORT', help => 'port of PostgreSQL (5440)' },
+	port => { value => 'PORT', help => 'port of PostgreSQL (default: 5440)' },
 	'client-url' =>
 	  { value => 'URL', help => "where to serve etcd's API, such as http://127.0.0.1:2379" },
 	bin => {
 		value => 'FOLDER',
-		help => 'programs of the PostgreSQL to use (the newest with pg_quorum)'
+		help => "folder of PostgreSQL's programs (default: the newest version with pg_quorum)"
 	},
 	authority =>
-	  { help => 'replace the certificate authority on all members, and end its certificates' },
+	  { help => 'replace the certificate authority on all members, and revoke its certificates' },
 	'keep-clients' =>
-	  { help => "with --authority: accept the clients' certificates until the old one expires" },
+	  { help => "with --authority: accept clients' certificates until the old authority expires" },
 	member => { value => 'MEMBER', help => 'shut out the machine of this lost member' },
-	'earlier-authorities' => { help => 'end the certificates that --keep-clients has kept' },
+	'earlier-authorities' => { help => 'revoke the certificates that --keep-clients has kept' },
 	learner => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
-	yes => { help => 'do not ask' },
+	yes => { help => 'do not ask for confirmation' },
 	'if-needed' =>
 	  { help => 'do nothing if all is as asked; the last line is "changed" or "unchanged"' },
 	force => { help => 'go on even if that costs the majority, or takes a working member out' },
@@ -57,21 +57,21 @@ our %OPTIONS = (
 		value => 'FILE',
 		help => 'load this backup, or data directory of etcd, before any client is served'
 	},
-	bump => { help => 'raise the revisions above all that clients have seen' },
+	bump => { help => 'raise all revisions by at least a billion, to avoid reusing them' },
 	revision => { value => 'N', help => 'the revision of the store after the restore' },
 	check => { help => 'only check the backup; this needs no cluster' },
-	replace => { help => 'replace what the cluster has' },
+	replace => { help => 'replace all keys, users and roles of the store; implies --bump' },
 
 	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
-	out => { value => 'FOLDER', help => 'where to write the files (a new folder NAME)' },
+	out => { value => 'FOLDER', help => 'where to write the files (default: the folder NAME)' },
 	user => { value => 'USER', help => 'the user of this machine who is to own the files' },
 	prefix =>
-	  { value => 'PREFIX', help => 'how the keys begin that the client may read and write' },
-	days => { value => 'N', help => 'for how many days it is valid (3650)' },
+	  { value => 'PREFIX', help => 'the prefix of the keys that the client may read and write' },
+	days => { value => 'N', help => 'for how many days the certificate is valid (default: 3650)' },
 	privileges => {
 		value => 'LEVEL',
 		choices => [qw(reader writer admin)],
-		help => 'what the role may do (writer)'
+		help => 'what the role may do (default: writer)'
 	},
 	password => { help => 'ask for the password, or read it from the standard input' },
 	'new-password' => { help => 'make a new random password, and print it' },
@@ -163,13 +163,13 @@ our @COMMANDS = (
 	},
 	{
 		name => 'token',
-		summary => 'let other machines join within an hour',
+		summary => 'print a token with which other machines can join for an hour',
 		not_etcd => 'Add a member with "etcdctl member add".',
 		run => 'Actions::token',
 	},
 	{
 		name => 'status',
-		heading => 'Look at it',
+		heading => 'Inspect the cluster',
 		summary => 'say whether the cluster works, and show its members',
 		options => ['json'],
 		statuses => {
@@ -205,7 +205,7 @@ our @COMMANDS = (
 	},
 	{
 		name => 'psql',
-		summary => 'open a session, as superuser',
+		summary => 'open psql on the member, as superuser',
 		about => 'What follows --name and --data is passed to psql.',
 		arguments => ['[ARG...]'],
 		raw => 1,
@@ -230,14 +230,18 @@ our @COMMANDS = (
 	{
 		name => 'restart',
 		summary => 'restart the member, for example after an upgrade',
-		about => 'Members take turns, and a leader hands over first.',
+		about => 'Waits while another member restarts. A leader first transfers its leadership.',
 		options => [qw(force if-needed)],
+		help => {
+			force => 'do not wait for other restarts, and go on even if that costs the majority '
+			  . 'or the configuration has an error'
+		},
 		not_etcd => $hint_to_run_as_etcd,
 		run => 'Actions::restart',
 	},
 	{
 		name => 'backup',
-		heading => 'Its data',
+		heading => 'Manage the data',
 		summary => 'save the store as a snapshot file of etcd',
 		arguments => ['FILE'],
 		about => 'FILE can be "-" for the standard output. A member that reaches no majority '
@@ -250,7 +254,7 @@ our @COMMANDS = (
 		summary => 'load a backup into a running cluster',
 		arguments => ['FILE'],
 		about => 'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, '
-		  . 'also compressed or in an archive of tar; '
+		  . 'also compressed or in a tar archive; '
 		  . '"-" is the standard input.',
 		options => [qw(replace bump revision check yes)],
 		member => 'to change',
@@ -269,9 +273,9 @@ our @COMMANDS = (
 	},
 	{
 		name => 'role',
-		heading => 'Its clients',
+		heading => 'Manage clients',
 		summary => 'make, change or drop a PostgreSQL role for applications, on all members',
-		about => 'Also on those that are down, or join later. A new role gets a random '
+		about => 'Members that are down or join later get it too. A new role gets a random '
 		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
@@ -284,8 +288,8 @@ our @COMMANDS = (
 	{
 		name => 'serve',
 		summary => "serve etcd's API on this member, with TLS and client certificates",
-		about => 'URL is such as https://10.0.1.10:2379, several with commas between them, or '
-		  . '"off". The member restarts in its turn. '
+		about => 'URL is one URL such as https://10.0.1.10:2379, a comma-separated list, or '
+		  . '"off". The member restarts as soon as no other member is restarting. '
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
 		options => [qw(anonymous force if-needed)],
@@ -317,7 +321,7 @@ our @COMMANDS = (
 		name => 'client-certificate',
 		summary => 'make a certificate and a key for a client',
 		about => "All members accept it: for etcd's API as the user NAME, and for the role "
-		  . "NAME if that has --certificate.",
+		  . 'NAME after "pg_quorum role NAME --certificate".',
 		arguments => ['NAME'],
 		options => [qw(out user days if-needed)],
 		not_etcd => 'Ask the authority of its --trusted-ca-file.',
@@ -326,7 +330,7 @@ our @COMMANDS = (
 	{
 		name => 'revoke',
 		summary => "withdraw a client's certificates, or a lost machine, on all members",
-		about => 'All that were made for NAME so far are refused, and its connections end. '
+		about => 'All earlier certificates for NAME are refused, and their connections end. '
 		  . 'Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(member earlier-authorities force yes if-needed)],
@@ -340,13 +344,13 @@ our @COMMANDS = (
 	},
 	{
 		name => 'renew',
-		heading => 'Its members',
+		heading => 'Manage members',
 		summary => 'make a new certificate for the member, and restart it',
 		options =>
 		  [qw(address port client-url anonymous authority keep-clients yes force if-needed)],
 		help => {
 			address => 'move the member to this address',
-			port => 'the port that the member has',
+			port => 'the present port of the member; it cannot be changed',
 			yes => 'move even if that stops the cluster'
 		},
 		not_etcd =>
@@ -381,7 +385,8 @@ our @COMMANDS = (
 		summary => 'get the member back into its cluster, with a fresh copy of the data',
 		about => 'For a member that is quarantined, removed, or left behind by a recovery. '
 		  . 'ADDRESS is that of a running member; it is needed if all that this one knows '
-		  . 'have gone. Of two clusters, all members of this one join that at ADDRESS.',
+		  . 'have gone. If a recovery has left two clusters, all running members of this one '
+		  . 'join the cluster at ADDRESS.',
 		arguments => ['[ADDRESS]'],
 		options => [qw(yes force if-needed)],
 		not_etcd => 'If it is quarantined, run the command that "pg_quorum doctor" names. '
@@ -394,6 +399,7 @@ our @COMMANDS = (
 		about => 'Run it on any survivor. It asks the others, says what may be lost, founds a '
 		  . 'new cluster on the one with the newest data, and lets the others join.',
 		options => [qw(yes force if-needed)],
+		help => { force => 'go on even if that may lose newer data, or make a second cluster' },
 		statuses => {
 			0 => 'the cluster works, with all survivors',
 			1 => 'it has refused or failed, or a survivor has not joined'
@@ -408,7 +414,7 @@ our @COMMANDS = (
 		options => [qw(address port client-url yes force if-needed)],
 		help => {
 			address => 'the new address',
-			port => 'the port that the member has',
+			port => 'the present port of the member; it cannot be changed',
 			yes => 'move even if that stops the cluster'
 		},
 		not_etcd => 'Change its address with "etcdctl member update".',
@@ -442,7 +448,7 @@ our @COMMANDS = (
 		summary => "run a member in the foreground, in etcd's place",
 		about =>
 		  "It takes etcd's flags, variables and data directory; see \"pg_quorum etcd --help\". "
-		  . 'So does the command if it is called by the name etcd.',
+		  . 'Calling this program by the name etcd has the same effect.',
 		arguments => ['[FLAG...]'],
 		member => 'none',
 	},
