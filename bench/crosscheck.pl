@@ -51,7 +51,8 @@ sub measure
 		$ours->{results}{ $side->name } = [$result];
 		$etcds->{results}{ $side->name } = [
 			Bench::EtcdGenerator::measure(
-				$side, $clients, ceil($result->{ops} * $option{seconds}), $option{benchmark}, @arguments)
+				$side, $clients, ceil($result->{ops} * $option{seconds}),
+				$option{benchmark}, @arguments)
 		];
 	}
 	return ($ours, $etcds);

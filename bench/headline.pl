@@ -27,10 +27,10 @@ my %option = (
 	scale => 1,
 	set => [],
 	port => 5461);
-GetOptions(\%option,
-	qw(only=s rounds=i scale=f set=s@ alone port=i dir=s bin=s etcd=s benchmark=s))
+GetOptions(\%option, qw(only=s rounds=i scale=f set=s@ alone port=i dir=s bin=s etcd=s benchmark=s))
   or exit 2;
 die "unknown argument \"$ARGV[0]\"\n" if @ARGV;
+
 for my $name (qw(rounds scale))
 {
 	die "--$name must be positive\n" if $option{$name} <= 0;
@@ -145,5 +145,6 @@ for my $round (1 .. $option{rounds})
 	measure_sql($cluster{pg_quorum}, in_turn($round, qw(table pg_quorum))) if @sql_rows;
 	$_->stop for values %cluster;
 }
-print Bench::Report::with_spread('etcd', $_, @grpc_rows) for qw(ops p99 disk);
+print Bench::Report::with_spread('etcd', $_, @grpc_rows) for qw(ops p99);
+print Bench::Report::with_spread('etcd', 'disk', grep { $_->{title} =~ /puts/ } @grpc_rows);
 print Bench::Report::with_spread('table', $_, @sql_rows) for qw(ops p99);

@@ -37,7 +37,7 @@
 
 /*
  * Renew a place, and set its TTL unless that is 0.  Returns false if the place
- * was lost.  Only a new TTL costs a log entry.  Without shorten, a longer TTL
+ * was lost.  A new TTL costs a log entry.  Without shorten, a longer TTL
  * stays, since another call of the holder may have promised it.
  *
  * The lease has an id that its holder uses again and again.  So it may be one

@@ -66,7 +66,7 @@ is_confirmed(const ProtobufCBinaryData *key, int64 lease, int64 revision)
  * confirm(topic, subscriber, revision, ttl)
  *
  * A subscriber that confirms the same revision again only renews its lease,
- * which costs no log entry.  The state of this member may be old, so it is read
+ * which changes no key.  The state of this member may be old, so it is read
  * again after the renewal and a barrier.
  */
 SQL_FUNCTION(quorum_confirm)

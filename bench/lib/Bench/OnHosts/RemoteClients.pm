@@ -24,9 +24,12 @@ sub measure
 	# The generator needs some authority to use TLS.  Verifying would concern only the handshakes.
 	my $output = $client->must(
 		[
-			$program, qw(put --val-size 256 --insecure-skip-tls-verify --cacert /srv/any.crt),
-			'--endpoints', 'https://' . $leader->address . ':' . PORT,
-			Bench::EtcdGenerator::KEYS, Bench::EtcdGenerator::load(CLIENTS, REQUESTS)
+			$program,
+			qw(put --val-size 256 --insecure-skip-tls-verify --cacert /srv/any.crt),
+			'--endpoints',
+			'https://' . $leader->address . ':' . PORT,
+			Bench::EtcdGenerator::KEYS,
+			Bench::EtcdGenerator::load(CLIENTS, REQUESTS)
 		]);
 	return { Bench::EtcdGenerator::parse($output) };
 }
