@@ -25,12 +25,12 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <unistd.h>
 
 #include "access/xlog_internal.h"
 #include "common/file_perm.h"
 #include "miscadmin.h"
-#include "port/atomics.h"
 #include "storage/fd.h"
 #include "storage/lwlock.h"
 
@@ -60,16 +60,37 @@ typedef enum JobState
 
 static struct
 {
-	pg_atomic_uint32 state;
+	JobState	state;			/* under the mutex */
 	XLogSegNo	number;			/* of the file that was begun last */
 	bool		wants_zeroes;
 }			job;
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static bool owns_instance;
 
 /* The end of the WAL and the count of flushes, at the last decision */
 static XLogRecPtr sampled_end;
 static uint64 sampled_flushes;
+
+static JobState
+get_state(void)
+{
+	JobState	state;
+
+	pthread_mutex_lock(&mutex);
+	state = job.state;
+	pthread_mutex_unlock(&mutex);
+	return state;
+}
+
+static void
+set_state(JobState state)
+{
+	pthread_mutex_lock(&mutex);
+	job.state = state;
+	pthread_mutex_unlock(&mutex);
+}
 
 /* ---------- the thread, which calls nothing of PostgreSQL ---------- */
 
@@ -109,7 +130,7 @@ make_file(void *arg)
 
 	if (fd >= 0 && close(fd) != 0)
 		made = false;
-	(void) pg_atomic_exchange_u32(&job.state, made ? JOB_DONE : JOB_FAILED);
+	set_state(made ? JOB_DONE : JOB_FAILED);
 	return NULL;
 }
 
@@ -167,7 +188,7 @@ static void
 end_job(void)
 {
 	(void) unlink(TEMP_PATH);
-	pg_atomic_write_u32(&job.state, JOB_NONE);
+	set_state(JOB_NONE);
 }
 
 static void
@@ -175,7 +196,7 @@ begin_job(XLogSegNo number, bool wants_zeroes)
 {
 	job.number = number;
 	job.wants_zeroes = wants_zeroes;
-	pg_atomic_write_u32(&job.state, JOB_RUNNING);
+	set_state(JOB_RUNNING);
 	if (!thread_start(make_file, NULL))
 		end_job();
 }
@@ -212,7 +233,6 @@ consider_next_file(void)
 void
 wal_ahead_init(void)
 {
-	pg_atomic_init_u32(&job.state, JOB_NONE);
 	owns_instance = tool_owns_instance();
 	sampled_end = GetXLogInsertRecPtr();
 	sampled_flushes = count_flushes();
@@ -222,7 +242,7 @@ wal_ahead_init(void)
 bool
 wal_ahead_run(void)
 {
-	JobState	state = pg_atomic_read_u32(&job.state);
+	JobState	state = get_state();
 
 	if (state == JOB_RUNNING)
 		return true;
@@ -232,5 +252,5 @@ wal_ahead_run(void)
 		end_job();
 	if (owns_instance && wal_init_zero && enableFsync)
 		consider_next_file();
-	return pg_atomic_read_u32(&job.state) != JOB_NONE;
+	return get_state() != JOB_NONE;
 }
