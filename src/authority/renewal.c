@@ -212,7 +212,8 @@ renew(void)
 		ereport(LOG, (errmsg("member has renewed its certificate")));
 	if (r.authority != NULL)
 		ereport(WARNING,
-				(errmsg("certificate authority is at its end, and was extended for the members only"),
+				(errmsg("certificate authority has expired or is about to expire"),
+				 errdetail("This member has extended its own copy, so that the members can still connect to each other.  The copies that clients have are not extended."),
 				 errhint("Run \"pg_quorum renew --authority --keep-clients\".")));
 }
 

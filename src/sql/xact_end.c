@@ -68,7 +68,7 @@ end_unchecked(XactEvent event)
 		(setting_commit_mode == COMMIT_ON_COMMIT || pending_exist() ||
 		 proxy_in_transaction()))
 		ereport(WARNING,
-				(errmsg("the commit does not check a token of this transaction again"),
+				(errmsg("fencing token is not rechecked at commit"),
 				 errdetail("assert_token() was called while \"pg_quorum.commit_mode\" was \"immediate\"."),
 				 errhint("Set the mode to \"on_commit\" before you call assert_token().")));
 }
@@ -83,7 +83,7 @@ end_fence(XactEvent event)
 	was_fenced = false;
 	if (gone && event != XACT_EVENT_ABORT)
 		ereport(WARNING,
-				(errmsg("the commit does not check a token of this transaction again"),
+				(errmsg("fencing token is not rechecked at commit"),
 				 errdetail("assert_token() was called in a subtransaction that was rolled back."),
 				 errhint("Call it before the savepoint, or again after the rollback.")));
 }

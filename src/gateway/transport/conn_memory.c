@@ -186,9 +186,9 @@ shed_waiting(void)
 	if (logged == 0 || clock_exceeds(logged, gateway_now, 60000))
 	{
 		ereport(LOG,
-				(errmsg("gateway closes connections for which memory has waited too long, at first one with %zu bytes",
-						worst->waiting),
-				 errdetail("Unfinished requests and unread answers of all clients take much of pg_quorum.client_memory.")));
+				(errmsg("gateway is closing connections of slow clients to free memory"),
+				 errdetail("Incomplete requests and unread responses use a large part of \"pg_quorum.client_memory\".  The first connection to be closed holds %zu bytes of them.",
+						   worst->waiting)));
 		logged = gateway_now;
 	}
 	conn_abort(worst);

@@ -531,7 +531,7 @@ describe_state(const Quorum__StoreMeta *meta, struct raft_snap *snap)
 	{
 		if (worker_may_log(&worker->catchup->version_logged))
 			ereport(LOG,
-					(errmsg("refused a state: the cluster version is %u, this pg_quorum knows versions %u to %u",
+					(errmsg("cannot install snapshot from another member: the cluster version is %u, this pg_quorum knows versions %u to %u",
 							meta->format, CLUSTER_VERSION_OLDEST,
 							CLUSTER_VERSION_NEWEST),
 					 errhint("Install the version of pg_quorum that the other members have.")));

@@ -413,8 +413,9 @@ founding_change_ids(void)
 			id == worker->meta.cluster_id)
 			continue;
 		ereport(LOG,
-				(errmsg("member begins again with ids that fit member \"%s\"",
-						peer->name)));
+				(errmsg("restarting cluster bootstrap with a cluster id that member \"%s\" can share",
+						peer->name),
+				 errdetail("The two members had derived different ids from their initial settings.")));
 		/* its own id does not fit this one, so the next start founds anew */
 		worker->meta.cluster_id = id;
 		identity_write_meta();

@@ -136,7 +136,8 @@ logins_require_role(const char *name)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("not_supported"),
-				 errmsg("this member takes no roles from its cluster"),
+				 errmsg("cluster-wide roles are not enabled on this member"),
+				 errdetail("Role \"%s\" does not exist.", MANAGED_ROLE),
 				 errhint("Run \"pg_quorum restart\", or create the roles \"%s\" and \"%s\".",
 						 MANAGED_ROLE, CERTIFICATE_ROLE)));
 	if (strncmp(name, "pg_", 3) == 0 || strncmp(name, "quorum_", 7) == 0 ||

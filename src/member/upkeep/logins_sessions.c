@@ -154,7 +154,7 @@ logins_sessions_check_own(List *logins, List *revocations)
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errreason("access_withdrawn"),
-				 errmsg("this session began with access that role \"%s\" has lost",
+				 errmsg("terminating connection because access of role \"%s\" was revoked or reduced",
 						own.role),
 				 errhint("Connect again.")));
 }

@@ -591,9 +591,9 @@ machine_locked_out(void)
 	{
 		worker->locked_out = true;
 		ereport(LOG,
-				(errmsg("member does nothing while its relations are locked"),
+				(errmsg("member is paused because its relations are locked"),
 				 errdetail("%s", REASON_LOCKED_OUT),
-				 errhint("pg_locks shows who it is.  The member goes on as soon as the lock is released.")));
+				 errhint("Look in pg_locks for the session that holds the lock.  The member resumes as soon as the lock is released.")));
 		if (worker->role == MEMBER_LEADER)
 			ready_hand_over(HANDOVER_LOCKED_OUT);
 	}
