@@ -1,4 +1,4 @@
-# The tasks of an operator print what the manual shows, apart from numbers, secrets and blanks.
+# The tasks of an operator print what the manual shows, apart from numbers, dates, secrets and blanks.
 # A line "..." in the manual stands for any output.
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -11,6 +11,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
+use Launched;
 use Manual qw(text_of section transcript);
 use Test::More;
 
@@ -22,6 +23,8 @@ my $token = '';
 sub comparable
 {
 	my ($output) = @_;
+	$output =~ s/\b[A-Z][a-z]{2} [ \d:]+ GMT\b/DATE/g;
+	$output =~ s/It took \K\d.*//g;
 	$output =~ s/\b[0-9a-f]{16}\b|\d+(?:\.\d+)*/0/g;
 	return $output =~ s/\s+//gr;
 }
@@ -30,11 +33,16 @@ sub comparable
 sub follow
 {
 	my ($page, $heading) = @_;
-	for my $command (transcript(section(text_of($page), $heading)))
+
+	# Leave out the examples in SQL.
+	my $text = section(text_of($page), $heading) =~ s/^ {4}(?:SELECT|.* psql --data) .*\n//mgr;
+	for my $command (transcript($text))
 	{
 		my $line = $command->{line} =~ s/\b10\.0\.1\.1([0-3])\b/$hosts[$1]->address/ger;
-		$line .= ' --yes' if $line =~ /\b(?:destroy|replace|recover|history)\b/;
+		$line =~ s/\b10\.0\.1\.15\b/$hosts[2]->address/e;
+		$line .= ' --yes' if $line =~ /\b(?:destroy|replace|recover|history|rejoin|revoke|drop)\b/;
 		$line .= ' --bin ' . Hosts::Member::bin() if $line =~ /\b(?:create|join)\b/;
+		$line = 'PG_QUORUM_BIN=' . Hosts::Member::bin() . " $line" if $line =~ /^pg_quorum etcd /;
 		my $host = $hosts[ ($command->{role} || 1) - 1 ];
 		my $output = $host->must("cd /srv && $line 2>&1", stdin => $token);
 		($token) = $output =~ /(\S+)\s*\z/ if $line =~ /\b(?:create|token)\b/;
@@ -49,13 +57,36 @@ sub follow
 	return;
 }
 
+$hosts[0]->must('mkdir -p /etc/etcd');
+$hosts[0]->write_file('/etc/etcd/etcd.yaml', "name: infra1\ndata-dir: /srv/etcd\n");
+my $etcd = Launched->start($hosts[0], [qw(--config-file /etc/etcd/etcd.yaml)], command => ['etcd']);
+$etcd->await_ready;
+$bed->wait_until('the cluster version of etcd',
+	sub { $hosts[0]->must('curl -s http://127.0.0.1:2379/version') =~ /"etcdcluster":"\d/ });
+$etcd->insist(qw(put app/color), $_) for qw(red green);
+$etcd->insist('defrag');    # writes all of that into the database file
+follow('docs/etcd/replace.md', 'Check first');
+$etcd->stop;
+
 follow('docs/operate/cluster.md', 'Create a cluster');
 $hosts[0]->pg_quorum(qw(psql -c), "SELECT quorum.put('app/color', 'green')");
 follow('docs/operate/cluster.md', $_)
   for 'Add a member', 'Remove a member', 'Transfer leadership', 'Restart a member';
 follow('docs/operate/space.md', 'Choose how much to keep');
 follow('docs/operate/backup.md', $_) for 'Backup and restore', 'Return to an earlier copy';
-follow('docs/operate/security.md', 'Replace the authority');
+follow('docs/operate/security.md', $_) for 'Renew certificates', 'Replace the authority';
+
+$hosts[2]->new_address;
+follow('docs/operate/cluster.md', 'Move a member, or change its IP address');
+
+$hosts[0]->pg_quorum(qw(remove n3 --yes));
+$bed->wait_until(
+	'n3 to learn of its removal',
+	sub {
+		($hosts[2]->run([ qw(pg_quorum psql -Atc), 'SELECT role FROM quorum.status' ]))[1] eq
+		  'removed';
+	});
+follow('docs/operate/trouble.md', 'Rejoin');
 
 $hosts[2]->pg_quorum(qw(stop --yes));
 follow('docs/operate/cluster.md', 'Replace a member');
@@ -66,5 +97,11 @@ follow('docs/operate/recovery.md', 'Recover from the loss of a majority');
 $hosts[1]->power_cut;
 $hosts[0]->pg_quorum(qw(destroy --yes));
 follow('docs/operate/backup.md', 'Restore into a new cluster');
+
+# This cluster has one member, so no command can warn of another that is behind.
+$hosts[0]->must('useradd shop');
+follow('docs/operate/security.md', $_)
+  for 'Roles for applications', "Clients of etcd's API", 'Enabling authentication',
+  'Set up a client', 'Client certificates', 'Withdraw a certificate';
 
 done_testing();
