@@ -33,7 +33,12 @@ die "unknown argument \"$ARGV[0]\"\n" if @ARGV;
 
 for my $name (qw(rounds scale))
 {
-	die "--$name must be positive\n" if $option{$name} <= 0;
+	die "--$name must be a positive number\n"
+	  if $option{$name} !~ /^\d*\.?\d+\z/ || $option{$name} == 0;
+}
+for my $setting (@{ $option{set} })
+{
+	die "--set needs NAME=VALUE, not \"$setting\"\n" if $setting !~ /^[\w.]+\s*=/;
 }
 
 # A row for etcd's generator.  Its p99 needs some hundred requests.
@@ -82,8 +87,8 @@ sub record
 {
 	my ($row, $side, $result) = @_;
 	push @{ $row->{results}{$side} }, $result;
-	my @figures = map { "$_ " . Bench::Report::figure($result->{$_}) } sort keys %$result;
-	print STDERR "$row->{title}, $row->{clients} clients, $side: ", join('; ', @figures), "\n";
+	my ($rate, $p99) = map { Bench::Report::figure($_) } @$result{qw(ops p99)};
+	print STDERR "$row->{title}, $row->{clients} at a time, $side: $rate a second, p99 $p99 ms\n";
 	return;
 }
 
@@ -131,7 +136,7 @@ sub measure_sql
 			my $script = "$draw\n$row->{statements}{$side};\n";
 			$cluster->settle;
 			record($row, $side,
-				$cluster->run($script, $row->{clients}, SQL_SECONDS * $option{scale}));
+				$cluster->run($script, $row->{clients}, max(1, SQL_SECONDS * $option{scale})));
 		}
 	}
 	return;

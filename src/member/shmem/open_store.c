@@ -61,7 +61,7 @@ member_open_store_if_any(void)
 					 errmsg("the store is locked"),
 					 errdetail("Another session has locked \"quorum.mvcc\" exclusively for %d ms.",
 							   setting_request_timeout),
-					 errhint("pg_locks shows who it is.")));
+					 errhint("The view pg_locks shows which session holds the lock.")));
 		progress_note();
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
