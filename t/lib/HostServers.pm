@@ -22,9 +22,10 @@ use List::Util 'first';
 our @EXPORT_OK = qw(allow_elections be_patient make_leader pg_ctl prevent_elections);
 
 # Start, stop or restart a server, for a fraction of what the command and Debian's tools cost.
+# Further arguments are its environment variables, as NAME=VALUE.
 sub pg_ctl
 {
-	my ($host, $action) = @_;
+	my ($host, $action, @variables) = @_;
 	my $member = $host->member;
 	my $log =
 	  $member->{cluster}
@@ -32,7 +33,7 @@ sub pg_ctl
 	  : "$member->{data}/server.log";
 	$host->must(
 		[
-			qw(pg_ctl -t 240 -D),
+			'env', @variables, qw(pg_ctl -t 240 -D),
 			$member->{data}, '-l', $log, '-o',
 			'-c config_file=' . $host->config_dir . '/postgresql.conf', $action
 		],

@@ -289,6 +289,23 @@ apply_can_go_on(void)
 }
 
 /*
+ * Do more committed entries wait than the volume can afford?  They cannot be
+ * trimmed, and will take their space once more in the store.  A damaged member
+ * applies nothing, but the others may need its log for a majority.
+ */
+bool
+apply_is_behind(void)
+{
+	uint64		limit = Max(throttle_window(), 2 * APPLY_MAX_BYTES);
+
+	if (worker->applied >= worker->apply_to || !phase_takes_part() ||
+		worker->handicap >= HANDICAP_NO_APPLY)
+		return false;
+	return raft_tail_start(worker->raft, worker->apply_to, limit) >
+		worker->applied;
+}
+
+/*
  * apply_run() -- begin or continue a batch of committed entries.  In a turn.
  *
  * If questions about leases wait for entries that are still not applied then,

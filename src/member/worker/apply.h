@@ -20,6 +20,7 @@ extern struct Apply *apply_create(void);
 
 /* In a turn: begin or continue a batch, for a limited time */
 extern bool apply_can_go_on(void);
+extern bool apply_is_behind(void);
 extern void apply_run(void);
 
 /* Complete a half applied batch, if there is one, without a pause */

@@ -15,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include "member/worker/apply.h"
 #include "member/worker/batch.h"
 #include "member/trust/admission.h"
 #include "member/links/codec.h"
@@ -209,8 +210,8 @@ take_forwards(const PeerHead *head, const Quorum__PeerBatch *batch)
 }
 
 /*
- * While the WAL has no room, whatever must be stored waits at its sender.
- * Heartbeats and answers have a link of their own.
+ * While the WAL has no room or the apply is behind, whatever must be stored
+ * waits at its sender.  Heartbeats and answers have a link of their own.
  */
 static void
 throttle_sender(const Quorum__PeerBatch *batch, uint32 len)
@@ -222,7 +223,7 @@ throttle_sender(const Quorum__PeerBatch *batch, uint32 len)
 	if (!is_stored)
 		return;
 	throttle_took(len);
-	if (!throttle_may_take())
+	if (!throttle_may_take() || apply_is_behind())
 		network_pause();
 }
 

@@ -192,11 +192,16 @@ turn_update_peers(void)
 
 /*
  * Send, write, flush, apply and answer, for as long as that leads to more.
+ *
+ * A turn that continues a batch begins no other.  With a backlog, every turn
+ * would else end within one, where the log cannot be trimmed, nor the member
+ * suspended.
  */
 static void
 run_core(ClockTime began)
 {
 	bool		more = true;
+	bool		continues_batch = worker->applying;
 	bool		applies = worker->handicap < HANDICAP_NO_APPLY;
 
 	for (int round = 0; more && round < READY_ROUNDS_PER_TURN; round++)
@@ -216,7 +221,8 @@ run_core(ClockTime began)
 		reads_start_round();
 		requests_wake_clients();
 		more = raft_has_ready(worker->raft) || (!waits && apply_can_go_on());
-		if (worker->applying || clock_exceeds(began, clock_now(), TURN_MS) ||
+		if (continues_batch || worker->applying ||
+			clock_exceeds(began, clock_now(), TURN_MS) ||
 			FAULT_WANTED("one_round"))
 			break;
 	}
