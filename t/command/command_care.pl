@@ -139,7 +139,7 @@ like(
 like(on(qw(n1 role quorum_peer)), qr/^1: .*reserved/, 'and the role of the members');
 like(
 	sql('n1', q{SELECT quorum.login_set('x', verifier => 'plain')}),
-	qr/must be in SCRAM-SHA-256 format/,
+	qr/must be one of SCRAM/,
 	'a password is no verifier');
 
 like(outcome("$token\n", $program, qw(join --name n2), new_member('n2'), "127.0.0.1:$port{n1}"),

@@ -23,7 +23,7 @@ my $cluster = QuorumCluster->new('locked', conf => "pg_quorum.request_timeout = 
 $cluster->start;
 my $leader = $cluster->leader;
 $cluster->sql($leader, "SELECT quorum.put('a', '1')");
-my $message = qr/member is paused because its relations are locked/;
+my $message = qr/member does nothing while its relations are locked/;
 
 # How often a line is in the log of a member
 sub times_logged

@@ -591,7 +591,7 @@ machine_locked_out(void)
 	{
 		worker->locked_out = true;
 		ereport(LOG,
-				(errmsg("member is paused because its relations are locked"),
+				(errmsg("member does nothing while its relations are locked"),
 				 errdetail("%s", REASON_LOCKED_OUT),
 				 errhint("Look in pg_locks for the session that holds the lock.  The member resumes as soon as the lock is released.")));
 		if (worker->role == MEMBER_LEADER)

@@ -200,7 +200,7 @@ edit_login(Quorum__Login *login, FunctionCallInfo fcinfo)
 		if (get_password_type(login->verifier) != PASSWORD_TYPE_SCRAM_SHA_256)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("password verifier must be in SCRAM-SHA-256 format")));
+					 errmsg("verifier must be one of SCRAM-SHA-256")));
 	}
 	login->imported = false;
 	return is_new;
