@@ -58,6 +58,11 @@ sub obstacle
 			'sh', '-c', 'ip link add name lan type bridge && nft add table bridge lan');
 		1;
 	  };
+
+	# Entering a mount namespace leaves a chroot, so a host's commands would change the machine outside.
+	my @identify_root = qw(stat --format=%d:%i /);
+	return 'hosts cannot be made in a chroot'
+	  if must(@identify_root) ne must(qw(nsenter --mount=/proc/self/ns/mnt), @identify_root);
 	return;
 }
 
