@@ -44,7 +44,7 @@
 /* PostgreSQL removes files with this prefix after a crash */
 #define TEMP_PATH			XLOGDIR "/xlogtemp.pg_quorum"
 
-/* About what a file system with a journal writes for a change of metadata */
+/* An estimate of what a journal writes for a change of metadata */
 #define METADATA_BYTES		(16 * 1024)
 
 /* A flush waits behind at most so many zeroes in the queue of the disk */

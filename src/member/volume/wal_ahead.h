@@ -15,7 +15,10 @@
 
 #include "access/xlog.h"
 
-/* The raft worker wakes the flusher whenever the WAL enters another stretch */
+/*
+ * The flusher considers the next file after each stretch of so much WAL.  The
+ * raft worker wakes it for that.
+ */
 #define WAL_STRETCH_BYTES	((uint64) wal_segment_size / 8)
 
 /* At the start of the flusher */

@@ -293,8 +293,8 @@ apply_can_go_on(void)
  * trimmed, and will take their space once more in the store.  A damaged member
  * applies nothing, but the others may need its log for a majority.
  */
-bool
-apply_is_behind(void)
+static bool
+is_behind(void)
 {
 	uint64		limit = Max(throttle_window(), 2 * APPLY_MAX_BYTES);
 
@@ -303,6 +303,12 @@ apply_is_behind(void)
 		return false;
 	return raft_tail_start(worker->raft, worker->apply_to, limit) >
 		worker->applied;
+}
+
+bool
+apply_may_take_more(void)
+{
+	return throttle_may_take() && !is_behind();
 }
 
 /*

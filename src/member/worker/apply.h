@@ -20,8 +20,10 @@ extern struct Apply *apply_create(void);
 
 /* In a turn: begin or continue a batch, for a limited time */
 extern bool apply_can_go_on(void);
-extern bool apply_is_behind(void);
 extern void apply_run(void);
+
+/* May the member take further entries, or must they wait at their sender? */
+extern bool apply_may_take_more(void);
 
 /* Complete a half applied batch, if there is one, without a pause */
 extern void apply_finish(void);

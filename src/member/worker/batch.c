@@ -223,7 +223,7 @@ throttle_sender(const Quorum__PeerBatch *batch, uint32 len)
 	if (!is_stored)
 		return;
 	throttle_took(len);
-	if (!throttle_may_take() || apply_is_behind())
+	if (!apply_may_take_more())
 		network_pause();
 }
 

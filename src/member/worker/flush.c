@@ -63,7 +63,7 @@ typedef struct Flush
 	ClockTime	period_began;
 
 	int64		pages_written;	/* when the flusher was last woken for them */
-	uint64		stretch;		/* of the WAL, when it was woken for that */
+	uint64		stretch;		/* last one reported; see WAL_STRETCH_BYTES */
 } Flush;
 
 Flush *

@@ -412,7 +412,7 @@ static void
 run_phase(ClockTime began)
 {
 	throttle_turn();
-	if ((throttle_may_take() && !apply_is_behind()) || !phase_takes_part())
+	if (apply_may_take_more() || !phase_takes_part())
 		network_resume();
 	peers_receive();
 	if (worker->phase == PHASE_FOUNDING && worker->founded_otherwise)

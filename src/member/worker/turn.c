@@ -193,9 +193,9 @@ turn_update_peers(void)
 /*
  * Send, write, flush, apply and answer, for as long as that leads to more.
  *
- * A turn that continues a batch begins no other.  With a backlog, every turn
- * would else end within one, where the log cannot be trimmed, nor the member
- * suspended.
+ * A turn that continues a batch begins no other.  The log is trimmed, and the
+ * member suspended, only in a turn that ends between two batches.  Otherwise a
+ * backlog could put both off until the disk is full.
  */
 static void
 run_core(ClockTime began)
