@@ -16,7 +16,7 @@ package Psql;
 use strict;
 use warnings;
 use Carp;
-use File::Temp;
+use File::Spec;
 use IO::Select;
 use IO::Socket::UNIX;
 use POSIX ();
@@ -64,6 +64,15 @@ sub keep_sessions
 # The same for the rest of a test.  Idle sessions would hold up a smart shutdown or DROP DATABASE.
 sub keep_all_sessions { $mode{keep} = 1; return }
 
+# Not by File::Temp, whose draws from rand() would change what a seed chooses afterwards.  The name
+# has the time, because tests in different namespaces have the same process ids.
+sub make_folder
+{
+	my $folder = sprintf('%s/psql.%d.%.9f', File::Spec->tmpdir, $$, clock_gettime(CLOCK_MONOTONIC));
+	mkdir($folder) or croak "could not create $folder: $!";
+	return $folder;
+}
+
 sub new
 {
 	my ($class, $conninfo, @command) = @_;
@@ -71,7 +80,7 @@ sub new
 		conninfo => $conninfo,
 		command => \@command,
 		owner => $$,
-		folder => File::Temp->newdir
+		folder => make_folder()
 	}, $class;
 
 	# psql ends when it has no connection.  So between sessions it has one to this socket.
@@ -215,6 +224,16 @@ sub run
 	$errors =~ s/^psql:\Q$path\E:/psql:<stdin>:/mg;
 	chomp($output, $errors);
 	return ($status, $output, $errors);
+}
+
+sub DESTROY
+{
+	my ($self) = @_;
+	local $! = 0;
+	return if $self->{owner} != $$;
+	unlink("$self->{folder}/script", "$self->{folder}/.s.PGSQL.1");
+	rmdir($self->{folder});
+	return;
 }
 
 END

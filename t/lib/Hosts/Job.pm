@@ -15,11 +15,14 @@ package Hosts::Job;
 use strict;
 use warnings;
 use Carp;
-use File::Temp 'tempfile';
 use Hosts::System 'read_file';
 use List::Util 'first';
 use POSIX ':sys_wait_h';
 use Timeout 'wait_until';
+
+# Names the files of a job.  File::Temp would draw from rand() for each look of a wait, and so
+# change what a seed chooses afterwards.
+my $jobs = 0;
 
 # Start a command outside of the hosts.  It is killed when this process ends.
 #
@@ -31,9 +34,11 @@ sub new
 	my ($class, $command, %args) = @_;
 	my $self = bless { command => "@$command", wrapped => $args{wrapped} }, $class;
 	my %file;
+	$jobs++;
 	for my $name (qw(in out err))
 	{
-		(undef, $self->{$name}) = tempfile(DIR => '/run/bed');
+		$self->{$name} = "/run/bed/job.$$.$jobs.$name";
+		Hosts::System::write_file($self->{$name}, '');
 		open($file{$name}, $name eq 'in' ? '<' : '>>', $self->{$name})
 		  or croak "could not open a file: $!";
 	}
