@@ -68,6 +68,12 @@ sub log_mb
 	return $host->sql("SELECT pg_relation_size('quorum.raft_log') >> 20");
 }
 
+sub store_mb
+{
+	my ($host) = @_;
+	return $host->sql("SELECT pg_relation_size('quorum.mvcc') >> 20");
+}
+
 sub wal_mb
 {
 	my ($host) = @_;
@@ -125,6 +131,16 @@ sub all_agree
 		note(sprintf('%d MB free, WAL %d, log %d', free_mb($host), wal_mb($host), log_mb($host)));
 	}
 	return;
+}
+
+# After most keys are gone, the store's free pages must leave room for the log and the WAL.
+sub all_get_space_back
+{
+	return eventually(
+		'and all get space back',
+		sub {
+			all { free_mb($_) >= RESERVE + max(store_mb($_), 16) } @hosts;
+		});
 }
 
 my %faults = (
@@ -197,11 +213,18 @@ my %faults = (
 			sub {
 				any { $_->try_sql($shrink) } @hosts;
 			});
-		eventually(
-			'and all get space back',
-			sub {
-				all { free_mb($_) >= RESERVE + 16 } @hosts;
-			});
+		all_get_space_back();
+	},
+	'a store of free pages' => sub {
+		my %size = map { $_->name => size_mb($_) } @hosts;
+		resize($_, size_mb($_) - free_mb($_) + RESERVE + 160) for @hosts;
+		$bed->leader->sql(
+			"SELECT count(quorum.put(('freed/' || i)::bytea, substr(bytes, i, 1000000))) FROM noise, generate_series(1, 80) i;"
+			  . "SELECT quorum.delete('freed/', prefix => true);"
+			  . 'SELECT quorum.compact(quorum.revision(), physical => true)');
+		all_agree('after the deletion');
+		all_get_space_back();
+		resize($_, max(size_mb($_), $size{ $_->name })) for @hosts;
 	},
 	'a resized volume' => sub {
 		my ($host) = @_;

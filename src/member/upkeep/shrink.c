@@ -7,6 +7,10 @@
  * store shrinks by itself only if its file has been far too large for some
  * minutes on end.  Each member decides that alone.
  *
+ * It does not wait if its free pages exceed the room on the volume.  The log
+ * and the WAL cannot use them, and can fill that room faster than a shrink
+ * makes more.  Writes would then be refused beside an almost empty store.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -132,12 +136,13 @@ take_request(Shrink *s)
 static void
 look_at_store(Shrink *s, ClockTime now)
 {
-	bool		is_short = space_is_short();
+	bool		is_short;
 	TreeStat	stat;
 	BlockNumber in_use;
 	int64		excess;
 
 	tree_stat(worker->tree_rel, &stat);
+	is_short = space_is_short_without((uint64) stat.free_pages * BLCKSZ);
 	in_use = stat.pages - stat.free_pages;
 	excess = stat.pages - (int64) (MAX_FACTOR * in_use * (1 - s->unused));
 	if (is_short ? Max(excess, stat.free_pages) <= ROOM(in_use) :

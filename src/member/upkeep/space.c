@@ -162,10 +162,16 @@ space_watch_store(void)
 }
 
 bool
-space_is_short(void)
+space_is_short_without(uint64 bytes)
 {
 	return gauge_get(&member_shared->disk_free) <
-		gauge_get(&member_shared->disk_reserve) + SHORT_BYTES;
+		gauge_get(&member_shared->disk_reserve) + SHORT_BYTES + bytes;
+}
+
+bool
+space_is_short(void)
+{
+	return space_is_short_without(0);
 }
 
 uint64

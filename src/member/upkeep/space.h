@@ -19,6 +19,9 @@ extern void space_watch_store(void);	/* in a turn */
 /* Must the member give back all that it can, lest it refuse writes? */
 extern bool space_is_short(void);
 
+/* Would it have to, if its volume had so many bytes less? */
+extern bool space_is_short_without(uint64 bytes);
+
 /*
  * The size in bytes that the store can reach on this member:
  * pg_quorum.quota_bytes, or without a quota, the limit of its disk.  0 if that
