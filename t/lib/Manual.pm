@@ -15,7 +15,7 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use Test::More;
 
-our @EXPORT_OK = qw(TOP text_of section rows quoted examples transcript agree);
+our @EXPORT_OK = qw(TOP text_of section rows quoted examples transcript fits shows agree);
 
 use constant TOP => abs_path(dirname(__FILE__) . '/../..');
 
@@ -80,6 +80,36 @@ sub transcript
 		push(@commands, { role => $role // 0, line => $line, output => $output });
 	}
 	return @commands;
+}
+
+# The output without what differs between runs
+sub comparable
+{
+	my ($output) = @_;
+	$output =~ s/\b[A-Z][a-z]{2} [ \d:]+ GMT\b/DATE/g;
+	$output =~ s/It took \K\d.*//g;
+	$output =~ s/\b[0-9a-f]{16}\b|\d+(?:\.\d+)*/0/g;
+	return $output =~ s/\s+//gr;
+}
+
+# Is this the output that the manual shows?  There, "..." stands for any text.
+sub fits
+{
+	my ($output, $shown) = @_;
+	my $pattern = join('.*', map { quotemeta(comparable($_)) } split(/\.\.\./, $shown, -1));
+	return scalar(comparable($output) =~ /\A$pattern\z/);
+}
+
+# Test that a section shows this output for the first of its commands that begins with $start.
+sub shows
+{
+	my ($page, $heading, $start, $output) = @_;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;    ## no critic (ProhibitPackageVars)
+	my ($command) =
+	  grep { $_->{line} =~ /\A\Q$start/ } transcript(section(text_of($page), $heading))
+	  or croak "there is no command \"$start\" under \"$heading\"";
+	note("$start\n$output");
+	return ok(fits($output, $command->{output}), "as in \"$heading\": $start") || diag($output);
 }
 
 # Test that two lists have the same elements, and name all that differ.

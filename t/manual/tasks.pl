@@ -12,22 +12,13 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Launched;
-use Manual qw(text_of section transcript);
+use Manual qw(text_of section transcript fits shows);
 use Test::More;
 
 my $bed = Hosts->new;
 my @hosts = map { $bed->add("n$_") } 1 .. 4;
 my $token = '';
-
-# The output without what differs between runs
-sub comparable
-{
-	my ($output) = @_;
-	$output =~ s/\b[A-Z][a-z]{2} [ \d:]+ GMT\b/DATE/g;
-	$output =~ s/It took \K\d.*//g;
-	$output =~ s/\b[0-9a-f]{16}\b|\d+(?:\.\d+)*/0/g;
-	return $output =~ s/\s+//gr;
-}
+my %output_of;    # by the line in the manual
 
 # Type the commands under a heading.  Those without a machine in their prompt run on n1.
 sub follow
@@ -48,11 +39,9 @@ sub follow
 		($token) = $output =~ /(\S+)\s*\z/ if $line =~ /\b(?:create|token)\b/;
 		$token = $1 if $output =~ /this token:\n(.*)/;
 		note("$command->{line}\n$output");
+		$output_of{ $command->{line} } = $output;
 		next if $command->{output} eq '';
-
-		my $shown =
-		  join('.*', map { quotemeta(comparable($_)) } split(/\.\.\./, $command->{output}, -1));
-		ok(comparable($output) =~ /\A$shown\z/, "as printed: $command->{line}") or diag($output);
+		ok(fits($output, $command->{output}), "as printed: $command->{line}") or diag($output);
 	}
 	return;
 }
@@ -103,5 +92,19 @@ $hosts[0]->must('useradd shop');
 follow('docs/operate/security.md', $_)
   for 'Roles for applications', "Clients of etcd's API", 'Enabling authentication',
   'Set up a client', 'Client certificates', 'Withdraw a certificate';
+
+# Only a soak of clients/random_patroni.pl types these drills.  Their commands have run above too.
+for my $drill (
+	[ 'A machine is lost', 'pg_quorum replace n3' ],
+	[ 'A machine is lost', 'pg_quorum join' ],
+	[ 'A machine is lost', 'pg_quorum client ' ],
+	[ 'A majority is lost', 'pg_quorum recover' ],
+	[ 'Restore a backup', 'pg_quorum restore --replace' ],
+	[ 'Restore a backup', 'pg_quorum client ' ])
+{
+	my ($heading, $start) = @$drill;
+	my ($line) = grep { /\A\Q$start/ } sort keys %output_of;
+	shows('docs/operate/patroni.md', $heading, $start, $output_of{$line});
+}
 
 done_testing();

@@ -15,7 +15,7 @@ use warnings;
 use Carp;
 use File::Basename 'dirname';
 use Hosts::Debian;
-use Manual 'transcript';
+use Manual qw(transcript fits);
 
 my $text = Hosts::System::read_file(dirname(__FILE__) . '/../../../docs/operate/patroni.md');
 
@@ -28,7 +28,7 @@ sub commands
 	return transcript($section);
 }
 
-# Run the commands of a section, which must print what the page shows.
+# Run the commands of a section, whose standard output must contain what the page shows.
 #
 #   roles   the hosts that stand for n1, n2 and n3
 #   only    leave out the commands for other hosts than this
@@ -53,7 +53,7 @@ sub follow
 			my $output = $site->type($host, $line, stdin => $token);
 			$token = $1 if $output =~ /this token:\n(.*)/;
 			croak "the page shows \"$command->{output}\""
-			  if index("$output\n", $command->{output}) < 0;
+			  if !fits($output, "...$command->{output}...");
 		}
 	}
 	return;
