@@ -17,6 +17,7 @@ use Findings 'causes';
 use Hosts;
 use HostServers qw(be_patient prevent_elections);
 use List::Util qw(first shuffle uniq);
+use Manual 'shows';
 use Psql;
 use Test::More;
 use Timeout 'eventually';
@@ -283,10 +284,8 @@ $open->send_line(
 );
 ok($session->hear(qr/1/) && $open->hear(qr/created/), 'the removal has locked nobody out');
 
-like(
-	on($n2, "$advice->{command} --yes"),
-	qr/^0: .*Only certificates of the present/s,
-	'the machine is shut out');
+my @section = ('docs/operate/security.md', 'A lost or stolen machine');
+shows(@section, 'pg_quorum revoke --earlier-authorities', $n2->must("$advice->{command} --yes"));
 have_new_authority('revoked', $n1, $n2);
 is(file($n3, 'ca.key'), $before, 'it has not got the key');
 eventually('open connections have ended', sub { !$session->is_running && !$open->is_running });
@@ -301,10 +300,8 @@ for my $host ($n1, $n2)
 	unlike(diagnosis($host)->(), qr/lost-machine|\bauthority/, 'the advice is gone');
 }
 
-like(
-	on($n2, 'pg_quorum revoke --member n3 --yes'),
-	qr/^0: .*is shut out.*cannot be ended/s,
-	'a further revocation replaces the authority at once');
+# A further revocation replaces the authority at once.
+shows(@section, 'pg_quorum revoke --member', $n2->must('pg_quorum revoke --member n3 --yes'));
 have_new_authority('revoked again', $n1, $n2);
 eventually('which ends all certificates', sub { doors($n2, '/srv/new', 'app') eq '' });
 $n1->must('pg_quorum client-certificate app --out /srv/new');

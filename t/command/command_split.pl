@@ -13,6 +13,7 @@ use Findings 'causes';
 use Hosts;
 use HostServers 'pg_ctl';
 use List::Util 'all';
+use Manual 'shows';
 use Psql;
 use Test::More;
 
@@ -76,6 +77,7 @@ like(
 	'"rejoin" says what goes, and asks');
 my $output = command($n1, $over);
 my ($copy) = $output =~ /\A0: .*A copy is kept in "(.*?)".*has joined/s or diag($output);
+shows('docs/operate/recovery.md', 'Two clusters', 'pg_quorum rejoin', $output =~ s/\A0: //r);
 like($n1->read_file($copy), qr/old/, 'it keeps a copy');
 is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' is in the cluster that was named')
   for @hosts;
