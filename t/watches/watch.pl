@@ -151,7 +151,8 @@ $watchers->finish;
 $node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches') or die 'a watch stays';
 
 for my $end ('UNLISTEN *', 'DISCARD ALL', 'SELECT quorum.unwatch(channel) FROM quorum.watches',
-	'DO $$ DECLARE c text; BEGIN SELECT channel INTO c FROM quorum.watches; EXECUTE format(\'UNLISTEN %I\', c); END $$')
+	'DO $$ DECLARE c text; BEGIN SELECT channel INTO c FROM quorum.watches; EXECUTE format(\'UNLISTEN %I\', c); END $$',
+	q{DO $$ BEGIN EXECUTE format('UNLISTEN %1$I; LISTEN %1$I', (SELECT channel FROM quorum.watches)); END $$})
 {
 	my $session = $cluster->session(1);
 	$cluster->send_to($session, "SELECT 'on' FROM quorum.watch('ends');");
