@@ -89,6 +89,8 @@ our %OPTIONS = (
 
 # Texts that several commands share
 my %help_for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
+my $where_it_listens =
+  "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
 
 # The next functions are values for the field "looks" below.
@@ -144,7 +146,7 @@ our @COMMANDS = (
 		name => 'create',
 		heading => 'Make a cluster',
 		summary => 'make the first member of a cluster',
-		about => 'Prints what the other machines have to run.',
+		about => "Prints what the other machines have to run. $where_it_listens",
 		options => [qw(address port client-url anonymous bin restore bump revision if-needed)],
 		help => \%help_for_new_member,
 		member => 'new',
@@ -154,7 +156,7 @@ our @COMMANDS = (
 		name => 'join',
 		summary => 'make a member that joins the cluster of the one at ADDRESS',
 		about => 'Asks for the token that "create" or "token" has printed, or takes it from '
-		  . 'PG_QUORUM_TOKEN.',
+		  . "PG_QUORUM_TOKEN. $where_it_listens",
 		arguments => ['[ADDRESS]'],
 		options => [qw(address port client-url anonymous bin learner if-needed)],
 		help => \%help_for_new_member,
