@@ -335,6 +335,7 @@ sub restore
 		!!($has_authentication && !$backup->{has_authentication}),
 		'what it says of authentication');
 	$has_authentication = $backup->{has_authentication};
+	$_->{must_end} = 1 for grep { !$_->{is_sql} } @connections;
 	for my $name (grep { $roles{$_} ? $roles{$_}{is_imported} : !$is_dropped{$_} } qw(ann bob cy))
 	{
 		my $role = $backup->{roles}{$name};
@@ -429,7 +430,8 @@ write_file("$ARGV[0].$_", $pem //= join('', PgQuorum::Certificates::for_client(P
 PERL
 give_out(name => 'bob', path => "$folder/old");
 
-# The main kinds of steps once
+# The main kinds of steps once.  The first session has privileges for a while that it did not begin with.
+role(qw(bob reader --certificate));
 role(qw(bob admin --certificate));
 role(qw(bob reader --certificate));
 backup('n1', %roles);

@@ -345,6 +345,25 @@ read_wanted(void)
 	return wanted;
 }
 
+/*
+ * A session may have taken privileges with SET ROLE that its role got only
+ * after the session began.  So it must end too if the role loses those.
+ */
+static void
+note_privileges_to_lose(List *logins)
+{
+	ListCell   *cell;
+
+	foreach(cell, logins)
+	{
+		const Quorum__Login *login = lfirst(cell);
+		int			held = logins_privileges_of(login->name);
+
+		if (held > (int) login->privileges)
+			logins_sessions_note_privileges(login->name, held);
+	}
+}
+
 static Wanted
 shut_out(void)
 {
@@ -354,6 +373,7 @@ shut_out(void)
 	logins_lock();
 	wanted = read_wanted();
 	logins_file_write(&wanted.file);
+	note_privileges_to_lose(wanted.logins);
 	logins_sessions_end(wanted.logins, wanted.file.revocations);
 	return wanted;
 }

@@ -159,6 +159,20 @@ logins_sessions_check_own(List *logins, List *revocations)
 				 errhint("Connect again.")));
 }
 
+void
+logins_sessions_note_privileges(const char *role, int privileges)
+{
+	for (int i = 0; i < MaxBackends; i++)
+	{
+		Admitted   *session = &slots[i].session;
+
+		SpinLockAcquire(&slots[i].mutex);
+		if (session->privileges != 0 && strcmp(session->role, role) == 0)
+			session->privileges = Max(session->privileges, privileges);
+		SpinLockRelease(&slots[i].mutex);
+	}
+}
+
 /* The process ids of the sessions that must end */
 static List *
 find_sessions(List *logins, List *revocations)
