@@ -55,9 +55,9 @@ class Twins:
     def control(self, statement: str) -> None:
         self.keys.execute(statement)
         self.table.execute(statement)
-        self.await_unlocking()
+        self.await_leader()
 
-    def await_unlocking(self) -> None:
+    def await_leader(self) -> None:
         """Unlocking does not wait for the leader, but the session's next request does."""
         self.keys.execute("SELECT quorum.read_barrier()")
 
@@ -85,7 +85,7 @@ class Twins:
         statement = update if rng.random() < 0.15 else select
         on_keys = statement.format(table="quorum.keys", strength=strength)
         got = outcome(self.keys, on_keys)
-        self.await_unlocking()
+        self.await_leader()
         on_table = statement.format(table="lockable", strength=ON_TABLE[strength])
         return on_keys, got, outcome(self.table, on_table)
 
@@ -95,6 +95,18 @@ def create_rows(admin: psycopg.Connection) -> None:
     for key in KEYS:
         admin.execute("INSERT INTO lockable VALUES (%s, 'x')", [key])
         admin.execute("SELECT quorum.put(%s::text, 'x')", [f"r/{key}"])
+    admin.execute("SELECT quorum.put('r/spare', 'x')")
+
+
+def move_leader(admin: psycopg.Connection, sessions: list[Twins], leader: str) -> None:
+    """Locks pass on only if the present leader has confirmed them to their members."""
+    # A leader grants its first lock when all members have reclaimed theirs.
+    with admin.transaction():
+        admin.execute("SET LOCAL pg_quorum.commit_mode = on_commit")
+        admin.execute("SELECT key FROM quorum.keys WHERE key = 'r/spare' FOR SHARE")
+    for session in sessions:
+        session.await_leader()
+    admin.execute("SELECT quorum.move_leader(%s::text)", [leader])
 
 
 def play(
@@ -108,7 +120,7 @@ def play(
         dice = rng.random()
         if dice < 0.02:
             leader = f"n{rng.randint(1, 3)}"
-            admin.execute("SELECT quorum.move_leader(%s::text)", [leader])
+            move_leader(admin, sessions, leader)
             history.append(f"{leader} leads")
             counts["moves"] += 1
         elif dice < 0.05:
