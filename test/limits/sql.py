@@ -176,6 +176,9 @@ def calls() -> Iterator[tuple[str, str, str, str]]:
                 continue
             large = "input()" if is_procedure else "v"
             arguments = [small_value(names[i], types[i]) for i in range(required)]
+            # Two forms of count differ only in the name of this argument.
+            if function == "count" and types[required - 1] == "boolean":
+                arguments[-1] = f'"{names[required - 1]}" => true'
             if position < required:
                 arguments[position] = large
             else:
