@@ -71,7 +71,9 @@ SQL
 # The tree has more levels now, and a few dozen versions of each key stay in place
 for my $read (@reads)
 {
-	ok($cluster->wait_until('the upkeep', sub { pages($read) < $young{$read} + 80 }), $read);
+	# Backwards, each leaf of those versions is found from the root.
+	my $limit = $young{$read} + ($read =~ /NULLS LAST|sort_by => 'key'/ ? 160 : 80);
+	ok($cluster->wait_until('the upkeep', sub { pages($read) < $limit }), $read);
 	note("$young{$read} pages at first, now " . pages($read));
 }
 
