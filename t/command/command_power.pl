@@ -2,8 +2,8 @@
 #
 # After a cut at any step, the command can be repeated.  After a cut at its end, what it has
 # done is there.  Each command is cut at its end, and some at a step that PGQ_FAULT_SEED
-# draws.  PGQ_SOAK cuts at every step, which needs a higher PGQ_TAP_LIMIT; a pattern such as
-# PGQ_CASES="debian join" limits that.
+# draws.  PGQ_SOAK cuts each command in both layouts at three steps.  With a pattern such as
+# PGQ_CASES="debian join" besides, it cuts those at every step.  For all commands that takes hours.
 #
 # Needs: the real initdb
 #
@@ -19,7 +19,7 @@ use lib "$FindBin::RealBin/../lib";
 use Dice 'pick';
 use FaultSeed 'fault_seed';
 use Hosts;
-use List::Util 'shuffle';
+use List::Util qw(head shuffle);
 use Psql;
 use Test::More;
 
@@ -237,6 +237,15 @@ sub reuse_pid
 	return;
 }
 
+# The steps at which to cut a command that has so many
+sub steps_to_cut
+{
+	my ($command, $count) = @_;
+	return 1 .. $count if $all && $ENV{PGQ_CASES};
+	return head(3, shuffle(1 .. $count)) if $all;
+	return defined $sample{$command} ? 1 + int($sample{$command} * $count) : ();
+}
+
 for my $each (@layouts)
 {
 	clear();
@@ -245,9 +254,7 @@ for my $each (@layouts)
 	{
 		my @steps = cut_at_end(@$case);
 		reuse_pid() if $case->[0] eq 'create';
-		my $drawn = $sample{ $case->[0] };
-		cut_at_step($_, @$case)
-		  for $all ? 1 .. @steps : defined $drawn ? 1 + int($drawn * @steps) : ();
+		cut_at_step($_, @$case) for steps_to_cut($case->[0], scalar(@steps));
 	}
 }
 
