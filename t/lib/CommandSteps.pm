@@ -19,10 +19,14 @@ use File::Basename 'dirname';
 use Symbol 'qualify_to_ref';
 
 my ($count, $chosen) = (0, 0);
+my $command_pid = $$;
 
 sub step
 {
 	my ($what) = @_;
+
+	# The errors of a forked child go to the command, so no test would hear that it has halted.
+	return if $$ != $command_pid;
 	print STDERR 'step ', ++$count, ": $what\n";
 	return if $count != $chosen;
 	print STDERR "halted\n";
