@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/../lib";
 use Findings 'causes';
 use Hosts;
 use Test::More;
+use Timeout 'eventually';
 
 my $bed = Hosts->new;
 my $host = $bed->add('n1');
@@ -38,13 +39,36 @@ $host->adopt_member;
 is($host->sql($digest), $contents, 'with one, 110 MB fit into 256');
 is($host->must('find /srv /srv/closed -maxdepth 1 -name "pg_quorum-*"'), '', 'no copy is left');
 
-# The member gives space back when it gets short.
-my $fill_up = sub {
-	my $free_mb = $host->must('df -m --output=avail /srv/volume | tail -n 1');
-	$host->must('head -c ' . ($free_mb - 60) . 'M /dev/zero >>/srv/volume/other') if $free_mb > 60;
-	return $host->try_sql('SELECT quorum.diagnose()');
-};
-$host->must('mount -n -o remount,size=320m /srv/volume');
-like(causes('disk-low', $fill_up)->{text}, qr/\d+ MB left/, 'the doctor warns before the reserve');
+sub leave_free
+{
+	my ($mb) = @_;
+	my $surplus = $host->must('df -m --output=avail /srv/volume | tail -n 1') - $mb;
+	$host->must("head -c ${surplus}M /dev/zero >>/srv/volume/other") if $surplus > 0;
+	return $host->try_sql('SELECT quorum.diagnose()') // '';
+}
+
+# This transaction keeps the log's file from shrinking, as a burst of writes can.
+$host->must('mount -n -o remount,size=384m /srv/volume');
+my $reader = $host->session;
+$reader->send_line("BEGIN; SELECT 'locked', count(*) FROM quorum.raft_log;");
+$reader->hear(qr/locked/);
+$host->sql(<<'SQL');
+SET pg_quorum.request_timeout = '2min';
+SELECT count(quorum.put('more', quorum.get('k/' || i))) FROM generate_series(1, 50) i;
+CHECKPOINT
+SQL
+
+# The member gives space back when it gets short, so the volume is filled again and again.
+like(
+	causes('disk-low', sub { leave_free(60) })->{text},
+	qr/\d+ MB left/,
+	'the doctor warns before the reserve');
+$bed->wait_until('a short log',
+	sub { leave_free(52) && $host->sql('SELECT count(*) FROM quorum.raft_log') < 16 });
+$bed->wait_until('less than the reserve', sub { leave_free(46) !~ /MB left/ });
+my $put = "SET pg_quorum.request_timeout = '2min'; SELECT pg_sleep(1), quorum.put('small', '')";
+is(($host->psql($put))[2], '', 'the free pages of the log make up for a part of the reserve');
+eventually('but not for more', sub { leave_free(28) && ($host->psql($put))[2] =~ /almost full/ });
+$reader->stop;
 
 done_testing();

@@ -214,12 +214,34 @@ judge_disks(void)
 /* ---------- every member ---------- */
 
 /*
+ * Is the reserve free, or will it be when the log's file has shrunk?  A burst
+ * of writes can outrun that shrink, and must not be refused for it.  The file
+ * may stay locked, so it makes up for at most a third of the reserve.
+ */
+static bool
+has_reserve(void)
+{
+	uint64		lacking;
+	uint64		file_bytes;
+	uint64		used;
+
+	if (free_space() >= reserve())
+		return true;
+	lacking = reserve() - free_space();
+	if (worker->disk != DISK_FINE || lacking > reserve() / 3 ||
+		damage_is_noted())
+		return false;
+	logring_sizes(worker->log_rel, &file_bytes, &used);
+	return used + lacking <= file_bytes;
+}
+
+/*
  * Compare the free space with the reserve.
  */
 static void
 look_at_disk(ClockTime now)
 {
-	DiskRoom	room = free_space() >= reserve() ? DISK_FINE :
+	DiskRoom	room = has_reserve() ? DISK_FINE :
 		must_suspend() ? DISK_FULL : DISK_LOW;
 
 	if (room != DISK_LOW)

@@ -154,7 +154,10 @@ is_needed(XLogSegNo number)
 	return number >= GetXLogInsertRecPtr() / wal_segment_size;
 }
 
-/* The file must not take the member into its reserve before the WAL does */
+/*
+ * The file must not take the member into its reserve, even if PostgreSQL makes
+ * the same one meanwhile, and the store grows.
+ */
 static bool
 has_room_for(XLogSegNo number)
 {
@@ -162,7 +165,7 @@ has_room_for(XLogSegNo number)
 	uint64		size = wal_segment_size;
 
 	return (number + 1) * size <= gauge_get(&member_shared->wal_limit) &&
-		disk.free >= disk.reserve + 2 * size;
+		disk.free >= disk.reserve + 3 * size;
 }
 
 /*
