@@ -188,7 +188,8 @@ check_directory(const char *volume, uint64 copies, uint64 spare, bool has_keys)
 	tell("store",
 		 psprintf("revision " INT64_FORMAT ", " UINT64_FORMAT " %s",
 				  trial.dir->revision, trial.dir->keys,
-				  trial.dir->keys == 1 ? "change of a key" : "changes of keys"));
+				  trial.dir->keys == 1 ?
+				  "change of a key" : "changes of keys"));
 	check_members(trial.dir);
 	if (has_keys)
 		check_peer_certificates(trial.dir);

@@ -37,7 +37,7 @@ extern void logins_sessions_enter(const struct Port *port, int privileges);
 /* FATAL if this session must end */
 extern void logins_sessions_check_own(List *logins, List *revocations);
 
-/* Treat the open sessions of a role as admitted with at least these privileges */
+/* Treat a role's open sessions as admitted with at least these privileges */
 extern void logins_sessions_note_privileges(const char *role, int privileges);
 
 /* Send SIGTERM to all sessions that must end.  Does not wait for them. */

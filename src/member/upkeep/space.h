@@ -19,7 +19,7 @@ extern void space_watch_store(void);	/* in a turn */
 /* Must the member give back all that it can, lest it refuse writes? */
 extern bool space_is_short(void);
 
-/* Would it have to, if its volume had so many bytes less? */
+/* Would space be short if the volume had so many free bytes less? */
 extern bool space_is_short_without(uint64 bytes);
 
 /*

@@ -217,6 +217,8 @@ judge_disks(void)
  * Is the reserve free, or will it be when the log's file has shrunk?  A burst
  * of writes can outrun that shrink, and must not be refused for it.  The file
  * may stay locked, so it makes up for at most a third of the reserve.
+ *
+ * A member whose disk is low already needs the whole reserve again.
  */
 static bool
 has_reserve(void)
