@@ -108,18 +108,23 @@ examine_quota(Diagnosis *d)
 	}
 }
 
-/* Warn before the reserve is reached.  After that, the member's status does. */
+/*
+ * Warn before the reserve is reached, and until the member's status does.  That
+ * can be later, because the member counts what its log is about to give back.
+ */
 static void
 examine_free_space(Diagnosis *d)
 {
 	uint64		free_mb = gauge_get(&member_shared->disk_free) >> 20;
 	uint64		reserve_mb = gauge_get(&member_shared->disk_reserve) >> 20;
 
-	if (free_mb < reserve_mb || free_mb >= reserve_mb + reserve_mb / 2)
+	if (free_mb >= reserve_mb + reserve_mb / 2)
+		return;
+	if (free_mb < reserve_mb && d->status.trouble == TROUBLE_DISKS)
 		return;
 	finding_add(d, "disk-low", SEVERITY_WARNING,
 				"The disk of this member has %d MB left before its reserve, at which writes can be refused.  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
-				(int) (free_mb - reserve_mb));
+				free_mb > reserve_mb ? (int) (free_mb - reserve_mb) : 0);
 }
 
 void

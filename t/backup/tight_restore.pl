@@ -65,7 +65,7 @@ like(
 	'the doctor warns before the reserve');
 $bed->wait_until('a short log',
 	sub { leave_free(52) && $host->sql('SELECT count(*) FROM quorum.raft_log') < 16 });
-$bed->wait_until('less than the reserve', sub { leave_free(46) !~ /MB left/ });
+eventually('it still warns below the reserve', sub { leave_free(46) =~ /has 0 MB left/ });
 my $put = "SET pg_quorum.request_timeout = '2min'; SELECT pg_sleep(1), quorum.put('small', '')";
 is(($host->psql($put))[2], '', 'the free pages of the log make up for a part of the reserve');
 eventually('but not for more', sub { leave_free(28) && ($host->psql($put))[2] =~ /almost full/ });
