@@ -1,8 +1,8 @@
 # The commands that change the members of a cluster of five: what they refuse, which survivor
 # "recover" chooses, and that they can be repeated after a loss of power.
 #
-# Each is cut at a step that PGQ_FAULT_SEED draws.  PGQ_SOAK cuts at every step, which needs a
-# higher PGQ_TAP_LIMIT; a pattern such as PGQ_CASES="recover on n2" limits that.
+# Each is cut at a step that PGQ_FAULT_SEED draws.  PGQ_SOAK cuts at every step.  A pattern such as
+# PGQ_CASES="recover on n2" limits that.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
