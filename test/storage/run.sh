@@ -375,9 +375,9 @@ test_crashes()
 			stop_server primary immediate
 		else
 			pid=$(head -n 1 "$base/primary/postmaster.pid")
-			kill -9 $("$bin/psql" -h 127.0.0.1 -p "$port" -U postgres -XAt \
-				-c "SELECT pid FROM pg_stat_activity WHERE query LIKE '%crash_write%' AND pid <> pg_backend_pid()") \
-				"$pid" 2>/dev/null
+			# all of them: a survivor could wait for ever for a lock of the others
+			kill -STOP "$pid"
+			kill -9 $(pgrep -P "$pid") "$pid" 2>/dev/null
 			while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
 			# a new server does not start while processes of this one live
 			while [ -n "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$base/primary" 2>/dev/null)" ]; do sleep 0.05; done
