@@ -118,6 +118,9 @@ note_longest(Flush *flush, uint64 usec)
 	ClockTime	now = clock_now();
 	uint32		ms = (uint32) Min(usec / 1000, PG_UINT32_MAX);
 
+	/* after a pause, such as a suspension, both periods are over */
+	if (clock_exceeds(flush->period_began, now, 2 * YIELD_EVERY_MS))
+		flush->longest[0] = 0;
 	if (clock_exceeds(flush->period_began, now, YIELD_EVERY_MS))
 	{
 		flush->longest[1] = flush->longest[0];
