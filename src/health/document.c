@@ -246,8 +246,10 @@ put_member(StringInfo out, const Diagnosis *d, const Known *member)
 	put_text(out, "version", member->is_self ? PGQ_VERSION :
 			 reported ? report->version : NULL);
 	put_number(out, "size", reported && report->size != 0, report->size);
+	/* a suspended member sends no reports, and its last one shows room */
 	put_number(out, "disk_free",
-			   reported && report->disk_free != PG_UINT64_MAX,
+			   reported && !member->suspended &&
+			   report->disk_free != PG_UINT64_MAX,
 			   report->disk_free);
 	put_raw(out, "cannot_reach", reported ? "[" : "null");
 	for (int i = 0; reported && i < d->nmembers; i++)

@@ -120,7 +120,10 @@ examine_reason(Diagnosis *d, bool stalls)
 	if (strcmp(id, "worker-hangs") == 0 && stall_raft_worker_waits_for_disk())
 		finding->text = psprintf("%s  It waits for the disk.  Check the storage; a restart would wait too.",
 								 finding->text);
-	if (strcmp(id, "disk") == 0)
+	if (strcmp(id, "disk") == 0 && status->leader_id == 0)
+		finding->text = psprintf("%s  Enlarge the volume or remove other files from it.  On a member that has a leader, you can also delete keys and compact the history.",
+								 finding->text);
+	else if (strcmp(id, "disk") == 0)
 		finding->text = psprintf("%s  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
 								 finding->text);
 	if (status->trouble == TROUBLE_CERTIFICATE)

@@ -276,6 +276,30 @@ is(times_logged(qr/member does not take part while/) - $before,
 set_room(fine => $follower);
 all_serve('with room');
 
+# A disk that is full at once has been low too.
+sub suspend_for_a_while
+{
+	my ($i) = @_;
+	my $free = <<"SQL";
+SELECT m->'disk_free' FROM jsonb_array_elements(quorum.diagnose()::jsonb->'members') m
+WHERE m->>'name' = 'n$i'
+SQL
+	set_room(full => $i);
+	eventually('the free space of a suspended member is not shown as it was before',
+		sub { $cluster->sql($cluster->leader, $free) eq 'null' });
+	set_room(fine => $i);
+	$cluster->agreed;
+	return;
+}
+
+let_time_pass(1, 121);
+suspend_for_a_while($_) for @all;
+$before = times_logged($HANDOVER);
+set_room(low => $cluster->leader);
+let_time_pass(3, 3);
+is(times_logged($HANDOVER), $before, 'a member that was just suspended is no successor');
+set_room(fine => @all);
+
 # ---------------------------------------------------------------------------
 # Writes that wait for a checkpoint
 # ---------------------------------------------------------------------------

@@ -64,10 +64,13 @@ is_voluntary(HandoverReason reason)
 	return reason < HANDOVER_DISK_FULL;
 }
 
-/* Remember a reason, also on a follower, and what the others are to be told */
-static void
-note_trouble(Handover *handover, HandoverReason reason, ClockTime now)
+void
+handover_note_trouble(HandoverReason reason, ClockTime now)
 {
+	Handover   *handover = worker->handover;
+
+	if (reason == HANDOVER_DISK_FULL)
+		reason = HANDOVER_DISK_LOW;
 	if (reason <= HANDOVER_DAMAGE)
 		handover->trouble_at[reason] = now;
 	worker->recent_trouble = HANDOVER_DAMAGE;
@@ -208,7 +211,7 @@ hand_over(HandoverReason reason)
 	struct raft_status status;
 	uint64		successor;
 
-	note_trouble(handover, reason, now);
+	handover_note_trouble(reason, now);
 	if (reason == HANDOVER_NONE)
 		return false;
 	raft_status(worker->raft, &status);

@@ -13,6 +13,8 @@
 #ifndef PGQ_MEMBER_HANDOVER_H
 #define PGQ_MEMBER_HANDOVER_H
 
+#include "util/clock.h"
+
 typedef enum HandoverReason
 {
 	HANDOVER_NONE,
@@ -33,6 +35,12 @@ typedef enum HandoverReason
 
 /* The state for worker->handover, in the current memory context */
 extern struct Handover *handover_create(void);
+
+/*
+ * Remember a trouble, so that the others do not choose this member too soon.
+ * hand_over() does that for a member that takes part.
+ */
+extern void handover_note_trouble(HandoverReason reason, ClockTime now);
 
 /* The member to which this leader would hand over; 0: there is none */
 extern uint64 handover_successor(HandoverReason reason);

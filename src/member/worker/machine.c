@@ -445,6 +445,7 @@ run_phase(ClockTime began)
 			lessor_stop();		/* nobody can renew a lease now */
 			catchup_discard();
 			turn_upkeep();
+			handover_note_trouble(HANDOVER_DISK_FULL, began);
 			suspend_turn();
 			break;
 		case PHASE_QUARANTINED:
