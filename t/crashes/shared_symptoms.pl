@@ -285,7 +285,8 @@ SELECT m->'disk_free' FROM jsonb_array_elements(quorum.diagnose()::jsonb->'membe
 WHERE m->>'name' = 'n$i'
 SQL
 	set_room(full => $i);
-	eventually('the free space of a suspended member is not shown as it was before',
+	eventually(
+		'the free space of a suspended member is not shown as it was before',
 		sub { $cluster->sql($cluster->leader, $free) eq 'null' });
 	set_room(fine => $i);
 	$cluster->agreed;
