@@ -81,13 +81,23 @@ sub wal_mb
 }
 sub role { my ($host) = @_; return $host->try_sql('SELECT role FROM quorum.status') // '' }
 
-# Somebody else's file leaves so much free.
+# Does this member know of no low disk?  It learns of new room later than df does.
+sub knows_of_room
+{
+	my ($host) = @_;
+	my $low = $host->try_sql(q{SELECT quorum.diagnose() @> '{"findings": [{"id": "disk"}]}'});
+	return ($low // '') eq 'f';
+}
+
+# Somebody else's files leave at most so much free.
 sub fill
 {
 	my ($host, $mb) = @_;
-	return $host->must('fallocate -l ' . (free_mb($host) - $mb) . 'M ' . VOLUME . '/foreign');
+	my $excess = free_mb($host) - $mb;
+	return if $excess <= 0;
+	return $host->must("fallocate -l ${excess}M \$(mktemp " . VOLUME . '/foreign.XXXXXX)');
 }
-sub unfill { my ($host) = @_; return $host->must([ 'rm', VOLUME . '/foreign' ]) }
+sub unfill { my ($host) = @_; return $host->must('rm ' . VOLUME . '/foreign.*') }
 
 # For each key, the piece of the noise that it must have
 my %model;
@@ -114,7 +124,9 @@ sub writes
 {
 	my ($mb, @among) = @_;
 	my ($status, undef, $errors) = $bed->leader(@among)->psql(statements($mb));
-	return is("$status$errors", '0', "$mb MB are written");
+	is("$status$errors", '0', "$mb MB are written")
+	  or die "the values of the keys are not known after a failed write\n";
+	return;
 }
 
 sub all_agree
@@ -130,6 +142,11 @@ sub all_agree
 			sub { ($host->try_sql($query) // '') eq 't' && free_mb($host) > RESERVE });
 		note(sprintf('%d MB free, WAL %d, log %d', free_mb($host), wal_mb($host), log_mb($host)));
 	}
+	eventually(
+		"$when: the members know that all have room",
+		sub {
+			all { knows_of_room($_) } @hosts;
+		});
 	return;
 }
 
@@ -189,6 +206,20 @@ my %faults = (
 		writes(8, others($host));
 		is(role($host), 'suspended', 'it waits for room');
 		unfill($host);
+	},
+	'most volumes are low for a moment' => sub {
+		my ($spared) = @_;
+		eventually(
+			'a member with room refuses writes too',
+			sub {
+				# take also what the members give back
+				fill($_, RESERVE * 5 / 8) for others($spared);
+				my (undef, undef, $errors) = $spared->psql("SELECT quorum.put('probe', '')");
+				return $errors =~ /disks of most members are almost full/;
+			});
+		unfill($_) for others($spared);
+		all_agree('without the files');
+		writes(8);
 	},
 	'a store that outgrows the volumes' => sub {
 		my ($smallest) = @_;
