@@ -85,10 +85,11 @@ sub DESTROY
 	return;
 }
 
+# kubectl gets a home folder of its own, because it warns of a .kube that root has left in the usual one.
 sub command
 {
 	my ($self, @arguments) = @_;
-	return [ "$self->{programs}/kubectl", "--kubeconfig=$self->{folder}/config", @arguments ];
+	return [ 'env', "HOME=$self->{folder}", "$self->{programs}/kubectl", "--kubeconfig=$self->{folder}/config", @arguments ];
 }
 
 # The output of kubectl
