@@ -36,4 +36,4 @@ jobs:
         uses: actions/upload-artifact@v6
         with:
           name: logs
-          path: /var/tmp/pg_quorum-test/logs
+          path: /var/tmp/pg_quorum-test*/logs
