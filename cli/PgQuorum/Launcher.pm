@@ -60,11 +60,6 @@ sub main
 {
 	my (@arguments) = @_;
 	umask(oct(22));
-
-	# etcd needs no PATH, so its supervisor may have set none.
-	my @path = qw(/usr/sbin /usr/bin /sbin /bin);
-	unshift @path, $ENV{PATH} if $ENV{PATH};
-	local $ENV{PATH} = join(':', @path);
 	return PgQuorum::Launcher::Process::with_signal_handlers(sub { launch(@arguments) });
 }
 
