@@ -300,11 +300,12 @@ sub runuser
 	return has_name($user) ? ('runuser', @options, '-u', $user, '--') : ('setpriv', setpriv_options($user), '--');
 }
 
-# The command as another user and without the terminal, unless the user is this one or undef
+# The command as another user and without the terminal, unless the user is this one or undef.
+# That user starts in "/", because PostgreSQL's programs warn of a folder that they cannot enter.
 sub as_user
 {
 	my ($user, @command) = @_;
-	return is_other($user) ? PgQuorum::Terminal::detached(runuser($user), @command) : @command;
+	return is_other($user) ? PgQuorum::Terminal::detached(qw(env -C /), runuser($user), @command) : @command;
 }
 
 # Become a command that a person may talk to.  Another user gets a terminal of its own, but
@@ -313,7 +314,15 @@ sub exec_interactive
 {
 	my ($user, @command) = @_;
 	my $own_terminal = is_other($user) && has_name($user) && -t STDIN && -t STDOUT && -t STDERR;
-	PgQuorum::Terminal::become($own_terminal ? (runuser($user, '--pty'), @command) : as_user($user, @command));
+	if ($own_terminal)
+	{
+		@command = (runuser($user, '--pty'), @command);
+	}
+	elsif (is_other($user))
+	{
+		@command = PgQuorum::Terminal::detached(runuser($user), @command);
+	}
+	PgQuorum::Terminal::become(@command);
 }
 
 # Run a command as a user (undef: as this one).  Returns its exit status and its
