@@ -46,9 +46,9 @@ like($shown, qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at wor
 my ($console) = $shown =~ m{(http://\S+/console/)};
 like(($host->run([ 'curl', '-s', $console ]))[1],
 	qr/<title>pg_quorum/, 'and the address of the console');
-my ($doctor) = $shown =~ /^  sudo -u postgres (.* doctor .*)/m;
+my ($doctor) = $shown =~ /^  (.* doctor .*)/m;
 like(
-	($host->run([ qw(runuser -u postgres -- sh -c), $doctor ]))[1],
+	($host->run([ qw(sh -c), $doctor ]))[1],
 	qr/\AThe cluster /,
 	'and a call of the command that finds it');
 
