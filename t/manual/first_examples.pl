@@ -13,7 +13,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use JSON::PP;
-use Manual qw(text_of section quoted examples);
+use Manual qw(text_of section quoted examples fits);
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use QuorumNode;
@@ -141,6 +141,19 @@ sub comparable
 		qr{\A\d+\ngreen\napp/color\|green\n1\n1\z},
 		'a key is written, read and deleted');
 	is(type(indented(section($page, 'Compare and swap'))), 't', 'the counter is swapped');
+	type("SELECT quorum.put(k, 'v') FROM unnest('{app/a,app/color,app/size,b}'::text[]) k;");
+	is(type(indented(section($page, 'Pagination'))),
+		'app/size|v', 'a page begins after the last key');
+}
+{
+	for my $example (examples(open_page('docs/etcd/clients.md'), 'sh'))
+	{
+		my ($commands, $printed) = @$example;
+		my ($output) =
+		  run_command([ 'sh', '-c', $commands =~ s/127\.0\.0\.1:2379/$cluster->endpoint(1)/ger ]);
+		ok(fits($output, $printed), 'as printed: ' . $commands =~ s/ -d .*//sr) or diag($output);
+	}
+	is(type("SELECT quorum.get('app/color');"), 'green', 'the base64 is what the text says');
 }
 {
 	my ($txn, $with_table) = indented(open_page('docs/use/transactions.md'));
@@ -194,12 +207,22 @@ sub comparable
 	is(type($delete), 1, 'the role deletes only its own key');
 }
 {
-	my ($history, $undo) = split(/\n/,
-		(indented(section(open_page('docs/operate/recovery.md'), 'Undo a wrong write')))[0]);
+	my ($one_key, $prefix) =
+	  indented(section(open_page('docs/operate/recovery.md'), 'Undo a wrong write'));
+	my ($history, $undo) = split(/\n/, $one_key);
 	type("SELECT quorum.put('app/color', 'right'), quorum.delete('app/color');");
 	my ($mistake) = type($history) =~ /^DELETE\|\|(\d+)\z/m;
 	type($undo =~ s/4710/$mistake - 1/er);
 	is(type("SELECT quorum.get('app/color');"), 'right', 'a deleted key comes back');
+
+	type("SELECT quorum.put('app/leased', '', lease => quorum.lease_grant('1h'));");
+	my $before = type("SELECT quorum.put('app/binary', '\\xff'::bytea);");
+	type("SELECT quorum.delete('app/', prefix => true);");
+	type("SELECT quorum.put('app/color', 'newer');");
+	type($prefix =~ s/4710/$before/r);
+	is(type("SELECT quorum.get('app/color');"), 'newer', 'a later write stays');
+	is(type('SELECT key FROM quorum.keys ORDER BY key;'),
+		"app/binary\napp/color", 'a prefix comes back, without its leased key');
 }
 {
 	my ($measure) = grep { /^SELECT/ } indented(open_page('docs/operate/production.md'));

@@ -72,6 +72,14 @@ my @explained = grep { $_->[2] =~ /\w\W*\.\z/ } rows(text_of('docs/reference/err
 agree([ map { $_->[0] =~ tr/`//dr } @explained ],
 	\@reasons, 'the manual explains each reason in a row of its own');
 
+my $gateway = text_of('src/gateway/call/errors.c');
+my @messages =
+  grep { /\Aetcdserver: / } map { $_->[0] } rows(text_of('docs/etcd/errors.md'), 'message');
+agree(
+	\@messages,
+	[ grep { $gateway =~ /"\Q$_\E"/ } @messages ],
+	"the manual quotes the gateway's messages exactly");
+
 # A word that is mistyped in the command would never match.
 my $module = text_of('cli/PgQuorum/Error.pm');
 my ($of_releases) = $module =~ /\@OF_RELEASES = (.*?);\n/s;
