@@ -7,9 +7,12 @@ import typescript from 'typescript-eslint';
 
 export default defineConfig(
     js.configs.recommended,
-    { ignores: ['console/**'], languageOptions: { globals: globals.node } },
     {
-        files: ['console/**', 'test/clients/console/**'],
+        ignores: ['console/**', 'scripts/site-tools/**'],
+        languageOptions: { globals: globals.node },
+    },
+    {
+        files: ['console/**', 'scripts/site-tools/**', 'test/clients/console/**'],
         languageOptions: { globals: globals.browser },
     },
     {

@@ -12,6 +12,7 @@
 import posixpath
 import re
 import subprocess
+import sys
 from pathlib import Path
 
 from sphinx.application import Sphinx
@@ -35,9 +36,12 @@ def source_files() -> list[str]:
     return subprocess.check_output(command, cwd=TOP, text=True).split("\0")
 
 
+# Sphinx imports sections.py from this folder.
+sys.path.append(str(Path(__file__).parent))
+
 project = "pg_quorum"
 copyright = "2026, pg_quorum developers"
-extensions = ["myst_parser"]
+extensions = ["myst_parser", "sections"]
 root_doc = INDEX.removesuffix(".md")
 
 include_patterns = [name for name in source_files() if name.endswith(".md")]
@@ -108,15 +112,6 @@ def unlink_folders(app: Sphinx, page: str, source: list[str]) -> None:
     source[0] = re.sub(r"\[([^]]+)\]\(([\w./-]+)\)", replace, source[0])
 
 
-def mark_headings(
-    app: Sphinx, page: str, template: str, context: dict[str, str], tree: object
-) -> None:
-    """Move the id of each section to its heading, so that the search can link to sections."""
-    if "body" in context:
-        section = r'<section (id="[^"]+")>(\s*(?:<span id="[^"]+"></span>)*<h\d)>'
-        context["body"] = re.sub(section, r"<section>\2 \1>", context["body"])
-
-
 def finish(app: Sphinx, error: Exception | None) -> None:
     """Write the start page, and warn of all that the site would load from another host."""
     if error:
@@ -132,5 +127,4 @@ def setup(app: Sphinx) -> None:
     """Register the functions above.  Sphinx calls this."""
     app.connect("source-read", place_page)
     app.connect("source-read", unlink_folders)
-    app.connect("html-page-context", mark_headings)
     app.connect("build-finished", finish)
