@@ -146,6 +146,11 @@ sub comparable
 		'app/size|v', 'a page begins after the last key');
 }
 {
+	my ($prefixes) = grep { /^SELECT DISTINCT/ } quoted(open_page('docs/start/faq.md'));
+	type("SELECT quorum.put(k, 'v') FROM unnest('{/service/a,app/a,app/b}'::text[]) k;");
+	is(type("$prefixes;"), "/service\napp", 'prefixes are listed, also with a leading slash');
+}
+{
 	for my $example (examples(open_page('docs/etcd/clients.md'), 'sh'))
 	{
 		my ($commands, $printed) = @$example;
@@ -219,7 +224,8 @@ sub comparable
 	my $before = type("SELECT quorum.put('app/binary', '\\xff'::bytea);");
 	type("SELECT quorum.delete('app/', prefix => true);");
 	type("SELECT quorum.put('app/color', 'newer');");
-	type($prefix =~ s/4710/$before/r);
+	my $deletion = $before + 1;
+	like(type($prefix =~ s/4710/$before/r), qr/^$deletion$/m, 'the history names the deletion');
 	is(type("SELECT quorum.get('app/color');"), 'newer', 'a later write stays');
 	is(type('SELECT key FROM quorum.keys ORDER BY key;'),
 		"app/binary\napp/color", 'a prefix comes back, without its leased key');

@@ -20,6 +20,9 @@ const PHRASE = /["“][^"”]+["”]/g;
 /** The share of a word's letters that may be mistyped */
 const TYPOS = 0.2;
 
+/** A shorter word resembles too many others to be corrected. */
+const MIN_TYPO_LENGTH = 5;
+
 /**
  * Returns the stems of a text's words.  A name such as quorum.lease_grant counts whole and in parts.
  * @param {string} text
@@ -44,7 +47,7 @@ export class SearchIndex {
     }
 
     /**
-     * Returns the best sections first.  Those that define the query or have it literally lead.
+     * Returns the sections that define the query, then those that quote it, then the other matches.
      * @param {string} query
      * @returns {Result[]}
      */
@@ -58,7 +61,7 @@ export class SearchIndex {
             this.index.search(term, { tokenize: () => [term] }).length === 0;
         const matches = this.index.search(keywords, {
             prefix: isUnknown,
-            fuzzy: (term) => term.length > 4 && isUnknown(term) && TYPOS,
+            fuzzy: (term) => term.length >= MIN_TYPO_LENGTH && isUnknown(term) && TYPOS,
         });
         const results = matches.map(({ section, terms }) => ({ section, terms }));
 
