@@ -3,9 +3,9 @@
  * model.c
  *	  A simple model of the state machine, with which the tests compare it.
  *
- * The model is a list of all changes ever made, which is searched from end to
- * end for everything.  It is slow, shares no code with the state machine, and
- * follows etcd's rules as directly as possible.
+ * The model is a list of all changes ever made, in which those of each key are
+ * chained.  It is slow, shares no code with the state machine, and follows
+ * etcd's rules as directly as possible.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -114,9 +114,9 @@ model_version(Model *model, int key, int64 revision)
 {
 	int			i;
 
-	for (i = model->nchanges - 1; i >= 0; i--)
+	for (i = model->keys[key].newest; i >= 0; i = model->changes[i].previous)
 	{
-		if (model->changes[i].key == key && model->changes[i].main <= revision)
+		if (model->changes[i].main <= revision)
 			return &model->changes[i];
 	}
 	return NULL;
@@ -221,12 +221,15 @@ model_add_change(ModelTxn *txn, ProtobufCBinaryData key)
 		index = model->nkeys++;
 		model->keys[index].data = copy_bytes(model, key.data, key.len);
 		model->keys[index].len = key.len;
+		model->keys[index].newest = -1;
 	}
 	model->changes = grow(model, model->changes, model->nchanges,
 						  sizeof(ModelChange));
 	change = &model->changes[model->nchanges++];
 	memset(change, 0, sizeof(*change));
 	change->key = index;
+	change->previous = model->keys[index].newest;
+	model->keys[index].newest = model->nchanges - 1;
 	change->main = txn->begin + 1;
 	change->sub = txn->sub++;
 	return change;
@@ -1657,11 +1660,11 @@ model_hash(Model *model, int64 revision, int64 compacted)
 		ModelKey   *key = &model->keys[order[i]];
 		ModelChange *kept = model_version(model, order[i], compacted);
 
-		for (j = model->nchanges - 1; j >= 0; j--)
+		for (j = key->newest; j >= 0; j = model->changes[j].previous)
 		{
 			ModelChange *c = &model->changes[j];
 
-			if (c->key != order[i] || c->main > revision)
+			if (c->main > revision)
 				continue;
 			if (c->main <= compacted && (c != kept || c->deleted))
 				continue;

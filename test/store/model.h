@@ -20,6 +20,7 @@
 typedef struct ModelChange
 {
 	int			key;			/* index into Model.keys */
+	int			previous;		/* the key's change before this one, or -1 */
 	int64		main;
 	int64		sub;
 	bool		deleted;
@@ -34,6 +35,7 @@ typedef struct ModelKey
 {
 	char	   *data;
 	uint32		len;
+	int			newest;			/* index into Model.changes */
 } ModelKey;
 
 typedef struct ModelMember
