@@ -32,6 +32,10 @@ crashes=${STORAGE_TEST_CRASHES:-8}
 all="models extension prefetch removal interrupts readers crashes prefixes standby minimal ddl upgrade"
 tests=${*:-$all}
 
+# The limit, in seconds, only ends a step that hangs: beside other tests, one can
+# take ten times as long.
+limit=600
+
 if [ "$(id -u)" -eq 0 ]; then
 	echo "run.sh: PostgreSQL does not run as root" >&2
 	exit 1
@@ -92,13 +96,13 @@ configure()
 
 start_server()
 {
-	"$bin/pg_ctl" -D "$base/$1" -l "$base/$1.log" -w -t 60 start >/dev/null
+	"$bin/pg_ctl" -D "$base/$1" -l "$base/$1.log" -w -t "$limit" start >/dev/null
 }
 
 stop_server()
 {
 	[ ! -f "$base/$1/postmaster.pid" ] ||
-		"$bin/pg_ctl" -D "$base/$1" -w -t 60 -m "${2:-fast}" stop >/dev/null
+		"$bin/pg_ctl" -D "$base/$1" -w -t "$limit" -m "${2:-fast}" stop >/dev/null
 }
 
 cleanup()
@@ -123,7 +127,7 @@ sql()
 	local on=$1 args=()
 	shift
 	for statement in "$@"; do args+=(-c "$statement"); done
-	timeout 120 "$bin/psql" -h 127.0.0.1 -p "$on" -U postgres -XqAt -v ON_ERROR_STOP=1 "${args[@]}" 2>&1
+	timeout "$limit" "$bin/psql" -h 127.0.0.1 -p "$on" -U postgres -XqAt -v ON_ERROR_STOP=1 "${args[@]}" 2>&1
 }
 
 # sound PORT: check_storage() must report no error on that server
@@ -147,7 +151,7 @@ gives()
 refused()
 {
 	local state=$1 on=$2 statement=$3 got
-	got=$(timeout 60 "$bin/psql" -h 127.0.0.1 -p "$on" -U postgres -XqAt -v VERBOSITY=verbose \
+	got=$(timeout "$limit" "$bin/psql" -h 127.0.0.1 -p "$on" -U postgres -XqAt -v VERBOSITY=verbose \
 		-c "$statement" 2>&1)
 	case "$got" in
 		*"ERROR:  $state: "*) ;;

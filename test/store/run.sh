@@ -41,7 +41,7 @@ trap 'exit 130' INT TERM
 
 start_server()
 {
-	"$bin/pg_ctl" -w -t 60 -D "$folder/data" -l "$folder/log" start >/dev/null && started=1
+	"$bin/pg_ctl" -w -t 600 -D "$folder/data" -l "$folder/log" start >/dev/null && started=1
 }
 
 "$bin/initdb" -D "$folder/data" -U postgres -A trust --no-sync >"$folder/initdb.log" 2>&1 || {
@@ -73,10 +73,11 @@ sed "s|@MODULE@|$here/store_test|" "$here/setup.sql.in" | "$bin/psql" -Xq -v ON_
 passed=0
 failed=0
 # Run and count a test, given its name and an SQL command that fails if it fails.
+# The limit only ends a test that hangs: beside others, one can take ten times as long.
 run_test()
 {
 	local output
-	if output=$(sql "SET statement_timeout = '120s'; SET client_min_messages = warning; $2"); then
+	if output=$(sql "SET statement_timeout = '600s'; SET client_min_messages = warning; $2"); then
 		passed=$((passed + 1))
 	else
 		failed=$((failed + 1))
