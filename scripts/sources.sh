@@ -121,6 +121,38 @@ for_each_language()
 # Print a short digest of a file, for the name of a folder of the cache.
 short_digest() { sha256sum <"$1" | cut -c 1-16; }
 
+# A slow tool need not see the same input twice.  It has a folder of results in the cache, with
+# an empty file, named by the digest, for each input that has passed.
+
+# results_folder TOOL FILE...
+# Print the folder for this version of a tool, and these files of settings.
+results_folder()
+{
+	local digest
+	digest=$("$1" --version | cat - "${@:2}" | short_digest /dev/stdin) || return
+	mkdir -p "$cache/$1-$digest" && say "$cache/$1-$digest"
+}
+
+# not_passed FOLDER
+# Read lines "DIGEST FILE", and print the files that have no result.
+not_passed()
+{
+	local digest file
+	while read -r digest file; do
+		[ -e "$1/$digest" ] || say "$file"
+	done
+}
+
+# record_passed FOLDER
+# Read lines "DIGEST FILE", and record that these inputs have passed.
+record_passed()
+{
+	local digest
+	while read -r digest _; do
+		: >"$1/$digest"
+	done
+}
+
 # install_once NAME COMMAND...
 # Run a command in the folder NAME of the cache, unless it has succeeded there before.
 # Prints the folder.
