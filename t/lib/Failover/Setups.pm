@@ -11,7 +11,7 @@ use strict;
 use warnings;
 use Failover::Page;
 use Hosts::Debian;
-use Timeout 'wait_until';
+use Timeout 'happens_within';
 
 # PostgreSQL is installed already, so its package makes no cluster "main".
 sub install_packages
@@ -75,14 +75,51 @@ SHELL
 # Wait until "patronictl list" shows this leader, and so many servers that run.
 sub await_listed
 {
-	my ($leader, $count) = @_;
+	my ($site, $leader, $count) = @_;
 	my $name = $leader->name;
 	my $is_listed = sub {
 		my (undef, $list) = $leader->run('patronictl -c /etc/patroni/config.yml list');
 		my @running = $list =~ /running|streaming/g;
 		return @running >= $count && $list =~ /\b$name\b.*Leader/;
 	};
-	return wait_until("$name is listed as the leader", $is_listed, 180, first_pause => 3);
+	return if happens_within(180, $is_listed, first_pause => 3);
+	return $site->wrong('primary', "patronictl does not list $count servers with the leader $name");
+}
+
+# After a jump of the clock, the kernel and postmaster.pid disagree on when the database started.
+# All hosts share one clock, so this changes the file.
+sub simulate_clock_jump
+{
+	my ($host) = @_;
+	my $file = '/var/lib/postgresql/' . Hosts::Debian::version() . '/demo/postmaster.pid';
+	my @lines = split(/^/, $host->read_file($file));
+	$lines[2] =~ s/(\d+)/$1 - 60/e;
+	return $host->write_file($file, join('', @lines));
+}
+
+# Whether Patroni has recognized its database in its first cycle on pg_quorum, which alone has TLS
+sub recognizes_database
+{
+	my ($site, $host) = @_;
+	my $read_cycle = sub {
+		my ($lines) = $host->read_file('/var/log/patroni.log') =~ /(etcd server https:.*?PAUSE:)/s;
+		return $lines;
+	};
+	my $cycle = happens_within(180, $read_cycle, first_pause => 1)
+	  // $site->wrong('command', $host->name . ': Patroni has not started');
+	return $cycle !~ /is not postmaster/;
+}
+
+# The real clock can jump too, and then the primary needs this as well.
+sub restart_database
+{
+	my ($site, $host) = @_;
+	Failover::Page::follow(
+		$site,
+		'Patroni says that postgres is not running',
+		roles => [ ($host) x 3 ]);
+	$site->{promised_reign} = $site->await_primary if $host == $site->{promised_reign}{host};
+	return;
 }
 
 sub from_etcd
@@ -95,8 +132,11 @@ sub from_etcd
 	Failover::Page::follow($site, $_)
 	  for 'Move from etcd', 'Pause Patroni', 'Make the members from the snapshot';
 	$site->type($_, 'sed -i /^etcd3:/d /etc/patroni/config.yml') for $site->hosts;
+	my ($replica) = $site->others($reign->{host});
+	simulate_clock_jump($replica);
 	Failover::Page::follow($site, 'Resume Patroni');
-	await_listed($reign->{host}, 3);
+	restart_database($site, $_) for grep { !recognizes_database($site, $_) } $site->hosts;
+	await_listed($site, $reign->{host}, 3);
 	Failover::Page::follow($site, 'End the pause');
 	return;
 }

@@ -106,7 +106,7 @@ sub old_backup
 	my @replicas = $site->others($primary);
 	$primary->write_file('/root/store.snapshot', $site->{backup});
 	Failover::Page::follow($site, 'Restore a backup', roles => [ $primary, @replicas ]);
-	Failover::Setups::await_listed($primary, 1);
+	Failover::Setups::await_listed($site, $primary, 1);
 	$site->type($_, 'systemctl start patroni') for @replicas;
 	return;
 }
