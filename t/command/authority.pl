@@ -193,16 +193,15 @@ like(
 	'nor is another certificate of the old key');
 
 prevent_elections($bed, $n1);
+my $writer = $n2->session;
+$writer->send_line(q{SELECT quorum.increment('count') \watch 0.25});
+
 for my $taken ($ENV{PGQ_SOAK} ? 1 .. 5 : ())
 {
 	interrupt($taken, shuffle(@hosts));
 	change_at_once((shuffle(@hosts))[ 0 .. $taken % 2 ]);
 	have_new_authority("interrupted after $taken", @hosts);
 }
-
-# The writer begins only now: link_anew() cuts links, and a write on one of them ends with 08007.
-my $writer = $n2->session;
-$writer->send_line(q{SELECT quorum.increment('count') \watch 0.25});
 
 if ($ENV{PGQ_SOAK})
 {

@@ -20,7 +20,8 @@ sessions = member/leases/session_keeper member/leases/session_lease
 
 # What that code calls only on paths that no scenario takes
 UNREACHED = dsa_allocate_extended dsa_free dsa_get_address member_open_store peers_find \
-	peers_queue_forward relation_close store_generation store_read_deferred store_read_meta
+	peers_queue_forward peers_queue_receipt_request relation_close store_generation \
+	store_read_deferred store_read_meta
 
 PROGRAMS = $(addprefix $(BUILD)/,requests watches sessions)
 RUNTIME = $(addprefix $(BUILD)/,kernel.o memory.o scheduler.o server.o)

@@ -651,6 +651,22 @@ network_reset(const SimServer *from, const SimServer *to, int one_in)
 }
 
 void
+network_strand(const SimServer *from, const SimServer *to, ClockTime lateness)
+{
+	ListCell   *cell;
+
+	foreach(cell, connections(from, to))
+	{
+		Outgoing   *out = lfirst(cell);
+
+		/* the other messages wait behind the first */
+		if (out->flying != NULL)
+			out->flying->arrives += lateness;
+	}
+	network_reset(from, to, 1);
+}
+
+void
 network_break_one(const SimServer *from, const SimServer *to, bool silently)
 {
 	List	   *all = connections(from, to);

@@ -42,6 +42,10 @@ extern bool network_works(const SimServer *from, const SimServer *to);
 extern void network_reset(const SimServer *from, const SimServer *to,
 						  int one_in);
 
+/* Reset all of them.  What is under way and not lost arrives so much later. */
+extern void network_strand(const SimServer *from, const SimServer *to,
+						   ClockTime lateness);
+
 /* Reset one of them, or silently drop all its packets from now on */
 extern void network_break_one(const SimServer *from, const SimServer *to,
 							  bool silently);

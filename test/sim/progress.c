@@ -53,6 +53,9 @@ static ClockTime leaderless;
 /* By server: when the present write has begun, or CLOCK_NEVER */
 static ClockTime writing_since[SIM_MAX_SERVERS];
 
+/* The number of the last put, with which its value begins */
+static uint64 last_put;
+
 /* ---------- checks ---------- */
 
 SimServer *
@@ -141,6 +144,16 @@ check_pace(const SimServer *server)
 			  server->name, (int) (progress_pace() / MS));
 }
 
+/* Each key has one writer, so the numbers of its puts only grow */
+static void
+check_order(const Change *change)
+{
+	if (change->key[0] != 'p' || change->before == NULL)
+		return;
+	sim_check(change->value_head > change->before->value_head,
+			  "a put of key \"%s\" is done twice, or too late", change->key);
+}
+
 static void
 look(void *arg)
 {
@@ -165,12 +178,20 @@ progress_put(const char *key, int64 bytes)
 
 	put.key = bytes_of_string(key);
 	put.value = bytes_of(palloc0(bytes), bytes);
+	last_put++;
+	memcpy(put.value.data, &last_put, sizeof(last_put));
 	command.op_case = QUORUM__COMMAND__OP_PUT;
 	command.put = &put;
 	if (client_execute(&command, &result) != OUTCOME_DONE)
 		return false;
 	sim_check(result->error != STORE_NO_SPACE, "the alarm NOSPACE is on");
 	return result->error == STORE_OK;
+}
+
+bool
+progress_is_writing(const SimServer *server)
+{
+	return writing_since[server->number] != CLOCK_NEVER;
 }
 
 static bool
@@ -209,7 +230,8 @@ progress_begin(void)
 
 const Workload progress_workload = {
 	.begin = progress_begin,
-	.start = progress_start
+	.start = progress_start,
+	.changed = check_order
 };
 
 /* ---------- demands ---------- */

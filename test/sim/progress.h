@@ -48,7 +48,10 @@ extern ClockTime progress_leaderless(void);
 /* The longest that a write may take under the present leader */
 extern ClockTime progress_pace(void);
 
-/* In a client: put a value of this size.  Returns whether that was done. */
+/* Does the writer of this server wait for an answer? */
+extern bool progress_is_writing(const SimServer *server);
+
+/* In a client: put a value of 8 bytes or more.  Returns whether it was done. */
 extern bool progress_put(const char *key, int64 bytes);
 
 #endif							/* PGQ_SIM_PROGRESS_H */

@@ -138,6 +138,37 @@ break_one(SimServer *leader, ServerSet set, bool silently)
 }
 
 /*
+ * Connections of the leader are reset while commands are on them.  Writes
+ * through all members must succeed, and none twice.
+ */
+static void
+reset_busy_connections(SimServer *leader)
+{
+	Demands		demands = progress_default_demands();
+	ClockTime	round_trip = ELECTION_TIMEOUT / 10;
+
+	network_delay(leader, round_trip);
+	demands.pace += ELECTION_TIMEOUT + 5 * round_trip;
+	progress_demand(demands);
+	for (int i = 0; i < 12; i++)
+	{
+		SimServer  *follower = slow_choose(founders() & ~set_of(leader));
+
+		while (!progress_is_writing(follower))
+			sim_sleep(10 * MS);
+		sim_trace("connections of %s are reset", follower->name);
+		sim_count("slow: busy connections reset");
+		if (sim_one_in(2))
+			network_strand(follower, leader, sim_between(1, demands.pace));
+		else
+			network_reset(follower, leader, 2);
+		network_reset(leader, follower, 2);
+		sim_sleep(demands.pace);
+	}
+	network_heal();
+}
+
+/*
  * Anything happens between the leader and a minority, and single connections to
  * the others are reset.  The leader must stay.
  */
@@ -156,6 +187,8 @@ story_of_firewalls(void)
 	/* a member that still hears the leader does not send its clients away */
 	foreach_server(server, drops_single ? founders() & ~minority : founders())
 		holders_add(server);
+	reset_busy_connections(leader);
+
 	demands.serving = set_of(leader);
 	demands.pace += ELECTION_TIMEOUT / 2;	/* for connecting again */
 	progress_demand(demands);

@@ -216,6 +216,39 @@ peers_queue_refusal(Peer *peer, const Quorum__Forward *forward,
 }
 
 /*
+ * Ask the leader for a receipt.  The request follows the commands on their
+ * link, since the leader drops those that it overtakes.
+ */
+void
+peers_queue_receipt_request(Peer *peer, uint64 number)
+{
+	Link	   *link = link_for(peer, LINK_BULK);
+
+	if (link == NULL)
+		return;
+	link->batch.receipt_request = number;
+	link->queued = true;
+}
+
+/*
+ * Queue a receipt.  If the link is down it is dropped, and the member asks
+ * again.
+ */
+void
+peers_queue_receipt(Peer *peer, uint64 number, uint64 term, uint64 last_index)
+{
+	Quorum__PeerBatch *batch = peers_batch(peer);
+
+	if (batch == NULL)
+		return;
+	batch->receipt = palloc(sizeof(Quorum__Receipt));
+	quorum__receipt__init(batch->receipt);
+	batch->receipt->number = number;
+	batch->receipt->term = term;
+	batch->receipt->last_index = last_index;
+}
+
+/*
  * Queue a question for the leader.  Returns false if the link is down.  The
  * question must stay valid until peers_flush().
  */
@@ -300,7 +333,6 @@ link_send_batch(Link *link)
 	else
 		for (i = 0; i < link->batch.n_forwards; i++)
 			worker->links->callbacks->refused(link->batch.forwards[i]->request,
-											  link->batch.forwards[i]->term,
 											  QUORUM__REFUSAL__REASON__NOT_NOW);
 	quorum__peer_batch__init(&link->batch);
 	link->queued = false;

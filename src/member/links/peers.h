@@ -157,9 +157,8 @@ typedef struct PeerCallbacks
 	/* a batch has arrived; it begins with a PeerHead */
 	void		(*take) (const char *bytes, uint32 len);
 
-	/* a command that was queued for the leader of this term was not sent */
-	void		(*refused) (uint64 request, uint64 term,
-							Quorum__Refusal__Reason reason);
+	/* a command that was queued for the leader was not sent */
+	void		(*refused) (uint64 request, Quorum__Refusal__Reason reason);
 
 	/* the link for snapshots has been closed */
 	void		(*state_lost) (uint64 peer);
@@ -197,6 +196,9 @@ extern bool peers_queue_forward(Peer *peer, uint64 term, uint64 request,
 								const char *command, uint32 len);
 extern void peers_queue_refusal(Peer *peer, const Quorum__Forward *forward,
 								Quorum__Refusal__Reason reason);
+extern void peers_queue_receipt_request(Peer *peer, uint64 number);
+extern void peers_queue_receipt(Peer *peer, uint64 number, uint64 term,
+								uint64 last_index);
 extern bool peers_queue_question(Peer *peer, Quorum__Question *question);
 extern void peers_queue_answer(Peer *peer, Quorum__Answer *answer);
 

@@ -114,8 +114,8 @@ admission_note_puts(void)
 /* ---------- time ---------- */
 
 /*
- * A command can get lost on its way to the leader, and its client may wait for
- * minutes.  The others must not.
+ * A command can get lost on its way to the leader.  If that gives no receipts,
+ * its client may wait for minutes.  The others must not.
  */
 static bool
 seems_lost(const RequestSlot *slot)

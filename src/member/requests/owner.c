@@ -118,6 +118,7 @@ owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
 	slot->term = 0;
 	slot->sent_at = 0;
 	slot->is_barrier = false;
+	slot->attempt = 0;
 	slot->applied_index = 0;
 	slot_set(slot, SLOT_QUEUED);
 	if (kind == SLOT_READ)

@@ -5,8 +5,8 @@
  *
  * Reads, questions and detached commands can simply be repeated.  Any other
  * command is proposed again only if it is certain that it is in no log.  So a
- * change of leader costs the client time, but causes no error, and no command
- * is carried out twice.
+ * change of leader or a broken connection costs the client time, but causes no
+ * error, and no command is carried out twice.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "member/links/peers.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
 
@@ -63,9 +64,88 @@ seems_lost(const RequestSlot *slot)
 }
 
 /*
- * Queue again the commands that the leader could not take, and what may be
- * repeated and seems lost.  A message is lost if its connection breaks.  Other
- * commands end at the timeout of their client; a detached one has none.
+ * Can a receipt of this term show that the slot's command is lost?  Not if a
+ * snapshot has overtaken it; then the slot's term equals none.
+ */
+static bool
+depends_on_receipt(const RequestSlot *slot, uint64 term)
+{
+	return slot->attempt != 0 && !slot->head.detached && slot->term == term;
+}
+
+/*
+ * The request keeps its number until it is answered, so that an answer counts
+ * however long it takes.
+ */
+static void
+ask_for_receipt(void)
+{
+	Requests   *requests = worker->requests;
+	struct raft_status status;
+	Peer	   *leader;
+
+	raft_status(worker->raft, &status);
+	leader = peers_find(status.leader);
+	if (leader == NULL)
+		return;
+	if (requests->awaited_receipt == 0)
+		requests->awaited_receipt = slot_new_number(QUESTION_OF_WORKER);
+	peers_queue_receipt_request(leader, requests->awaited_receipt);
+}
+
+/*
+ * requests_take_receipt() -- note the leader's receipt in the slots that were
+ * forwarded before it was asked for.
+ *
+ * A slot keeps its first index, or a follower that lags might never reach it.
+ */
+void
+requests_take_receipt(const Quorum__Receipt *receipt)
+{
+	if (receipt->number == 0 ||
+		receipt->number != worker->requests->awaited_receipt)
+		return;
+	worker->requests->awaited_receipt = 0;
+	foreach_pending(slot, depends_on_receipt(slot, receipt->term))
+	{
+		/* the numbers wrap around */
+		bool		is_earlier = (int64) (slot->attempt - receipt->number) < 0;
+
+		if (is_earlier && slot->receipt_index == 0)
+			slot->receipt_index = receipt->last_index;
+		slot_set(slot, SLOT_PROPOSED);
+	}
+}
+
+/*
+ * Make the forwarded commands QUEUED that a receipt shows to be lost, and ask
+ * for a receipt if others seem so.
+ */
+static void
+retry_forwarded(uint64 term)
+{
+	bool		needs_receipt = false;
+
+	foreach_pending(slot, depends_on_receipt(slot, term))
+	{
+		bool		has_receipt = slot->receipt_index != 0;
+		bool		lost = has_receipt && slot->receipt_index <= worker->applied;
+
+		Assert(!lost || slot->applied_index == 0);
+		if (!has_receipt && seems_lost(slot))
+			needs_receipt = true;
+		slot_set(slot, lost ? SLOT_QUEUED : SLOT_PROPOSED);
+		if (!lost)
+			pending_retry_later();
+	}
+	if (needs_receipt && phase_takes_part())
+		ask_for_receipt();
+}
+
+/*
+ * Queue again the commands that the leader could not take or has not got, and
+ * what may be repeated and seems lost.  A message is lost if its connection
+ * breaks.
  */
 void
 pending_retry(void)
@@ -89,6 +169,7 @@ pending_retry(void)
 		if (!lost)
 			pending_retry_later();
 	}
+	retry_forwarded(term);
 	foreach_slot(slot)
 		if (slot_state(slot) == SLOT_QUEUED)
 			queue_push(QUEUE_TO_WORKER, slot);

@@ -100,6 +100,7 @@ propose_slot(RequestSlot *slot, const struct raft_status *status)
 	Requests   *requests = worker->requests;
 	Peer	   *leader = NULL;
 	uint64		number = slot->number;
+	uint64		attempt;
 	uint32		len = slot->request.len;
 	char	   *copy;
 	Quorum__Refusal__Reason reason;
@@ -124,9 +125,12 @@ propose_slot(RequestSlot *slot, const struct raft_status *status)
 		return;
 	}
 
+	attempt = slot_new_number(slot->index);
+	slot->attempt = attempt;
+
 	/* first, since a link that breaks now reports the command as refused */
 	slot_sent(slot, status->term);
-	if (peers_queue_forward(leader, status->term, number, copy, len))
+	if (peers_queue_forward(leader, status->term, attempt, copy, len))
 	{
 		stats_add(STAT_PROPOSALS, 1);
 		stats_add(STAT_FORWARDED, 1);
@@ -225,21 +229,36 @@ requests_take_forward(uint64 from, const Quorum__Forward *forward)
 }
 
 /*
- * A forwarded command was not proposed in this term.
- *
- * The refusal may be late.  If the command has been forwarded again in a later
- * term it must be ignored, or the command could be carried out twice.
+ * Tell a follower how far the log reaches.  The caller must drop the commands
+ * that the follower has sent before its request, if they still arrive.
  */
 void
-requests_refused(uint64 number, uint64 term, Quorum__Refusal__Reason reason)
+requests_give_receipt(uint64 to, uint64 number)
 {
-	RequestSlot *slot = slot_begin_filling(number);
+	Peer	   *peer = peers_find(to);
+	struct raft_status status;
 
-	if (slot == NULL)
+	raft_status(worker->raft, &status);
+	if (status.role == RAFT_LEADER && peer != NULL)
+		peers_queue_receipt(peer, number, status.term, status.last);
+}
+
+/*
+ * A forwarded command was not proposed.
+ *
+ * The refusal may be late.  That of an earlier attempt must be ignored, or the
+ * command could be carried out twice.  The worker's own commands have no slot,
+ * and the attempt 0.
+ */
+void
+requests_refused(uint64 attempt, Quorum__Refusal__Reason reason)
+{
+	int			index = SLOT_INDEX(attempt);
+	RequestSlot *slot;
+
+	if (attempt == 0 || index >= member_shared->requests->slot_count)
 		return;
-	if (slot->head.kind == SLOT_COMMAND &&
-		(slot->term & ~TERM_OVERTAKEN) == term)
+	slot = slot_at(index);
+	if (slot_take_pending(slot, slot->attempt == attempt))
 		slot_refused(slot, reason);
-	else
-		slot_set(slot, SLOT_PROPOSED);
 }

@@ -43,7 +43,8 @@ slot_sent(RequestSlot *slot, uint64 term)
 {
 	slot->term = term;
 	slot->sent_at = worker->requests->taken_at;
-	if (slot->head.detached || slot->head.kind == SLOT_QUESTION)
+	if (slot->head.detached || slot->head.kind == SLOT_QUESTION ||
+		slot->attempt != 0)
 		pending_retry_later();
 	slot_set(slot, SLOT_PROPOSED);
 }
@@ -76,6 +77,8 @@ take_slot(RequestSlot *slot, const struct raft_status *status)
 	SlotKind	kind = slot->head.kind;
 
 	slot->applied_index = 0;
+	slot->attempt = 0;
+	slot->receipt_index = 0;
 	FAULT_POINT("taking");
 	if (slot_is_given_up(slot))
 		slot_answer(slot, MEMBER_CALL_TIMEOUT);

@@ -32,8 +32,8 @@ extern ClockTime requests_taken_at(void);
 /* propose.c */
 extern bool requests_propose(Quorum__Command *command);
 extern void requests_take_forward(uint64 from, const Quorum__Forward *forward);
-extern void requests_refused(uint64 number, uint64 term,
-							 Quorum__Refusal__Reason reason);
+extern void requests_give_receipt(uint64 to, uint64 number);
+extern void requests_refused(uint64 attempt, Quorum__Refusal__Reason reason);
 
 /* reads.c */
 extern void reads_answer(void);
@@ -49,6 +49,7 @@ extern void requests_wake_clients(void);
 /* pending.c */
 extern void requests_adopt(uint64 applied, uint64 applied_term);
 extern void requests_worker_leaves(void);
+extern void requests_take_receipt(const Quorum__Receipt *receipt);
 extern void requests_lost_before(uint64 term);
 extern void requests_overtaken(void);
 extern void requests_abandon(void);

@@ -48,6 +48,9 @@ typedef struct Requests
 	bool		retries;
 	uint64		retry_term;
 	Timer		retry_timer;
+
+	/* pending.c: the number of the receipt that is asked for; 0: none */
+	uint64		awaited_receipt;
 } Requests;
 
 /* Move a slot from PROPOSED to FILLING, if its request meets a condition */

@@ -141,6 +141,14 @@ typedef struct RequestSlot
 	bool		is_barrier;		/* the read index of its answer is applied */
 
 	/*
+	 * Each attempt to forward a command has a new number; 0: it is not
+	 * forwarded.  If receipt_index is not 0, that attempt is in the log up to
+	 * this index, or is lost.
+	 */
+	uint64		attempt;
+	uint64		receipt_index;
+
+	/*
 	 * If not 0, the answer is in the slot.  It is valid as soon as the store
 	 * has applied the log up to this index.
 	 */

@@ -99,7 +99,10 @@
 
 /* ---------- requests ---------- */
 
-/* A question or a detached command without an answer is sent again */
+/*
+ * A question or a detached command without an answer is sent again.  For
+ * another forwarded command, the leader is asked for a receipt.
+ */
 #define REPEAT_REQUEST_MS		(setting_election_timeout / 2)
 
 /* A backend sleeps at most so long, since a signal may come just before */

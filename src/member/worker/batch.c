@@ -175,9 +175,10 @@ needs_addresses(uint64 from)
 }
 
 /*
- * Take the commands that a member has forwarded, unless later ones have
- * overtaken them.  That happens if the rest of an old connection arrives after
- * a new one has begun.  The late commands then count as lost.
+ * Take the commands that a member has forwarded, unless later ones or a request
+ * for a receipt have overtaken them.  That happens if the rest of an old
+ * connection arrives after a new one has begun.  The late commands then count
+ * as lost.
  */
 static void
 take_forwards(const PeerHead *head, const Quorum__PeerBatch *batch)
@@ -202,11 +203,13 @@ take_forwards(const PeerHead *head, const Quorum__PeerBatch *batch)
 		}
 		else if (ahead < 0)
 			return;
-		if (batch->n_forwards > 0)
+		if (batch->n_forwards > 0 || batch->receipt_request != 0)
 			peer->forward_batch = head->batch;
 	}
 	for (i = 0; i < batch->n_forwards; i++)
 		requests_take_forward(head->from, batch->forwards[i]);
+	if (batch->receipt_request != 0)
+		requests_give_receipt(head->from, batch->receipt_request);
 }
 
 /*
@@ -350,8 +353,9 @@ batch_take(const char *bytes, uint32 len)
 	token_key_receive(head.from, batch);
 	take_forwards(&head, batch);
 	for (i = 0; i < batch->n_refused; i++)
-		requests_refused(batch->refused[i]->request, batch->refused[i]->term,
-						 batch->refused[i]->reason);
+		requests_refused(batch->refused[i]->request, batch->refused[i]->reason);
+	if (batch->receipt != NULL)
+		requests_take_receipt(batch->receipt);
 	for (i = 0; i < batch->n_questions; i++)
 		questions_take(head.from, batch->questions[i]);
 	for (i = 0; i < batch->n_answers; i++)
