@@ -37,12 +37,16 @@ sub forwarded
 	return $cluster->sql($follower, 'SELECT proposals_forwarded FROM quorum.pg_stat_quorum');
 }
 
+# The leader's backends for the follower's connections
+my $backends = "pg_stat_activity WHERE application_name LIKE 'pg_quorum/n$follower%'";
+
 # "cut" loses the command.  With "strand" it arrives after all, behind its repetition.
 for my $fault (qw(cut strand))
 {
 	my $session = $cluster->session($follower);
 	$cluster->sql($follower, "SELECT quorum.put('$fault', '0')");
 
+	my $old_pids = $cluster->sql($leader, "SELECT array_agg(pid) FROM $backends");
 	my $before = forwarded();
 	$cluster->set_links('freeze', $link);
 	$cluster->send_to($session, "SELECT 'count', quorum.increment('$fault');");
@@ -55,6 +59,8 @@ for my $fault (qw(cut strand))
 	$cluster->close_session($session);
 
 	$cluster->set_links('pass', $link);
+	my $count_old = "SELECT count(*) FROM $backends AND pid = ANY ('$old_pids')";
+	eventually("$fault: the old connections end", sub { $cluster->sql($leader, $count_old) == 0 });
 	is($cluster->sql($follower, "SELECT quorum.increment('$fault')"),
 		2, "$fault: it was carried out once");
 }

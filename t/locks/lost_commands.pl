@@ -19,6 +19,7 @@ use Test::More;
 
 plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
+local $ENV{PGQ_FAULTS} = 1;
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 Psql::keep_all_sessions();
@@ -26,6 +27,9 @@ Psql::keep_all_sessions();
 my $cluster = QuorumCluster->new('lost_commands', proxies => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $leader = prevent_elections($cluster);
 my ($follower) = $cluster->followers;
+
+# Lost commands stay lost, as under a leader of an older release.
+append_to_file($cluster->node($leader)->data_dir . '/fault.no_receipts', '');
 
 sub places { return $cluster->sql($leader, "SELECT quorum.count('$_[0]/', prefix => true)") }
 

@@ -114,7 +114,7 @@ admission_note_puts(void)
 /* ---------- time ---------- */
 
 /*
- * A command can get lost on its way to the leader.  If that gives no receipts,
+ * A command can get lost on its way to the leader.  If no receipt shows that,
  * its client may wait for minutes.  The others must not.
  */
 static bool

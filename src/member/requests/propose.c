@@ -20,6 +20,7 @@
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
 #include "member/shmem/stats.h"
+#include "util/fault.h"
 #include "util/pbmem.h"
 
 #define NOT_NOW					QUORUM__REFUSAL__REASON__NOT_NOW
@@ -238,6 +239,8 @@ requests_give_receipt(uint64 to, uint64 number)
 	Peer	   *peer = peers_find(to);
 	struct raft_status status;
 
+	if (FAULT_WANTED("no_receipts"))
+		return;
 	raft_status(worker->raft, &status);
 	if (status.role == RAFT_LEADER && peer != NULL)
 		peers_queue_receipt(peer, number, status.term, status.last);
