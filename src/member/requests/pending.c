@@ -129,7 +129,8 @@ retry_forwarded(uint64 term)
 	foreach_pending(slot, depends_on_receipt(slot, term))
 	{
 		bool		has_receipt = slot->receipt_index != 0;
-		bool		lost = has_receipt && slot->receipt_index <= worker->applied;
+		bool		lost = has_receipt &&
+			slot->receipt_index <= worker->applied;
 
 		Assert(!lost || slot->applied_index == 0);
 		if (!has_receipt && seems_lost(slot))
