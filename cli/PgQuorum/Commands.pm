@@ -74,7 +74,7 @@ our %OPTIONS = (
 		help => 'what the role may do (default: writer)'
 	},
 	password => { help => 'ask for the password, or read it from the standard input' },
-	'new-password' => { help => 'make a new random password, and print it' },
+	'new-password' => { help => 'replace the password by a random one, and print it' },
 	certificate =>
 	  { help => 'log in with a certificate of "client-certificate" in place of a password' },
 	drop => { help => 'drop the role, end its sessions, and revoke its certificates' },
@@ -337,8 +337,8 @@ our @COMMANDS = (
 		arguments => ['[NAME]'],
 		options => [qw(member earlier-authorities force yes if-needed)],
 		help => {
-			force =>
-			  'go on even if NAME is that of a member, if --member is alive, or if others are down'
+			force => 'go on even if NAME is that of a member; with --member, even if that is '
+			  . 'alive or others are down'
 		},
 		not_etcd => 'Use its flag --client-crl-file.',
 		looks => \&only_lists_revocations,

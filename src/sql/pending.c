@@ -194,7 +194,7 @@ check_operations(size_t tolerated)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("transaction changes and reads too many keys"),
-				 errdetail("It has %zu of them; the limit is %d.",
+				 errdetail("It has %zu writes and conditions; the limit is %d.",
 						   operations, MAX_OPERATIONS),
 				 errhint("Use several transactions.")));
 }

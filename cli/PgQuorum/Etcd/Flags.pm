@@ -262,7 +262,7 @@ my @GENERAL_ROWS = (
 		gate => [qw(FastLeaseKeepAlive PriorityRequest AllAlpha AllBeta)]),
 	rows(ignored => 'elections always have a pre-vote', bool => ['pre-vote']),
 	rows(
-		ignored => 'the timeouts of connections to peers follow from --election-timeout',
+		ignored => 'the timeouts of connections to peers are fixed',
 		duration => [qw(raft-read-timeout raft-write-timeout)]),
 	rows(
 		ignored => 'the kernel chooses the source address of connections to peers',
