@@ -27,7 +27,6 @@
 #include "executor/spi.h"
 #include "funcapi.h"
 #include "miscadmin.h"
-#include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/float.h"
 #include "utils/guc.h"
@@ -50,6 +49,7 @@
 #include "store/store.h"
 
 #include "util/compat.h"
+#include "util/read_only.h"
 #include "util/reason.h"
 
 /* The position of "since" among the arguments of wait() */
@@ -530,7 +530,7 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 	kind = only_reads ? PROXY_FENCE : function->kind;
 	/* a hot standby is always read-only, but the write is made elsewhere */
 	if (kind >= PROXY_WRITE && !RecoveryInProgress())
-		PreventCommandIfReadOnly(function->name);
+		refuse_if_read_only(function->name);
 	rows.function = function;
 	rows.isnull = true;
 	rows.result_context = CurrentMemoryContext;

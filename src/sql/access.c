@@ -18,7 +18,6 @@
 #include "access/xlog.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
-#include "tcop/utility.h"
 #include "utils/lsyscache.h"
 
 #include "member/member.h"
@@ -33,6 +32,7 @@
 #include "store/command.h"
 #include "store/leases/leased_batch.h"
 #include "store/read/meta.h"
+#include "util/read_only.h"
 #include "util/reason.h"
 
 /*
@@ -89,8 +89,8 @@ sql_require_local_write(const char *function)
 		char		command[NAMEDATALEN + 16];
 
 		snprintf(command, sizeof(command), "quorum.%s()", function);
-		PreventCommandDuringRecovery(command);
-		PreventCommandIfReadOnly(command);
+		refuse_during_recovery(command);
+		refuse_if_read_only(command);
 	}
 }
 

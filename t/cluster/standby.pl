@@ -85,6 +85,7 @@ for my $case (
 
 	$standby->psql('postgres', $call =~ /^CALL/ ? $call : "SELECT $call", stderr => \$stderr, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
 	like($stderr, qr/ERROR:\s+$state: .*$message/, "$call is refused");
+	like($stderr, qr/^CONSTRAINT NAME:\s+read_only$/m, 'with a reason') if $state eq '25006';
 }
 
 $standby->stop;

@@ -252,12 +252,20 @@ my @second = (
 		from => qr/^INSERT INTO quorum\.keys .*\n(?:ERROR: .*\n)?/m
 	});
 
+my @with_poll = (
+	{
+		reason => "the error has the reason that the release's manual names",
+		file => 'poll',
+		from => qr/"code": "25006", \K"reason": "read_only", /
+	});
+
 sub release_differences
 {
 	return (map { +{ %$_, releases => ['0836451'] } } @first),
 	  (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both),
 	  (map { +{ %$_, releases => ['ca28a80'] } } @second),
-	  (map { +{ %$_, releases => [ '0836451', 'ca28a80', '751f9a5' ] } } @all);
+	  (map { +{ %$_, releases => [ '0836451', 'ca28a80', '751f9a5' ] } } @all),
+	  (map { +{ %$_, releases => ['5af3427'] } } @with_poll);
 }
 
 1;

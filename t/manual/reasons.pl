@@ -65,6 +65,9 @@ ereport(level, errcode(sqlstate), errmsg("a"));
 ereport(FATAL, errcode(a ? ERRCODE_DISK_FULL : ERRCODE_UNDEFINED_OBJECT));
 RAISE EXCEPTION 'a; b';
 SOURCE
+is( join(', ', grep { $source{$_} =~ /\bPrevent(?:Command|InTransaction)\w+\(/ } sort keys %source),
+	'',
+	"no call is refused by PostgreSQL's functions, which give no reason");
 
 my @reasons = map { reasons_in($_) } values %source;
 is(join(', ', grep { !/\A[a-z]+(?:_[a-z]+)*\z/ } @reasons), '', 'reasons are in snake_case');

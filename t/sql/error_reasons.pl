@@ -78,6 +78,9 @@ SQL
 			$database, 'SELECT ' . join(', ', map { "reason_of(\$\$$_\$\$)" } @statements)),
 		join('|', @reason_of{@statements}),
 		"$name: a handler in PL/pgSQL gets the same");
+	is(PgQuorum::Error::reason(error_of("BEGIN READ ONLY; SELECT $_", $node, $database)),
+		'read_only', "$name: $_ in a read-only transaction")
+	  for "quorum.put('a', 'b')", 'quorum.session_lease()';
 
 	my $error = error_of(<<"SQL", $node, $database);
 BEGIN;
@@ -92,6 +95,11 @@ SQL
 		qr/\Akeys_changed .*^commits$/ms,
 		"$name: at COMMIT");
 }
+
+like(
+	error_of("SELECT quorum.$_()", $member, 'postgres'),
+	qr/^DETAIL: .*quarantined/m,
+	"$_() on a sound member says whom it is for") for qw(rejoin new_cluster);
 
 my $noisy =
   q{DO $$ BEGIN RAISE WARNING 'a' USING CONSTRAINT = 'other'; PERFORM quorum.put('', ''); END $$};

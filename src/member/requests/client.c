@@ -230,7 +230,9 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
 				 errreason("wrong_state"),
-				 errmsg("request is not possible in the member's present state")));
+				 errmsg("request is not possible in the member's present state"),
+				 kind == SLOT_REJOIN ?
+				 errdetail("It is neither quarantined nor damaged, so it need not join again.") : 0));
 	}
 	if (outcome == MEMBER_CALL_NO_SPACE)
 		ereport(ERROR,

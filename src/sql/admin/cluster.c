@@ -24,7 +24,6 @@
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "tcop/tcopprot.h"
-#include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -47,6 +46,7 @@
 #include "store/read/hash.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
+#include "util/read_only.h"
 #include "util/reason.h"
 
 /* ----------------------------------------------------------------
@@ -660,7 +660,7 @@ quorum_raft_stream(PG_FUNCTION_ARGS)
 {
 	sql_require_peer();
 	sql_require_member();
-	PreventCommandDuringRecovery("quorum.raft_stream()");
+	refuse_during_recovery("quorum.raft_stream()");
 	procedure_require_nonatomic(fcinfo);
 	if (debug_query_string != NULL &&
 		strcmp(debug_query_string, PEER_COURIER_CALL) == 0)

@@ -21,7 +21,6 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
-#include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/catcache.h"
@@ -45,6 +44,7 @@
 #include "store/command.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
+#include "util/read_only.h"
 #include "util/reason.h"
 
 #define MAX_ITEMS				20000
@@ -131,7 +131,7 @@ require_function(const char *function, bool writes)
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, function);
 	/* a standby can be a proxy, and otherwise refuses the whole poll */
 	if (writes && XactReadOnly && !RecoveryInProgress())
-		PreventCommandIfReadOnly(psprintf("quorum.%s()", function));
+		refuse_if_read_only(psprintf("quorum.%s()", function));
 }
 
 /* Could confirm() write this item: "topic/subscriber" with a revision? */
