@@ -86,7 +86,7 @@ ifneq ($(wildcard src/gateway/*.c),)
 SHLIB_LINK += -lnghttp2 $(LLHTTP_OBJS) $(LLHTTP_LIBS) -lwslay -lssl -lcrypto -lz
 endif
 
-# scripts/instrument.sh provides the servers for SANITIZE and COVERAGE.
+# scripts/lib/instrument.sh provides the servers for SANITIZE and COVERAGE.
 include test/instrument/sanitize.mk
 ifdef COVERAGE
 OBJS += test/instrument/counters.o
@@ -137,13 +137,13 @@ proto/build/%.pb-c.c proto/build/%.pb-c.h: proto/%.proto
 	protoc-c --proto_path=proto --c_out=proto/build $<
 
 # The console is part of the library.  A folder changes when a file is removed.
-build/console_files.c: scripts/embed-console console/. console/views/. $(CONSOLE)
+build/console_files.c: scripts/lib/embed-console console/. console/views/. $(CONSOLE)
 	@$(MKDIR_P) build
-	$(SHELL) scripts/embed-console $(CONSOLE) >$@.new && mv $@.new $@
+	$(SHELL) scripts/lib/embed-console $(CONSOLE) >$@.new && mv $@.new $@
 
 # musl declares getcontext() and does not have it, which would show only when the
 # server loads the library.  This file has the option that links it, if one is needed.
-build/context_libs: scripts/context-libs build/flags
+build/context_libs: scripts/lib/context-libs build/flags
 	$(SHELL) $< $(CC) $(LDFLAGS) >$@.new && mv $@.new $@
 $(shlib): build/context_libs
 $(shlib): private SHLIB_LINK += $$(cat build/context_libs)

@@ -1,4 +1,4 @@
-// The rules of scripts/lint for JavaScript and TypeScript.  scripts/lint-tools has the packages.
+// The rules of scripts/lint for JavaScript and TypeScript.  scripts/lib/lint-tools has the packages.
 
 import js from '@eslint/js';
 import { defineConfig } from 'eslint/config';
@@ -8,11 +8,11 @@ import typescript from 'typescript-eslint';
 export default defineConfig(
     js.configs.recommended,
     {
-        ignores: ['console/**', 'scripts/site-tools/**'],
+        ignores: ['console/**', 'scripts/lib/site-tools/**'],
         languageOptions: { globals: globals.node },
     },
     {
-        files: ['console/**', 'scripts/site-tools/**', 'test/clients/console/**'],
+        files: ['console/**', 'scripts/lib/site-tools/**', 'test/clients/console/**'],
         languageOptions: { globals: globals.browser },
     },
     {

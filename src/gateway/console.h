@@ -22,7 +22,7 @@ typedef struct ConsoleFile
 	size_t		len;
 } ConsoleFile;
 
-/* Written by scripts/embed-console */
+/* Written by scripts/lib/embed-console */
 extern const ConsoleFile console_files[];
 
 /* Is the console on, and does this path belong to it? */

@@ -88,7 +88,7 @@ sub make_index
 sub install
 {
 	my ($name) = @_;
-	return [ 'bash', '-c', ". $top/scripts/common.sh && install_packages $name" ];
+	return [ 'bash', '-c', ". $top/scripts/lib/common.sh && install_packages $name" ];
 }
 
 # What would start the package's programs after a boot
@@ -176,7 +176,7 @@ is($host->read_file('/usr/sbin/policy-rc.d'), $policy, "the administrator's poli
 
 # Scripts that make Debian systems in folders call apt in those.
 my @others = grep { !/apt-without-services|debian-system/ && -f }
-  glob("$top/scripts/* $top/bench/* $top/.ci/*");
+  glob("$top/scripts/* $top/scripts/lib/* $top/test/suites/* $top/bench/* $top/.ci/*");
 my @callers = grep {
 	my $text = read_file($_);
 	$text =~ /apt-get .*\b(?:install|build-dep|satisfy)\b/ && $text !~ /debian-system\.sh/;

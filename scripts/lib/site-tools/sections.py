@@ -3,7 +3,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/site-tools/sections.py
+#   scripts/lib/site-tools/sections.py
 
 import json
 from collections.abc import Iterator

@@ -3,7 +3,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/instrument.sh
+#   scripts/lib/instrument.sh
 #
 # Such a library is of no use outside of the tests.  So the script moves into a
 # mount namespace, in which the folders of PostgreSQL are copies in memory: what

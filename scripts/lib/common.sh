@@ -3,7 +3,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/common.sh
+#   scripts/lib/common.sh
 #
 # PostgreSQL must not run as root, but the user who calls a script may be root
 # or a user with sudo.  Therefore the sources are copied to a build tree that
@@ -21,13 +21,13 @@
 set -u -o pipefail
 
 PROGRAM=${0##*/}
-REPO=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+REPO=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 PGQ_OS_USER=${PGQ_OS_USER:-postgres}
 PGQ_BUILD_DIR=${PGQ_BUILD_DIR:-/var/tmp/pg_quorum-build}
 PGQ_ETCD_TOOLS=${PGQ_ETCD_TOOLS:-/var/tmp/pg_quorum-etcd}
 JOBS=${JOBS:-$(nproc 2>/dev/null || echo 1)}
 
-. "$REPO/scripts/instrument.sh"
+. "$REPO/scripts/lib/instrument.sh"
 
 say() { printf '%s\n' "$*"; }
 die() { printf '%s: %s\n' "$PROGRAM" "$*" >&2; exit 1; }
@@ -225,7 +225,7 @@ install_packages()
 	[ ${#absent[@]} -gt 0 ] || return 0
 	say "installing: ${absent[*]}" | fold -s
 	update_package_lists
-	as_root "$REPO/scripts/apt-without-services" install "${absent[@]}" || die "packages are missing"
+	as_root "$REPO/scripts/lib/apt-without-services" install "${absent[@]}" || die "packages are missing"
 }
 
 # Run make in the tree with these arguments, and show how many files it has compiled.

@@ -3,7 +3,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/debian-source.sh
+#   scripts/lib/debian-source.sh
 
 # shellcheck shell=bash
 

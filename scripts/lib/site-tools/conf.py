@@ -7,7 +7,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/site-tools/conf.py
+#   scripts/lib/site-tools/conf.py
 
 import posixpath
 import re
@@ -18,7 +18,7 @@ from pathlib import Path
 from sphinx.application import Sphinx
 from sphinx.util import logging
 
-TOP = Path(__file__).resolve().parents[2]
+TOP = Path(__file__).resolve().parents[3]
 INDEX = "docs/README.md"
 
 # A line of an index: an item of a list, or a row of a table, that begins with a link to a page

@@ -6,7 +6,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/sources.sh
+#   scripts/lib/sources.sh
 
 # shellcheck shell=bash
 
@@ -167,13 +167,13 @@ install_once()
 }
 
 # tools FILE SCRIPT
-# Install what a file of scripts/lint-tools lists, by a shell script that runs in a copy of
+# Install what a file of scripts/lib/lint-tools lists, by a shell script that runs in a copy of
 # that folder.  Prints the copy.
 tools()
 {
 	local digest
-	digest=$(short_digest "$REPO/scripts/lint-tools/$1")
-	install_once "lint-$digest" sh -c "cp \"\$0\"/scripts/lint-tools/* . && $2" "$REPO"
+	digest=$(short_digest "$REPO/scripts/lib/lint-tools/$1")
+	install_once "lint-$digest" sh -c "cp \"\$0\"/scripts/lib/lint-tools/* . && $2" "$REPO"
 }
 
 python_tools() { tools requirements.txt '/usr/bin/python3 -m venv . && bin/pip -q install -r requirements.txt'; }

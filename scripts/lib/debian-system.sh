@@ -4,7 +4,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/debian-system.sh
+#   scripts/lib/debian-system.sh
 #
 # Environment variables:
 #   PGQ_SYSTEMS_DIR     folder of the systems, which are kept for the next run
