@@ -86,7 +86,7 @@ ifneq ($(wildcard src/gateway/*.c),)
 SHLIB_LINK += -lnghttp2 $(LLHTTP_OBJS) $(LLHTTP_LIBS) -lwslay -lssl -lcrypto -lz
 endif
 
-# scripts/lib/instrument.sh provides the servers for SANITIZE and COVERAGE.
+# test/instrument/instrument.sh provides the servers for SANITIZE and COVERAGE.
 include test/instrument/sanitize.mk
 ifdef COVERAGE
 OBJS += test/instrument/counters.o
@@ -98,8 +98,8 @@ endif
 
 # pg_regress runs in a temporary instance that preloads the library.
 REGRESS = $(patsubst sql/%.sql,%,$(sort $(wildcard sql/*.sql)))
-REGRESS_OPTS = --temp-instance=tmp_check/instance --temp-config=test/regress.conf \
-	--encoding=UTF8
+REGRESS_PLACES = --temp-instance=tmp_check/instance
+REGRESS_OPTS = $(REGRESS_PLACES) --temp-config=test/regress.conf --encoding=UTF8
 TAP_TESTS = $(if $(wildcard t/*/*.pl),1)
 REGRESS_PREP = tmp_check $(if $(TAP_TESTS),tools)
 PROVE_TESTS ?= t/*/*.pl
@@ -189,7 +189,7 @@ test-modules: $(PROTO_OBJS) $(filter $(addprefix src/,storage/% store/% util/% s
 	$(MAKE) -C test/store
 
 coverage:
-	MAKEFLAGS= COVERAGE=1 PG_CONFIG='$(PG_CONFIG)' scripts/test $(TESTS)
+	MAKEFLAGS= COVERAGE=1 PG_CONFIG='$(PG_CONFIG)' scripts/test $(or $(TESTS),regress tap)
 
 AS_COMPILE_COMMANDS = my ($$folder, $$files, @words) = @ARGV; \
 	print JSON::PP->new->pretty->canonical->encode([ map { +{ directory => $$folder, \

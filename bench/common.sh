@@ -53,7 +53,7 @@ prepare_benchmark()
 	lock_build_tree 5
 	if [ $build = no ]; then
 		[ -x "$PGQ_BUILD_DIR/tree/bench/tools/sqlload" ] || die "nothing is built in \"$PGQ_BUILD_DIR\"; leave out --no-build"
-		# a test may have installed its own build since
+		# another script may have installed its own build since
 		cmp -s "$PGQ_BUILD_DIR/tree/pg_quorum.so" "$("$PG_CONFIG" --pkglibdir)/pg_quorum.so" || build_and_install >&2
 		return
 	fi

@@ -27,8 +27,6 @@ PGQ_BUILD_DIR=${PGQ_BUILD_DIR:-/var/tmp/pg_quorum-build}
 PGQ_ETCD_TOOLS=${PGQ_ETCD_TOOLS:-/var/tmp/pg_quorum-etcd}
 JOBS=${JOBS:-$(nproc 2>/dev/null || echo 1)}
 
-. "$REPO/scripts/lib/instrument.sh"
-
 say() { printf '%s\n' "$*"; }
 die() { printf '%s: %s\n' "$PROGRAM" "$*" >&2; exit 1; }
 
@@ -129,12 +127,12 @@ lock_build_tree()
 }
 
 # Write the sources as a tar archive to standard output, without files that a
-# build or a test has made.
+# build or a test has made.  The arguments are further options of tar.
 pack_sources()
 {
 	tar -C "$REPO" --exclude=./.git --exclude='*/build' --exclude=./build \
 		--exclude='*.o' --exclude='*.d' --exclude='*.so' --exclude='*.a' --exclude='*.bc' \
-		--exclude=./tmp_check --exclude=./bench/results --mode=u+rwX -cf - .
+		--exclude=./tmp_check --exclude=./bench/results --mode=u+rwX,go+rX "$@" -cf - .
 }
 
 # Give each file in a folder the time of its counterpart in another, if both
@@ -241,23 +239,40 @@ make_with_progress()
 	return 1
 }
 
-# Build in the tree, and install into PG_CONFIG's PostgreSQL.
-build_and_install()
+# Build in the tree, with these arguments for make.
+build_extension()
 {
-	local log flags=(${ASSERT:+ASSERT=$ASSERT} ${FAULT_POINTS:+FAULT_POINTS=$FAULT_POINTS}
-		${SANITIZE:+SANITIZE=1} ${COVERAGE:+COVERAGE=1})
-	instrument_prepare
+	local log
 	log=$(mktemp) || die "could not create a temporary file"
-	make_with_progress "$log" PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
+	make_with_progress "$log" "$@" ||
 		{ rm -f "$log"; die "the build failed"; }
 	if grep -q 'warning:' "$log"; then
 		grep 'warning:' "$log" | head -5 >&2
 		rm -f "$log"
 		die "the build gave warnings"
 	fi
-	quietly "$log" as_root make -C "$PGQ_BUILD_DIR/tree" install PG_CONFIG="$PG_CONFIG" "${flags[@]}" ||
-		{ rm -f "$log"; die "the installation into $("$PG_CONFIG" --pkglibdir) failed"; }
 	rm -f "$log"
+}
+
+# Build in the tree, and install into PG_CONFIG's PostgreSQL.
+build_and_install()
+{
+	local flags=(PG_CONFIG="$PG_CONFIG" ${ASSERT:+ASSERT=$ASSERT} ${FAULT_POINTS:+FAULT_POINTS=$FAULT_POINTS})
+	[ -z "${SANITIZE:-}${COVERAGE:-}" ] || die "$PROGRAM cannot be used with SANITIZE or COVERAGE"
+	build_extension "${flags[@]}"
+	as_root make -s -C "$PGQ_BUILD_DIR/tree" install "${flags[@]}" ||
+		die "the installation into $("$PG_CONFIG" --pkglibdir) failed"
+}
+
+# Copy PG_CONFIG's PostgreSQL below a folder.  Further arguments are options of tar.
+# PostgreSQL finds its files by their place relative to its program, so the copy
+# has the same folders.
+copy_postgres()
+{
+	local root=$1
+	as_pg mkdir -p "$root" || return
+	"$PG_CONFIG" --bindir --pkglibdir --sharedir | sed 's|^/\(.*\)|\1/.|' |
+		tar -C / --mode=u+w "${@:2}" -T - -cf - | as_pg tar -C "$root" -xf -
 }
 
 # Start a command as the system user in the background, with a time limit in
@@ -302,56 +317,6 @@ end_child()
 tap_subjects()
 {
 	(cd "$REPO/t" && dirname -- */*.pl | sort -u)
-}
-
-# The TAP files whose header has a line "Also in:" with this word.
-tap_files_in()
-{
-	(cd "$REPO" && grep -lE "^# Also in:.* $1\b" t/*/*.pl)
-}
-
-# Build and install what these TAP files need besides the extension.
-prepare_tap()
-{
-	local script pattern
-	as_pg make -C "$PGQ_BUILD_DIR/tree/test" PG_CONFIG="$PG_CONFIG" || return
-	while IFS=: read -r -u 3 script pattern; do
-		! env -C "$REPO" grep -qE "$pattern" "$@" || "$REPO"/scripts/$script || return
-	done 3<<-'NEEDS'
-		build-releases:^use Releases
-		build-releases --libraries:program_folder/releases
-		etcd-tools:etcd_tool\(
-		etcd-tools kubernetes:^use Kubernetes
-		install-deps --browser:clients/console
-		client-programs:test_client\(|missing\(
-	NEEDS
-}
-
-# Run TAP files with scripts/run-tap, whose output goes to tap.log too.
-# The arguments are the folder for the logs, the files, and further variables as
-# NAME=VALUE.  It runs in the background, so that a signal is handled at once.
-run_tap()
-{
-	local logs=$1 files=$2 status name variables=()
-	shift 2
-	# sudo would remove them
-	for name in "${!PGQ_@}"; do variables+=("$name=${!name}"); done
-	tap_pid_file=$logs/tap.pid
-	(
-		as_root bash -c 'echo $$ >"$0" && exec "$@"' "$tap_pid_file" \
-			env -C "$PGQ_BUILD_DIR/tree" PG_CONFIG="$PG_CONFIG" FAULT_POINTS="$FAULT_POINTS" SANITIZE="${SANITIZE:-}" \
-			"${variables[@]}" "$@" \
-			"$REPO/scripts/run-tap" "$PGQ_OS_USER" "$logs/tap" "$files" 2>&1 | tee "$logs/tap.log"
-	) &
-	wait $!
-	status=$?
-	tap_pid_file=
-	return $status
-}
-
-end_tap()
-{
-	[ -z "${tap_pid_file:-}" ] || as_root kill "$(cat "$tap_pid_file")" 2>/dev/null
 }
 
 # Stop every server whose data is in a folder, each by its own pid file.  The

@@ -94,18 +94,61 @@ with_languages()
 	done
 }
 
+# The files that can change the verdict on all files of a language
+declare -A settings_of=([c]=.clang-tidy [perl]='.perlcriticrc .perltidyrc' [sql]=.sqlfluff
+	[python]='ruff.toml *requirements.txt' [javascript]='.prettierrc.json *tsconfig.json *package-lock.json'
+	[go]='*go.mod' [java]='*checkstyle.xml')
+
+# changed_since COMMIT
+# Read the lines of with_languages, and print those that need a new check.  The tools for C and Perl
+# are slow, and get the changed files.  Another language is checked whole if any of it has changed.
+changed_since()
+{
+	local -A is_changed is_whole
+	local language file settings
+	cat >"$work/candidates"
+	git diff --name-only "$1" -- >"$work/changed" || die "could not compare the files with commit \"$1\""
+	git ls-files --others --exclude-standard >>"$work/changed"
+	while read -r file; do is_changed[$file]=1; done <"$work/changed"
+	for language in "${!settings_of[@]}"; do
+		read -ra settings <<<"${settings_of[$language]}"
+		git diff --quiet --diff-filter=M "$1" -- "${settings[@]}" || is_whole[$language]=1
+	done
+	while read -r language file; do
+		[[ -z ${is_changed[$file]:-} || $language =~ ^(c|perl)$ ]] || is_whole[$language]=1
+	done <"$work/candidates"
+	while read -r language file; do
+		[ -z "${is_changed[$file]:-}${is_whole[$language]:-}" ] || say "$language $file"
+	done <"$work/candidates"
+}
+
+needing_check()
+{
+	if [ -n "${PGQ_BASE:-}" ]; then
+		changed_since "$PGQ_BASE"
+	else
+		cat
+	fi
+}
+
+# The toolchains that the scripts do not install
+declare -A toolchain_of=([go]=go [workflow]=go [javascript]=npm [java]=mvn)
+
 # for_each_language FUNCTION LIST LANGUAGE...
 # Call a function with each language and its files in LIST, a file that with_languages wrote.
 # Prints a line for each language, the output of those that failed, and the totals.  Returns 1
 # if one failed.
 for_each_language()
 {
-	local action=$1 list=$2 language files output passed=0 failed=0
+	local action=$1 list=$2 language files output passed=0 failed=0 skipped=0
 	shift 2
 	for language; do
 		mapfile -t files < <(sed -n "s/^$language //p" "$list")
 		[ ${#files[@]} -gt 0 ] || continue
-		if output=$("$action" "$language" "${files[@]}" 2>&1); then
+		if ! command -v "${toolchain_of[$language]:-sh}" >/dev/null; then
+			skipped=$((skipped + 1))
+			say "skipped: $language, because ${toolchain_of[$language]} is not installed"
+		elif output=$("$action" "$language" "${files[@]}" 2>&1); then
 			passed=$((passed + 1))
 			say "ok - $language, ${#files[@]} files"
 		else
@@ -114,7 +157,11 @@ for_each_language()
 			say "$output"
 		fi
 	done
-	say "$passed passed, $failed failed"
+	if [ $((passed + failed + skipped)) -eq 0 ]; then
+		skipped=1
+		say "skipped: there is no file to check"
+	fi
+	say "$passed passed, $failed failed, $skipped skipped"
 	[ "$failed" -eq 0 ]
 }
 

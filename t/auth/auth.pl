@@ -1,6 +1,8 @@
 # Users, roles and permissions on a cluster: turned on and off under load, with
 # members that die meanwhile, that were away, and with watches that lose their right.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

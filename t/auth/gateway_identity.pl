@@ -1,5 +1,8 @@
 # For whom the gateway takes a client: unusual names in certificates, resumed TLS sessions, and old JWTs.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Simple tokens: nothing that is on disk or in a copy of the store is enough to make one, and
 # every member accepts them, also after restarts and changes of the leader.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,11 @@
 # etcd can store a permission several times.  A revocation, or a grant of a lower type, reaches all
 # copies, however they have come.  Beside members of a release, it says that it has not.
 #
+# Tier: all
+# Needs: etcd, releases
+# Short tier: ci
+# Short needs: etcd, last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -102,7 +107,7 @@ $single->stop;
 SKIP:
 {
 	my ($release) = grep { $_->{name} eq '751f9a5' } releases()
-	  or skip('release 1.1.0 does not exist for this PostgreSQL', 1);
+	  or skip('release 1.1.0 is not built for this run', 1);
 	my $cluster = QuorumCluster->new(
 		'mixed_copies',
 		members => 2,

@@ -2,6 +2,9 @@
 # After each, a model says who gets in by which interface, and which open connections have ended.
 # With PGQ_SOAK there are more steps, and a recovery.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

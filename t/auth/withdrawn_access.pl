@@ -1,5 +1,8 @@
 # Drops and revocations in SQL, with an authority that is not the command's, and when things go wrong.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # "pg_quorum create --restore": no client is served before the store has its contents.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

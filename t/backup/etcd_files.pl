@@ -1,6 +1,9 @@
 # Snapshot files of etcd, both ways: etcd restores what this store has saved, and the store imports what
 # etcd has saved, with all revisions since the last compaction.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A data directory of etcd whose WAL is ahead of its database: no write is dropped, and none that etcd
 # has refused is carried out.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # import_from_etcd(): a live etcd's keys at one revision, its leases, users and roles;
 # endpoints that are none, that lie, or that say nothing.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Reads and exports that are under way when the member gives up its data: they fail instead of ending early.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A restored member does not vote with its old log, and what only resembles a restore quarantines nobody.
 #
+# Tier: all
+# Needs: hosts, rsync
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A member that was restored by a backup tool is quarantined: over its own directory, and into an empty one.
 #
+# Tier: all
+# Needs: hosts, backup-tools, rsync
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A base backup during which store and log shrink recovers to a sound store, whenever it has read their files.  A
 # hot standby is sound at points in the middle of the shrink, and can be promoted there.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Clients that read snapshots slowly, but never stop, do not keep all places for
 # snapshots, and compaction, waiting.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

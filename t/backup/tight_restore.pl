@@ -1,5 +1,8 @@
 # A volume that can run a store can restore it, and a backup that does not fit leaves the reserve alone.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

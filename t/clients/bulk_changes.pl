@@ -3,6 +3,9 @@
 # A program gets URLs.  For each it changes the table "keys", and prints its results and "done".  The role
 # in the URL decides which table that is, and has its own prefix and commit mode.
 #
+# Tier: all
+# Needs: drivers
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

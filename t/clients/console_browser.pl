@@ -1,5 +1,8 @@
 # The console in Chromium, against three members.  The program is test/clients/console.
 #
+# Tier: all
+# Needs: console
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -3,6 +3,9 @@
 # The first part makes the same checks of listeners, certificates, the quota and metrics on both
 # sides, "etcd" and "ours".  The second checks the console and the health probes of a cluster of ours.
 #
+# Tier: all
+# Needs: etcd, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The table of flags, and how they are read, compared with etcd 3.5, 3.6 and 3.7.
 #
+# Tier: all
+# Needs: etcd-3.5, etcd-3.6, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Every recipe and example, as it is printed: twice in a row, through the loss of its lock, and with its first
 # member cut off.  t/lib/Examples.pm explains the fields of the table.
 #
+# Tier: all
+# Needs: libraries, drivers
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The programs of docs/use/frameworks.md, on a member and on a proxy, beside live keys that they must not touch.
 #
+# Tier: all
+# Needs: drivers
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

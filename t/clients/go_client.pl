@@ -1,5 +1,8 @@
 # etcd's Go client: clientv3 with its packages concurrency, leasing and mirror.  The program is test/clients/go.
 #
+# Tier: all
+# Needs: go-client
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

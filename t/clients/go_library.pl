@@ -1,5 +1,8 @@
 # The Go library with many waiters, large configurations and cancellations.  The program is test/libraries/go/cases.
 #
+# Tier: ci
+# Needs: libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

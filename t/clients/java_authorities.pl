@@ -1,5 +1,8 @@
 # Java trusts a member with the first ca.crt through as many changes of the authority as the command promises.
 #
+# Tier: all
+# Needs: hosts, java
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

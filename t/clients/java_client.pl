@@ -1,5 +1,8 @@
 # The Java client jetcd.  The program is test/clients/java.
 #
+# Tier: all
+# Needs: java-client
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # With pg_quorum.require_leader, JDBC, pgx and asyncpg get past a member that is cut off.
 #
+# Tier: all
+# Needs: libraries, drivers
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

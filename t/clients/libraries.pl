@@ -4,6 +4,9 @@
 #
 # A lock with a short TTL may be lost at any time without a failure here.  The order of the events counts.
 #
+# Tier: ci
+# Needs: hosts, pgbouncer, libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The examples in the READMEs of the client libraries, with each library as scripts/client-programs has
 # installed it from a package and from a git URL.
 #
+# Tier: ci
+# Needs: libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

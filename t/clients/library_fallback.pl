@@ -1,6 +1,9 @@
 # The released calls of the present libraries with SQL 1.1: on the server of that release, then with the
 # present library of the server, and across ALTER EXTENSION.
 #
+# Tier: all
+# Needs: libraries, releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

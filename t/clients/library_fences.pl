@@ -1,6 +1,9 @@
 # fence() of the client libraries, with each kind of connection, cursor and option of the drivers:
 # a holder whose lock is revoked never commits, and a true holder does.  See test/libraries/README.md.
 #
+# Tier: ci
+# Needs: libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

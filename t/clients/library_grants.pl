@@ -1,5 +1,8 @@
 # Each call of release 1.1 works for a role that has only the privileges that it has needed there.
 #
+# Tier: ci
+# Needs: libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

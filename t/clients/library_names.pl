@@ -1,6 +1,11 @@
 # A name means the same key for as long as a client lives: with the present server, and with those of the
 # releases that have libraries.
 #
+# Tier: all
+# Needs: libraries, releases
+# Short tier: ci
+# Short needs: libraries, last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,10 @@
 # Writes under a lock or with a TTL, also on a server that lacks them, and many calls at once.
 #
+# Tier: all
+# Needs: libraries, releases
+# Short tier: ci
+# Short needs: libraries, last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -122,7 +127,7 @@ $cluster->stop;
 SKIP:
 {
 	my $release = (first { $_->{name} eq '5af3427' } releases())
-	  // skip('release 1.2 does not support this version of PostgreSQL', 1);
+	  // skip('release 1.2 is not built for this run', 1);
 	start_cluster('released', $release);
 	start_team('postgres');
 	$team->ends('ok', 'a plain write works with release 1.2', $team->start('put', 'plain', 'x'));

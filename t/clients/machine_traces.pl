@@ -1,6 +1,11 @@
 # The state machines of the three libraries pass the same traces.  test/libraries/traces/README.md
 # explains them.
 #
+# Tier: ci
+# Needs: libraries
+# Short tier: default
+# Short needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

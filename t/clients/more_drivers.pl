@@ -1,5 +1,8 @@
 # The calls of t/recipes/drivers.pl with PostgreSQL's drivers for Node, Java and Go.
 #
+# Tier: all
+# Needs: pgbouncer, drivers
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The programs of docs/use/recipes in Node, Go and Java, as they are printed there.
 #
+# Tier: all
+# Needs: pgbouncer, libraries, drivers
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

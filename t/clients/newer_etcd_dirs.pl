@@ -1,5 +1,8 @@
 # The data directories of etcd 3.5 to 3.7 are taken over: after a crash, and as etcdutl restores them.
 #
+# Tier: all
+# Needs: etcd, etcd-3.5, etcd-3.6, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

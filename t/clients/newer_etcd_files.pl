@@ -1,6 +1,9 @@
 # Snapshot files with the programs of etcd 3.5 to 3.7: these check, hash and restore what this store
 # has saved, and the store imports what they have saved.
 #
+# Tier: all
+# Needs: etcd, etcd-3.5, etcd-3.6, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

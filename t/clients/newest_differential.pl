@@ -1,5 +1,8 @@
 # The same random requests to the newest etcd and to our members.
 #
+# Tier: all
+# Needs: etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The steps of t/etcd/patroni.pl with the newest Patroni, TLS and a user.  The failovers need PGQ_SOAK.
 #
+# Tier: all
+# Needs: patroni, newest-patroni
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The Node client etcd3.  The program is test/clients/node.
 #
+# Tier: all
+# Needs: node-client
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

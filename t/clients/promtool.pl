@@ -1,5 +1,8 @@
 # Prometheus' promtool evaluates the alerts and the dashboard in monitoring/ with the metrics of a member.
 #
+# Tier: all
+# Needs: promtool
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

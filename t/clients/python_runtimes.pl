@@ -1,5 +1,8 @@
 # The Python library after a fork, in gunicorn and Celery, under gevent, and under any cancellation.
 #
+# Tier: ci
+# Needs: libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -3,6 +3,9 @@
 #
 # PGQ_CERTIFICATE_ROUNDS is the number of further draws.
 #
+# Tier: all
+# Needs: etcd, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -4,6 +4,9 @@
 # PGQ_FAULT_SEED is the seed of the first round, and the next one has the next number.  A seed repeats the
 # draws, but not who wins a race.  With PGQ_FAULT_SECONDS, new rounds begin for so long.
 #
+# Tier: all
+# Needs: hosts, pgbouncer, libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

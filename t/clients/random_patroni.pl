@@ -18,7 +18,8 @@
 #   PGQ_PATRONI_DAYS   days of a round
 #   PGQ_CASES          names from the tables in t/lib/Failover, which are taken in place of draws
 #
-# Needs: the real initdb
+# Tier: all
+# Needs: hosts, ansible, patroni, packaging, etcd, psycopg2, systemd, newest-patroni, real-initdb
 #
 # Copyright (c) 2026, pg_quorum developers
 #

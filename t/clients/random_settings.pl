@@ -4,6 +4,9 @@
 # PGQ_SETTINGS_SEEDS, such as 1-100,207, are drawn, PGQ_SETTINGS_JOBS at a time.
 # PGQ_SETTINGS_COMMAND is another file pg_quorum to test.
 #
+# Tier: all
+# Needs: hosts, yaml, etcd-3.5, etcd-3.6, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

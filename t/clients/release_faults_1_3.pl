@@ -1,6 +1,9 @@
 # The tests of the client libraries on hosts that release 1.3.0 had pass with the present extension: with
 # the present libraries, and with its own.
 #
+# Tier: all
+# Needs: hosts, pgbouncer, last-libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

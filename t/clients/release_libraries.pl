@@ -1,6 +1,11 @@
 # Each release's tests of the client libraries pass with the present extension: with its own libraries, and
 # with the present ones.  release_faults_*.pl have those that need hosts.
 #
+# Tier: all
+# Needs: released-libraries
+# Short tier: ci
+# Short needs: last-libraries
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

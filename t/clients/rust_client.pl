@@ -1,5 +1,8 @@
 # The Rust client etcd-client.  The program is test/clients/rust.
 #
+# Tier: all
+# Needs: rust-client
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

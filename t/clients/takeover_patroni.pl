@@ -1,6 +1,9 @@
 # Three members of the newest etcd under Patroni are taken over with the same flags, and then go back
 # to etcd, as docs/etcd/replace.md says.  No client is restarted, and none loses anything.
 #
+# Tier: all
+# Needs: hosts, patroni, etcd-3.7, newest-patroni
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

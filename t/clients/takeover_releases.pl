@@ -1,6 +1,9 @@
 # Releases of etcd 3.5 to 3.7 are taken over after a random past.  PGQ_ETCD_PASTS lists the programs
 # of scripts/etcd-tools for each past; a comma is an upgrade.
 #
+# Tier: all
+# Needs: etcd, etcd-3.5, etcd-3.5.16, etcd-3.6, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,7 @@
 # Three members make one store; one member alone makes one, too.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # A cluster at rest writes no WAL, burns no xid, holds nothing back and uses no processor.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # The arithmetic behind the findings about a member that catches up, on samples that are made up:
 # its figures are about right, and do not flicker.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # Findings about states that usually pass: a cluster without contents, a member far behind, an election.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

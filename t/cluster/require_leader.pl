@@ -1,5 +1,8 @@
 # With pg_quorum.require_leader, a member without a leader refuses the login, and libpq goes on.
 #
+# Tier: ci
+# Needs: psycopg2, pgbouncer
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

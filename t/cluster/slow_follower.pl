@@ -1,5 +1,8 @@
 # A follower that pauses keeps its log and its snapshot, and raises no alarm for the others.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,7 @@
 # A member that was away too long is brought up by a snapshot, also if either side crashes during it.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

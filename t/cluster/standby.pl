@@ -1,6 +1,9 @@
 # The SQL functions and views on a hot standby of a member: this server's
 # state can be read there, and nothing else.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Calls in places where the store cannot work: each a clear error.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

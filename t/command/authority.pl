@@ -1,6 +1,9 @@
 # Members renew their certificates, one command changes the authority of all while clients write,
 # and one shuts a lost machine out.  PGQ_SOAK interrupts and doubles more changes.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -4,6 +4,9 @@
 #
 # All servers must then find nothing.  So must the doctor that was asked, and with PGQ_SOAK each one.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # "client" and "auth"; the files that replace a client's; and its connections when the history is replaced.
 #
+# Tier: all
+# Needs: hosts, acl, yaml
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,7 @@
 # The command pg_quorum: a cluster of three from nothing, and what is done with it.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

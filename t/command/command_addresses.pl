@@ -1,6 +1,9 @@
 # The command pg_quorum with IPv4, IPv6 and names that have both, with addresses and name
 # servers that are silent, and with clocks that differ.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

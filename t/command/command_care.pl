@@ -1,5 +1,8 @@
 # The commands history, role, serve, client-certificate, backup and restore, on one cluster.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

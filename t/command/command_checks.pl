@@ -2,6 +2,9 @@
 # Only Error.pm looks for words in errors.
 # This reads its source; t/command/command_failures.pl makes its steps fail.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

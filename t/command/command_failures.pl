@@ -7,7 +7,8 @@
 # PGQ_FAULT_SEED draws the steps.  PGQ_FAULT_KINDS is how many kinds of them each command gets.
 # The first start of a member, which is costly, fails only with that variable or PGQ_SOAK.
 #
-# Needs: the real initdb
+# Tier: ci
+# Needs: real-initdb
 #
 # Copyright (c) 2026, pg_quorum developers
 #

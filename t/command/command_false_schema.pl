@@ -1,6 +1,9 @@
 # The command pg_quorum logs in as a superuser.  While the extension does not
 # exist, it does not use objects that another role has given the same names.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

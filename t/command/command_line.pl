@@ -1,6 +1,9 @@
 # The command's table and what comes from it: help, manual page and completion.  Options and
 # files as people type and save them.
 #
+# Tier: ci
+# Needs: groff
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -5,7 +5,8 @@
 # draws.  PGQ_SOAK cuts each command in both layouts at three steps.  With a pattern such as
 # PGQ_CASES="debian join" besides, it cuts those at every step.  For all commands that takes hours.
 #
-# Needs: the real initdb
+# Tier: all
+# Needs: hosts, real-initdb
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -1,6 +1,11 @@
 # "join" and "rejoin" bring the prefixes of the cluster along, or name those that are missing.
 # The member that is joined runs this tree, or a release that shares no prefixes.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

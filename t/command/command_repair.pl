@@ -4,6 +4,9 @@
 # Each is cut at a step that PGQ_FAULT_SEED draws.  PGQ_SOAK cuts at every step.  A pattern such as
 # PGQ_CASES="recover on n2" limits that.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A recovery by mistake, and the commands that make one cluster of the two again.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

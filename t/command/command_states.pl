@@ -1,6 +1,9 @@
 # The commands against the states of a member.  Status 0 means that what was asked is true; data
 # goes only after it was named and copied; and commands at the same time take turns.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The members of root under a real systemd: with the command's own unit, and with Debian's.
 #
+# Tier: all
+# Needs: hosts, systemd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

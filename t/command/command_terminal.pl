@@ -3,6 +3,9 @@
 # Tests do not run as root.  So the programs that change the user are replaced by one that
 # records what it could do with the terminal.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

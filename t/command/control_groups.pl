@@ -1,5 +1,8 @@
 # What the command reads of its control groups, in both versions.  The files are made up.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Root's commands work with the short PATH of cron and with none, in a folder that only root may enter.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

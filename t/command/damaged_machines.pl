@@ -1,5 +1,8 @@
 # Damage on members of "pg_quorum create" and of "pg_quorum etcd": the doctor's commands mend it.
 #
+# Tier: soak
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

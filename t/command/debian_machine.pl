@@ -1,7 +1,8 @@
 # A member on a Debian machine that boots: it starts whatever is done to postgresql.service, leaves
 # psql and pg_dump at their server, and "doctor" knows a step if its PostgreSQL is broken.
 #
-# Needs: the real initdb
+# Tier: all
+# Needs: hosts, patroni, packaging, etcd, systemd, real-initdb
 #
 # Copyright (c) 2026, pg_quorum developers
 #

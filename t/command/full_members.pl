@@ -1,6 +1,9 @@
 # The command sizes a member by its machine.  When applications fill the members, the operator still gets in,
 # and the doctor's advice makes room.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # With --if-needed, each command reaches its state, and then changes nothing and says so.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

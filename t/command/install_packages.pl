@@ -2,6 +2,9 @@
 #
 # scripts/test-readme tests this with Debian's packages, on a booted system.
 #
+# Tier: all
+# Needs: hosts, packaging
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

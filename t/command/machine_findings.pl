@@ -1,5 +1,8 @@
 # What the doctor finds on the machine of a single member, from its creation on.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # scripts/quickstart and the example of README.md, on a host of their own.
 #
+# Tier: ci
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 #
 # A debugger breaks the invariant.
 #
+# Tier: ci
+# Needs: gdb
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

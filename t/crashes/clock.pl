@@ -1,6 +1,9 @@
 # The time of day is set, ahead and back, on running members: no election, no lease, no timeout
 # and no connection heeds it.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

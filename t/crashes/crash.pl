@@ -1,5 +1,7 @@
 # kill -9 and immediate stops under load: nothing acknowledged is lost.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,9 @@
 # After a leader's death, the first election brings a leader that serves writes.  It begins within
 # two election timeouts (raft/test).
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 #
 # The hang is made by stopping the processes that flush the WAL.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

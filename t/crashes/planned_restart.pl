@@ -1,6 +1,9 @@
 # A planned restart costs the clients of the other members nothing, and those of
 # the restarted member no more than a second attempt.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

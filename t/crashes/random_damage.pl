@@ -8,6 +8,9 @@
 # the first episode, and the next one has the next number.  So an episode that
 # failed can be repeated alone.
 #
+# Tier: ci
+# Needs: rsync
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

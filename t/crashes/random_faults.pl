@@ -1,5 +1,8 @@
 # Faults at random under load; PGQ_FAULT_SEED replays a choice of faults.
 #
+# Tier: soak
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -4,6 +4,9 @@
 #
 # PGQ_FAULT_SEED is the seed of the first episode, and the next one has the next number.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -4,6 +4,9 @@
 # t/crashes/clock.pl has wrong clocks, t/crashes/hung_disk.pl a slow disk, t/links/expired_certificates.pl
 # expired certificates.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

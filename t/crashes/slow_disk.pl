@@ -1,5 +1,8 @@
 # A leader whose disk is slow, but does not hang: the clients of the other members do not wait for it.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

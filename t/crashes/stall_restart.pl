@@ -1,5 +1,8 @@
 # Members of the command and of the launcher restart by themselves for a worker that does not end.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The watchdog replaces workers that make no progress, and spares those that have an excuse.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # What a member answers while it starts: nothing older than before a crash, and
 # nothing at all before it has found the others, but not for ever.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

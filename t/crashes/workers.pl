@@ -1,5 +1,8 @@
 # kill -9 of each worker and of a client backend under load.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

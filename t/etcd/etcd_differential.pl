@@ -2,6 +2,9 @@
 #
 # PGQ_DIFFERENTIAL_ETCD names another program to compare with instead.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -8,6 +8,9 @@
 # formats, mistakes that etcdctl refuses by itself, refusals that gateway_kv.pl,
 # etcd_differential.pl and t/auth/gateway_auth.pl cover, and "check datascale".
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Operating a cluster over etcd's interface: members, alarms, status, hashes, snapshots and
 # their way back, leadership, health, pages and metrics; with and without a quorum.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

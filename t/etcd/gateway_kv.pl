@@ -1,6 +1,8 @@
 # The KV service of etcd's interface: every field, every refusal with its code and
 # text, long ranges, and puts while leaders, gateways and workers die and the quorum is lost.
 #
+# Tier: ci
+# Needs: nghttp
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -3,6 +3,9 @@
 # compaction.pl, about members in member_joining.pl; about copies in
 # export.pl; about permissions in sql/auth.sql and auth.pl.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -4,6 +4,9 @@
 #
 # This runs with Debian's Patroni, without TLS and users.
 #
+# Tier: ci
+# Needs: patroni
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # python3-etcd3 (gRPC) and python3-etcd3gw (JSON, by its default path /v3alpha) through
 # their whole API: test/etcd/python_clients, on our members, and with PGQ_SOAK on Debian's etcd.
 #
+# Tier: ci
+# Needs: etcd-python, etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

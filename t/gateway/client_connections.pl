@@ -1,6 +1,9 @@
 # More clients than the gateway may have connections.  Idle connections are closed to admit new
 # clients, those with open calls never, and no address can take all connections.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 # clients must stay available for others: their long answers arrive, and a connection with many
 # watches stays open.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

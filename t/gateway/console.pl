@@ -1,6 +1,9 @@
 # How the gateway serves the console: the setting, the headers, which pages may call it, and
 # what it does for the console alone.  t/clients/console_browser.pl tests the page itself.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

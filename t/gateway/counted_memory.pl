@@ -1,6 +1,9 @@
 # All memory that the gateway holds for clients is counted: it is compared with what the worker
 # takes from the operating system.  And the limit holds for each kind of it.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

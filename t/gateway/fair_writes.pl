@@ -1,5 +1,8 @@
 # Writes that wait in the gateway: a connection with many does not keep the others waiting.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

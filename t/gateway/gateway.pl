@@ -1,6 +1,9 @@
 # The gateway as a server of protocols: framing, limits, timeouts, order, clients that break every
 # rule, and what all of that costs the others.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

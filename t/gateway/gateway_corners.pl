@@ -1,5 +1,8 @@
 # Unusual requests about passwords, members, elections and leases.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Compression with gzip, for gRPC and the metrics.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

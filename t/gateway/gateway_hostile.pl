@@ -7,6 +7,9 @@
 # PGQ_HOSTILE_CONVERSATIONS sets how many.  What the protocols demand in detail is
 # t/gateway/gateway.pl's.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

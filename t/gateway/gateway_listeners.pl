@@ -1,5 +1,8 @@
 # URLs for one purpose, and Unix sockets.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The metrics count what happens: times of calls, changed keys, and what is slow or late.
 # The dashboard and the alerts in monitoring/ fit them.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Requests that cost a client little, and must not cost the others much.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # TLS at the gateway: protocols, certificates of clients, files that change or are not right,
 # and where it listens without TLS.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # pg_quorum.auto_rejoin: who gets a fresh copy by itself, and who does not.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Clones of the members' machines, as for a staging system, are started where they
 # can reach the original members.  The clones are refused, and the originals work on.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

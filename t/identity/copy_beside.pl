@@ -1,5 +1,8 @@
 # A copy of a member that calls quorum.rejoin() beside the original does not replace it.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

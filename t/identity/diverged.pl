@@ -1,5 +1,8 @@
 # A leader that lacks committed entries: the member that has them stops and says so, and so does the leader.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

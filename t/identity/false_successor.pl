@@ -1,6 +1,9 @@
 # What a member makes of the server at a peer's address: why it refuses, and that only a proof from
 # the cluster's secret shows a successor.  The test plays that server.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

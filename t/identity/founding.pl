@@ -1,5 +1,8 @@
 # What can happen while the first members of a cluster wait for each other.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

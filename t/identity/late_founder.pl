@@ -2,6 +2,9 @@
 # that has lost its data is refused, also if the member that could tell the others
 # of it is down, and a write that it acknowledged is not lost.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

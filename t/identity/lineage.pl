@@ -1,6 +1,9 @@
 # Clusters that recoveries have made find each other: a copy, a successor beside a cluster that works,
 # siblings, a chain, and old members that come back.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

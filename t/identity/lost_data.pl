@@ -2,6 +2,9 @@
 # were restarted meanwhile.  So an acknowledged write is never lost: without the
 # members that have it there is no quorum.
 #
+# Tier: ci
+# Needs: rsync
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A member comes back when all members that it knows have been replaced.  It
 # must still learn that it is no member any more.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

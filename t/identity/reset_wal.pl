@@ -1,6 +1,9 @@
 # A member whose WAL was reset after a crash, with pages that contradict each other,
 # joins again, and all of its pages are sound.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # What a member decides at its start, for each combination of the facts: the code agrees with the
 # tables in src/member/start/README.md, and the decisions have the properties that Raft needs.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

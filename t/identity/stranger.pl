@@ -1,5 +1,8 @@
 # What a stranger at a member's address says has no lasting effect.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Two clusters with the same names and the same token never mix, even if an
 # address leads from one to the other.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Settings with which a loss of power can undo acknowledged writes: a member does not take part while one is off,
 # nor after a loss of power that follows.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Kubernetes, which keeps all it knows in an etcd, on our members: its own tests of its storage; and an API
 # server with the controllers, which go on while our members restart one by one.
 #
+# Tier: soak
+# Needs: kubernetes
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The StatefulSet of docs/etcd/pods.md.  A real API server takes it, and its controllers make the
 # pods.  No kubelet runs, so this file starts the command of each pod on a host, and asks its probes.
 #
+# Tier: soak
+# Needs: hosts, kubernetes
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

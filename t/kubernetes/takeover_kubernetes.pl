@@ -1,6 +1,9 @@
 # Three members of the newest etcd under two running API servers of Kubernetes are taken over, and then
 # go back to etcd, as docs/etcd/replace.md says.
 #
+# Tier: soak
+# Needs: hosts, etcd-3.7, kubernetes
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

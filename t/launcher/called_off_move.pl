@@ -2,6 +2,9 @@
 # originals serve again.  When one machine then starts from its copy, the majority goes on, and the
 # two histories do not mix.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -7,6 +7,11 @@
 # - Once a member has been ready, "member" exists and has no database to copy.
 # - A stop leaves its snapshot there, in no other file's place.  That never wins, and no server runs beside it.
 #
+# Tier: all
+# Needs: etcd, etcd-3.7
+# Short tier: ci
+# Short needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

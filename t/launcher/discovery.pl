@@ -2,6 +2,9 @@
 #
 # What is found is compared with etcd, which runs with the same flags on the same hosts.
 #
+# Tier: all
+# Needs: hosts, dns, etcd, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 #
 # systemd and the kubelet do not run on the hosts, so this file does what they do.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # From etcd's flags, variables and configuration file to settings.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # "pg_quorum etcd" in Debian's unit for etcd: the cases that random_signals.pl would hardly draw.
 #
+# Tier: all
+# Needs: hosts, etcd, systemd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

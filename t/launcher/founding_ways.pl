@@ -1,6 +1,9 @@
 # A majority founds a cluster; one member drops the others and keeps the ids; the only
 # member is moved; a cluster that is to be restored serves nobody before the import.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

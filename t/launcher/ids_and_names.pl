@@ -1,6 +1,11 @@
 # In etcd's place, ids follow from the addresses, and a member can change its name.  A cluster that
 # has its ids from the names keeps them.
 #
+# Tier: all
+# Needs: etcd, releases
+# Short tier: ci
+# Short needs: etcd, last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -78,7 +83,7 @@ is_deeply([ ids() ], \@ids, 'the ids stay');
 
 SKIP:
 {
-	skip 'the release does not exist for this PostgreSQL', 1 if !$release;
+	skip 'release 1.1.0 is not built for this run', 1 if !$release;
 	($one, $two, my $three) = prepare($ENV{PGQ_SOAK} ? 3 : 2);
 	start_release($one);
 	$cluster->start($two);

@@ -1,6 +1,7 @@
 # "pg_quorum etcd" as a process: its users, its signals, its data directory, and how it ends.
 #
-# Needs: the real initdb
+# Tier: ci
+# Needs: hosts, real-initdb
 #
 # Copyright (c) 2026, pg_quorum developers
 #

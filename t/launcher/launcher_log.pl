@@ -1,5 +1,8 @@
 # The levels, the outputs and the rotation of the log of "pg_quorum etcd".
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # "pg_quorum etcd" with peer URLs of several ports and schemes, and on Unix sockets.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

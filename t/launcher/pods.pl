@@ -3,7 +3,8 @@
 # Each pod serves with all keys, or ends and names what it lacks.  No process crashes.
 # PGQ_FAULT_SEED chooses the draws.
 #
-# Needs: the real initdb
+# Tier: all
+# Needs: hosts, releases, real-initdb
 #
 # Copyright (c) 2026, pg_quorum developers
 #

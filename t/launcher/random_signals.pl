@@ -4,6 +4,9 @@
 # etcd.  No process stays behind or stopped, and no acknowledged write is lost.  The cluster has one
 # member, so that no other makes up for a loss.
 #
+# Tier: all
+# Needs: hosts, etcd, systemd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -3,6 +3,9 @@
 #
 # Two run by default.  With PGQ_SOAK all do, in a drawn order, and first on etcd.  PGQ_CASES chooses some.
 #
+# Tier: all
+# Needs: hosts, etcd-3.7
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

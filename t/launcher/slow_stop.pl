@@ -2,6 +2,9 @@
 #
 # A program stands in for the server, and the launcher's clock runs faster.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 #
 # random_signals.pl hits the short lives of these children only by chance.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

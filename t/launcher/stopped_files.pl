@@ -1,6 +1,11 @@
 # What people do with the files of a stopped etcd: copy member/snap/db as a backup, and copy the data
 # directories of all members.  A copy goes on as its member only if it has forgotten nothing.
 #
+# Tier: all
+# Needs: etcd, etcd-3.5, etcd-3.6, etcd-3.7
+# Short tier: ci
+# Short needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,11 @@
 # Members are founded from the data directories of etcd, and serve no client before
 # they have the contents of the newest one.
 #
+# Tier: all
+# Needs: etcd, etcd-3.5
+# Short tier: ci
+# Short needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # "pg_quorum etcd --check" foretells the takeover of Debian's etcd, and leaves nothing behind.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Debian's etcd is taken over after a random past of writes, grants, changes of members and crashes.
 # etcd on a copy of the directories says what is right.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Root checks an etcd that writes all the time, and whose files the server's user cannot
 # open.  The space that the check asks for is enough for the takeover.
 #
+# Tier: all
+# Needs: hosts, etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A takeover finds etcd's voters, and serves nothing without a majority of them.
 #
+# Tier: ci
+# Needs: etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # While leadership keeps changing, a lease that nobody renews ends, and one that is renewed stays.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Leases stay while the raft worker of their member hangs, as it does on a stalled disk.  If no member
 # can renew them, the clients are told.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # The Lease service of etcd's interface: every field and refusal, streams of renewals,
 # expiry, changes of leader and the loss of the quorum meanwhile.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

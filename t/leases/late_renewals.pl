@@ -1,5 +1,8 @@
 # Leases while the answers of the leader are late, and their checkpoints after a change of leader.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # Leases of three members: when they end, and that a change of leader, a leader that
 # was cut off or one that was paused neither kills nor prolongs them.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

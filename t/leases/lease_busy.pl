@@ -1,6 +1,9 @@
 # Leases are renewed while members apply a long command, and after a worker was held up.  Those that
 # nobody renews still end.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A new leader reads all leases from the store before it can renew any.  With many leases it must
 # not pause in between: nobody can renew a lease until it has finished.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

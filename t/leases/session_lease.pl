@@ -1,6 +1,9 @@
 # Session leases: kept alive while the session lives, revoked when it ends,
 # expired when its instance goes or is cut off.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -48,7 +48,7 @@ sub missing
 	return 'not in PGQ_DRIVERS' if $ENV{PGQ_DRIVERS} && !grep { $program eq 'libraries/' . s/.*pg$/python/r } split(/,/, $ENV{PGQ_DRIVERS});
 	BAIL_OUT("test/$program: " . slurp_file("$built/failed")) if -e "$built/failed";
 	return slurp_file("$built/missing") =~ s/\n.*//sr if -e "$built/missing";
-	return -d $built ? undef : 'scripts/client-programs has not been run';
+	return -d $built ? undef : "test/$program is not built for this run";
 }
 
 # Run a program, and answer its requests with the functions stop, start and expire.

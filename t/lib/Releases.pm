@@ -34,16 +34,17 @@ use Test::More;
 
 our @EXPORT = qw(releases release_named use_release passes_own_test);
 
-# The releases that exist for this version of PostgreSQL, the oldest first.
+# The releases that exist for this version of PostgreSQL, the oldest first.  A test that has
+# declared only the need "last-release" gets no other.
 sub releases
 {
 	my $folder = $ENV{PGQ_RELEASES} // '/var/tmp/pg_quorum-releases';
 	my ($config) = run_command([ $ENV{PG_CONFIG} // 'pg_config', '--bindir', '--version' ]);
 	my ($bin, $major) = $config =~ /\A(.+)\nPostgreSQL (\d+)/ or croak "pg_config says \"$config\"";
+	$bin = substr($bin, length($ENV{PGQ_INSTALLATION} // ''));
+	my @lines = slurp_file(dirname(__FILE__) . '/../../test/releases') =~ /^([0-9a-f].*)/mg;
 	my @releases;
-	for my $line (
-		grep { /^[0-9a-f]/ }
-		split(/\n/, slurp_file(dirname(__FILE__) . '/../../test/releases')))
+	for my $line ($ENV{PGQ_LAST_RELEASE} ? $lines[-1] : @lines)
 	{
 		my ($commit, $upgrade, $newest, $cluster_version) = split(' ', $line);
 		next if $major > $newest;

@@ -1,5 +1,8 @@
 # Messages that a member should never send do not end the raft worker of another one.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

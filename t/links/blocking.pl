@@ -1,5 +1,8 @@
 # A test build aborts a worker that blocks on the network, and no worker that only stalls.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -40,7 +43,7 @@ ok( $cluster->wait_until(
 	'the server restarts');
 $cluster->stop;
 
-# scripts/run-tap fails every file that leaves this line in a log.
+# scripts/test fails every file that leaves this line in a log.
 truncate($node->logfile, 0) or die "could not empty the log: $!\n";
 
 done_testing();

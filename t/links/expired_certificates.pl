@@ -3,6 +3,9 @@
 #
 # TLS is set up as by "pg_quorum create", except that server and client have a file each.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

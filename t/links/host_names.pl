@@ -1,6 +1,9 @@
 # Members that reach each other by host names: the look-up needs no free worker slot, and a name server
 # that fails or does not answer takes no address away that was known.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 # command, and before the news has come the command has been forwarded to a new leader.  It
 # must not be done twice.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,10 @@
 # A link renews its TLS key and stays open, whether the receiver runs a release or the present tree.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

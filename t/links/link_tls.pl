@@ -1,6 +1,9 @@
 # The raft workers' own TLS session on a link: it is used, it hides and protects the messages, and
 # links work where it is not possible.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # An address is not a key: whoever may set the address of a member gets neither a login of the
 # other members there, nor their passwords, nor has them call a function of his own.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Members that log in with a password, as a role that can do nothing but be a member.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

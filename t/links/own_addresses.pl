@@ -3,6 +3,9 @@
 # as localhost.  Nothing that the members tell each other replaces the addresses
 # in a member's configuration, until member_update() does.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

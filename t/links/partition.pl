@@ -1,5 +1,8 @@
 # Members cut off from one or both others, one way or both, and healed.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # TLS between members as etcd knows it: unverified, and with certificates of an intermediate
 # authority that have the host's name; allowed names, revocation, the client's address.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Members as etcd's operators set them up: host names as names, several peer URLs, a new member
 # with only what "etcdctl member add" prints, and a peer port that trusts whoever reaches it.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

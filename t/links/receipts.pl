@@ -1,6 +1,8 @@
 # A follower's connection to the leader breaks while a write is on it.  The write must succeed
 # once, without a change of leader.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # Connections between members: hostile bytes, ends of every kind, TLS.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

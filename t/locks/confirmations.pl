@@ -1,5 +1,8 @@
 # Confirmations: which of them count, and many of them at a time.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,7 @@
 # etcd's Lock and Election services, beside the SQL functions: they stand in the same queues.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

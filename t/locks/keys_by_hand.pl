@@ -1,5 +1,8 @@
 # Keys in a queue that were written by hand.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Calls of acquire() that are cancelled, terminated or delayed: what they leave in the
 # queue, and what they do to later calls of their holder.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

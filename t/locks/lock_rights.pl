@@ -1,6 +1,9 @@
 # Locks of the gateway, when the result of joining a queue is not known: a client cannot have a key
 # deleted that it may not write, and does not lose a lock that it has got by repeating its call.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

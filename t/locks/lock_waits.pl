@@ -1,5 +1,8 @@
 # Sessions that wait for a lock, and commands of PostgreSQL that wait for them.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

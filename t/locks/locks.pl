@@ -1,6 +1,8 @@
 # Locks on three members: who waits, who is woken, who is let in, and that nobody
 # is left in a queue, however a wait ends.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # A session is told when it has lost its locks, and has lost them when it is told so.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A session that has lost a lock learns it at its next call of any function, on a member and on
 # a proxy.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

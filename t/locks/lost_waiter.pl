@@ -1,6 +1,9 @@
 # acquire() enters the queue again if a renewal tells it first that its place is lost, as happens
 # on a member that was cut off.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

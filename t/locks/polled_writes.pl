@@ -1,6 +1,9 @@
 # The call "write" of quorum.poll(): a transaction on the condition of a lock, or with a TTL.
 # On a member, on a proxy, and with a prefix.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Random calls of quorum.poll() through all members and a proxy, against a model of the queues and
 # the keys: order, exclusion, late polls, and each event once.  And the program of the manual.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

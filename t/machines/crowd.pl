@@ -3,6 +3,9 @@
 #
 # "scripts/soak crowd" sets PGQ_CROWD_SECONDS, and PGQ_CROWD_SPINNERS, the number of those processes.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # What a session holds becomes free when the machine of its client or of its proxy dies,
 # whatever the session is doing.  A client that lives keeps it.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

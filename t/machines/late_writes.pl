@@ -1,6 +1,9 @@
 # A member hangs or is cut off.  No wait of a proxy lasts for ever, and a write that was given
 # up does not land over a later one of its session when the member comes back.
 #
+# Tier: ci
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Machines that lose their power, their link or their time.  The majority goes on
 # without a failed call, and the cluster heals.
 #
+# Tier: ci
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

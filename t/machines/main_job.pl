@@ -2,6 +2,9 @@
 # settings.  The machine of the store's leader loses its power and gets it back.  Clients that repeat
 # a call once notice nothing, and Patroni's primary on another machine stays.
 #
+# Tier: all
+# Needs: hosts, psycopg2
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

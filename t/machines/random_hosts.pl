@@ -6,6 +6,9 @@
 # The faults come in episodes, after each of which all is mended.  PGQ_FAULT_SEED is
 # the seed of the first episode, and the next one has the next number.
 #
+# Tier: all
+# Needs: hosts, rsync
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -20,6 +20,9 @@
 #   PGQ_OPERATOR_JOBS      rounds at a time; they wait most of the time
 #   PGQ_OPERATOR_RELEASE   test this release of test/releases, such as 751f9a5
 #
+# Tier: all
+# Needs: hosts, releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -6,6 +6,9 @@
 # variable, the durations of writes are judged too, and a round that fails is played on
 # etcd, as a control that decides nothing.
 #
+# Tier: all
+# Needs: hosts, etcd
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

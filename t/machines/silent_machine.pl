@@ -1,6 +1,8 @@
 # A machine that does not answer stops nobody else, and a member without a leader names those that it
 # cannot reach.
 #
+# Tier: ci
+# Needs: hosts
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

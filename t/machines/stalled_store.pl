@@ -1,6 +1,9 @@
 # A disk that takes no writes stops a member while its store grows.  The member's gateway still
 # answers, and renews leases.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

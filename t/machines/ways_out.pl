@@ -1,5 +1,8 @@
 # rejoin() works on every member, and discards nothing before the cluster has taken the member in.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

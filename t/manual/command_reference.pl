@@ -1,6 +1,8 @@
 # The manual has the commands and options of pg_quorum, the flags of etcd, and the findings of doctor.
 # Each finding also has a test.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

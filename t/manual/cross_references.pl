@@ -1,5 +1,7 @@
 # Every link leads somewhere: in Markdown, in messages and in comments.  The index has every page.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -3,6 +3,9 @@
 #
 # Other files run scripts/quickstart (t/command), the recipes (t/recipes) and the frameworks (t/clients).
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # No page or example stores a key below the name of a lock, where it would block that lock.  Readers combine the
 # examples, so this compares the names of all with the keys of all.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,8 @@
 # Each error in the source has a reason, and the manual explains them all.
 # t/sql/error_reasons.pl shows that they reach a client.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,8 @@
 # The references of SQL and of the settings have what the catalog and pg_settings have, and the
 # examples print what the page shows.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

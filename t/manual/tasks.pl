@@ -1,6 +1,9 @@
 # The tasks of an operator print what the manual shows, apart from numbers, dates, secrets and blanks.
 # A line "..." in the manual stands for any output.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,7 @@
 # No test has its own copy of what the kit in t/README.md does.  This reads the tests' source.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

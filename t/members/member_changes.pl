@@ -1,6 +1,9 @@
 # Leaders that hand over under load, changes that would cost the quorum, members
 # that are dead, and leaders that die in the middle of a change.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 #
 # etcd's issue 20967: removed members came back.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

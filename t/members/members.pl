@@ -1,5 +1,7 @@
 # Grow a cluster from one member to five under load, and shrink it back to one.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

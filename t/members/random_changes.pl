@@ -1,5 +1,8 @@
 # Members come, go, lead and die at random under load; PGQ_FAULT_SEED replays the choice.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A step that follows a failure at once, before any member has noticed it, does not cost the majority.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

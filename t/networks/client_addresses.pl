@@ -1,6 +1,9 @@
 # IPv4, IPv6, wildcards and names in the addresses of the gateway, of members and of
 # import_from_etcd(), between hosts.  And what "doctor" says about a wrong setting.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Members that know each other by name, on slow and forgetful networks.  The
 # majority goes on without a failed call, and the cluster heals.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The test bed does what the other tests on hosts rely on.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

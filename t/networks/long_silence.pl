@@ -2,6 +2,9 @@
 # the others fails.  PGQ_FAULT_SECONDS says for how long; "scripts/soak silence"
 # takes ten minutes.
 #
+# Tier: soak
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Networks that lose packets between the members.  The majority goes on without a
 # failed call, and the cluster heals.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

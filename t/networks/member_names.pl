@@ -1,6 +1,9 @@
 # Members that know each other by names: with IPv6 and IPv4 addresses of which one works, with a name
 # server that is silent, and with one that gives a new address.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

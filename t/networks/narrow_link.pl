@@ -1,5 +1,8 @@
 # A follower fetches the log over a link that it fills for longer than any timeout.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

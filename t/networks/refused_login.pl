@@ -1,6 +1,9 @@
 # A member that refuses the login ends no raft worker of the others.  With its default sslmode, libpq
 # then tries again without TLS, on a new socket that has the number of the old one.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

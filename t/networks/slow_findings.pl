@@ -1,6 +1,9 @@
 # What doctor says on each member about one that catches up, by the log and by a snapshot, and about
 # narrow links and slow disks.  t/cluster/pace.pl tests the figures.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The narrow links and the slow disks of the test bed have their effects.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Lists, URLs, durations and sizes as people type them, above all as in etcd: each
 # gives the result of our own spelling, or is refused with the cause.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

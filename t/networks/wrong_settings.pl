@@ -1,6 +1,9 @@
 # No default acts in place of a wrong setting.  Status and log name the setting
 # and the cause, and correcting it is enough.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Patroni manages two proxies, and keeps its own state in the same cluster.  After a failover, and after
 # the former primary is back, nothing has to be done.
 #
+# Tier: ci
+# Needs: patroni
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

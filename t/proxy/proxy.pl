@@ -1,6 +1,8 @@
 # An instance that is no member: all kinds of calls, members that fail, locks that
 # end with the session, writes that belong to a transaction, a hot standby.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,9 @@
 # A session of a proxy when its member fails, hangs or restarts, when its client
 # goes away, and when a call is cancelled.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

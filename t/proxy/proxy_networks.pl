@@ -1,6 +1,9 @@
 # A proxy and what networks do: names with two families of addresses, a silent name server,
 # a firewall, lost packets and a power cut.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The positions of a proxy's watches: after restarts of the proxy and of the member,
 # and when the cluster is replaced by another.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The statements that a session of a proxy prepares on its member: failed
 # transactions, new connections, an extension that is changed or created again.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

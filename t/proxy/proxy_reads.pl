@@ -1,5 +1,8 @@
 # Reads through a proxy: how much of a range is fetched; read-only transactions.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The sessions of a proxy share what they learn about a silent member, and a poll leaves such a
 # member early.  No session moves while all members are silent.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A proxy's watches on a link that is slow, or breaks again and again.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Calls that wait for a long time behave on a proxy as on a member: snapshots, clients
 # that go away, timeouts, and a stream whose member leaves the cluster.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 # while members fail in turn and while it cannot notify; named watches go on after a
 # failover of that database.  A database with another encoding.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

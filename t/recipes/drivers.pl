@@ -5,6 +5,9 @@
 # of a language gives another result for its drivers.  An argument {"column": NAME} is the latest value
 # of a result column with this name, in the type that the driver has given it.
 #
+# Tier: ci
+# Needs: psycopg2, pgbouncer
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # examples/workers on the cluster of scripts/quickstart, while its leader and a member are killed.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The present command passes the tests of release 1.1.0 for history, roles and backups.
 #
+# Tier: all
+# Needs: etcd, releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

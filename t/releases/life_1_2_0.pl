@@ -1,5 +1,8 @@
 # The present command passes the tests of release 1.2.0 for a cluster's life.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

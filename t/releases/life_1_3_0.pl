@@ -1,5 +1,8 @@
 # The present command passes the tests of release 1.3.0 for a cluster's life.
 #
+# Tier: ci
+# Needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

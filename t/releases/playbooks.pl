@@ -1,5 +1,8 @@
 # A playbook's "join" and "rejoin" succeed again after the member or the cluster has changed.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -5,6 +5,9 @@
 # first after one of the second, however slowly the test itself runs.  A lock that is revoked passes on at
 # once, so that fault is in shell_actions.pl.
 #
+# Tier: ci
+# Needs: pgbouncer
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The actions of pg_quorum_run: statuses, variables, signals, and wrong command lines.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # pg_quorum_run below an interactive shell: input, Ctrl-C, Ctrl-Z, pipelines and scripts.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Roles try to use permissions that they have lost, or that a proxy has.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

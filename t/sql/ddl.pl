@@ -1,5 +1,8 @@
 # What a DBA does to a database does not hurt ours, or is refused.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

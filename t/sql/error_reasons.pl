@@ -1,6 +1,8 @@
 # The reason of an error reaches the client: on a member, in another database and through a proxy,
 # at COMMIT, and in PL/pgSQL.  The command reads it, and shows what psql would.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

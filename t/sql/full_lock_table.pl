@@ -1,5 +1,8 @@
 # A role without privileges fills PostgreSQL's lock table on all members: the cluster goes on.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Input past a limit is refused before it has cost more than a few times its size in memory.  The
 # programs in test/limits generate it from the catalog of functions and from the protobuf descriptors.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

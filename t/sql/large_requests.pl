@@ -2,6 +2,9 @@
 # with smaller settings, as log entries and as a snapshot; and commands that the leader cannot
 # take at the moment, which are not sent to it all the time.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Results that are too large: the command is carried out on every member, its
 # client is told so, and no worker ends.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Somebody locks a relation of ours exclusively: the member steps aside, says so, and comes back.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

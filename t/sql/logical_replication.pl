@@ -1,5 +1,8 @@
 # Logical replication of all tables: the user's arrive, and each server keeps its own store and watches.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

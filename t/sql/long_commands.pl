@@ -1,6 +1,9 @@
 # Small commands that take long, because they concern very many keys.  Others wait for one or two of
 # them, however many are requested, and the cluster keeps its leader.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Members on which a name means different keys, and a member whose roles do not follow the cluster.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The extension is dropped and created anew: the member starts over by itself, at once.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

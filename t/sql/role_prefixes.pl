@@ -3,6 +3,9 @@
 # The invariant: a write of a new session has the prefix that was last committed on any member, or
 # is refused.  In the end no member refuses, and a cluster that is restored from a backup agrees.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

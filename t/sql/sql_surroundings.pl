@@ -1,6 +1,9 @@
 # The SQL interface among the rest of a database: names, expanded calls, settings and maintenance.
 # No result depends on the search path, the collation or the encoding.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A role that does not own the relations of a member cannot stop it by asking for a strong lock on them.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,9 @@
 # the transaction was applied: as of their places in it, whatever is written and
 # compacted meanwhile.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Names with zero bytes.  Code that takes them for C strings copies too little, and then
 # shows other memory of the process, or crashes.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

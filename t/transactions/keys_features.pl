@@ -1,6 +1,8 @@
 # All that a statement can do with a table, on quorum.keys beside a plain table (test/isolation/features.txt),
 # and the system columns of the extension's other tables.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

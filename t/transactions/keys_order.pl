@@ -1,6 +1,9 @@
 # Descending scans of quorum.keys, min, max, counts and regular expressions: they return what an ordinary table
 # does, and read little more.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Random concurrent transactions and statements on quorum.keys, with a plain table as the control
 # (test/isolation/).  They run on three members, in another database and on a proxy.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

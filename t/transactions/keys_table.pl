@@ -1,6 +1,9 @@
 # quorum.keys on a member and through a proxy: one state for each query, plans,
 # memory, encodings.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

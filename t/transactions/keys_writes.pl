@@ -1,6 +1,9 @@
 # INSERT, UPDATE, DELETE and COPY on quorum.keys, and the consistency of its reads: the same cases on
 # a member and on a proxy.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

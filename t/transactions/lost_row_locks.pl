@@ -1,5 +1,8 @@
 # Row locks on quorum.keys outlast a change of leader.  A transaction that loses them fails.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

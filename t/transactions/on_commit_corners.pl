@@ -1,6 +1,9 @@
 # Writes of a transaction, on a member and through a proxy: both modes in one
 # transaction, unknown revisions, parallel workers, fences, savepoints.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

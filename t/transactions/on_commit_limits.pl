@@ -1,6 +1,9 @@
 # Writes of a transaction: conditions on ranges, many of them, many savepoints, changed
 # permissions.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A row lock on quorum.keys lasts as long as its transaction, and no deadlock lasts for ever.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # With on_commit, watchers hear of a key only when the rows are visible, and the rows are as
 # durable as the keys.  Waiting procedures and workers hold up no maintenance of tables.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,8 @@
 # A SERIALIZABLE transaction that sees half of a transfer between a row and a key is warned, however it has begun,
 # read and ended.  One that has nothing to fear is not.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,6 +2,9 @@
 # newest release.  Nobody connects to them: a cluster has one member, and the settings
 # are never loaded.
 #
+# Tier: ci
+# Needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

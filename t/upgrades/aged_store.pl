@@ -1,6 +1,9 @@
 # The aged store of each release gets the new index while it serves, also if it crashes meanwhile.  Then its
 # files shrink.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # A leader of release 1.2.0 knows no roll call.  quorum.assess() on a newer member does not wait for one.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

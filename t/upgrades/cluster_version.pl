@@ -1,5 +1,8 @@
 # Members of this version beside members of the next one, which knows a higher cluster version.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

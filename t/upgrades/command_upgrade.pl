@@ -3,6 +3,11 @@
 # Without PGQ_SOAK, only the oldest command makes a cluster of several members, and the member of
 # the others gets no new certificates.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

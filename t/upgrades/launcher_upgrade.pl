@@ -1,5 +1,10 @@
 # "pg_quorum etcd" opens the data directory that it has made in a release, and its SQL can be updated.
 #
+# Tier: all
+# Needs: hosts, releases
+# Short tier: ci
+# Short needs: hosts, last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

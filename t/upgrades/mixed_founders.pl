@@ -1,5 +1,8 @@
 # Founders of different releases begin with one cluster version, which the log raises on all of them.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

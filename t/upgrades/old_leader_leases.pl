@@ -1,5 +1,8 @@
 # Leases beside a member of release 1.2.0, which logs no first renewals and serves no courier.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

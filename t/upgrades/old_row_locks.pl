@@ -1,5 +1,8 @@
 # Row locks on quorum.keys while a member, the leader or a proxy runs release 1.2.0.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,8 @@
 #
 # Needs an earlier major version that is installed beside this one, with pg_quorum.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -20,7 +22,7 @@ use Test::More;
 
 # The newest earlier version, where each has a folder with its number, as on Debian
 chomp(my $bin = `pg_config --bindir`);
-my ($folder, $major) = $bin =~ m{^(.*)/(\d+)/bin$};
+my ($folder, $major) = substr($bin, length($ENV{PGQ_INSTALLATION} // '')) =~ m{^(.*)/(\d+)/bin$};
 my ($old) = sort { $b <=> $a } grep { $_ < $major && -e "$folder/$_/lib/pg_quorum.so" } map { m{/(\d+)$} } glob(($folder // '') . '/*');
 plan skip_all => 'there is no earlier major version of PostgreSQL with pg_quorum' unless $old;
 note("from PostgreSQL $old to $major");

@@ -1,5 +1,8 @@
 # The prefixes that roles were given under release 751f9a5a, where ALTER ROLE acted on one member.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Watches of a proxy across an upgrade: in the right order, with the proxy last, and with a proxy
 # that is upgraded too early.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

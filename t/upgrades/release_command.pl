@@ -1,6 +1,11 @@
 # Scripts that were written for the command of a release keep working: its commands, options and
 # exit statuses still exist.  t/releases runs its own tests of the command.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

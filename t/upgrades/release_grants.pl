@@ -1,6 +1,11 @@
 # GRANT and REVOKE that were written for a release allow and forbid the same calls today.  The statements
 # and calls are made from the catalog of each release, and the release itself says what is right.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

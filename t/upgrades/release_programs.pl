@@ -5,6 +5,11 @@
 #
 # The tests of the recipes run only with PGQ_SOAK: they depend on short leases in real time.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -4,6 +4,11 @@
 # Without PGQ_SOAK, only the oldest catalog goes through pg_upgrade, and only its dump from after the
 # update is restored.  Two members are updated in turn for it, and for the first rolling upgrade.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -459,7 +464,7 @@ my %listed = map { $_ => 1 } @listed;
 is(join("\n", grep { !$listed{$_} } sort keys %declared), '', 'the library lists all declarations');
 SKIP:
 {
-	skip('some releases do not run on this PostgreSQL', 1) if @releases < grep { /^[0-9a-f]/ } split(/\n/, slurp_file("$top/test/releases"));
+	skip('some releases are not built for this run', 1) if @releases < grep { /^[0-9a-f]/ } split(/\n/, slurp_file("$top/test/releases"));
 	is(join("\n", grep { !$declared{$_} } @listed), '', 'and no others');
 }
 

@@ -1,6 +1,9 @@
 # Copies of all stopped members keep their ids while some members still run release 1.2.  And a copy
 # that this release has accepted does not stop its originals after an upgrade.
 #
+# Tier: all
+# Needs: etcd, releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

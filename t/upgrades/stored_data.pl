@@ -2,6 +2,11 @@
 #
 # Without PGQ_SOAK, one snapshot file of each format is damaged, and etcd gets only the first new one.
 #
+# Tier: all
+# Needs: etcd, releases
+# Short tier: ci
+# Short needs: etcd, last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Members of a release that cannot talk to this one: the newer members say so, and the logs stay quiet.
 #
+# Tier: all
+# Needs: releases
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,11 @@
 # nothing and notice nothing.  The first member goes back once; only with PGQ_SOAK do etcd's clients
 # and the contenders for locks run during that too.
 #
+# Tier: all
+# Needs: releases
+# Short tier: ci
+# Short needs: last-release
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

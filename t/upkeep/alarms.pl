@@ -1,6 +1,8 @@
 # Alarms: a quota that is reached and the way out of it, a member whose contents
 # differ.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,9 @@
 # A follower that gets entries faster than it applies them does not run out of space: it takes only
 # as many as its volume can afford, and looks at that volume while it works them off.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # Automatic compaction by time: on whoever leads, and nothing at rest.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # quorum.check(): nothing on a sound store under load, a row for damage.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

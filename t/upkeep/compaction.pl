@@ -4,6 +4,9 @@
 # etcd's issues 9222 and 15477: giving space back stopped the world.  17780: a
 # crash during compaction made the revision go down.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

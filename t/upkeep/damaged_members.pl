@@ -1,5 +1,8 @@
 # Damaged members that cannot repair themselves: what they say, what they serve, and what mends them.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The log keeps few bytes unless a follower needs more, and its file shrinks by itself.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # The comparison of the members' contents ignores an instance that is not the member
 # of this cluster any more.  Its contents differ, and must not stop the cluster.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A read of the present does not pay for deleted keys, old versions and ended leases.
 # test/store/test_index_cost.c has the writes.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # The store gives space back: on request, and by itself unless it soon needs the space again.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

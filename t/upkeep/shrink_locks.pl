@@ -1,6 +1,8 @@
 # A file is cut only under AccessExclusiveLock, on which pg_prewarm and other code of PostgreSQL rely, also on a
 # standby.  The member serves while it lacks that lock, and gets it among readers that never pause.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

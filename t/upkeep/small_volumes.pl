@@ -3,6 +3,9 @@
 # While a majority has room, no write is refused.  No server runs out of space, each member has
 # what the test has written, and one that was short of space comes back by itself.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # A member of the command makes the next file of its WAL ahead: with zeroes for small flushes, and
 # with reserved space for large ones.  Writes to such files survive a full disk and a power cut.
 #
+# Tier: all
+# Needs: hosts
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

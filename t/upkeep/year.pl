@@ -4,6 +4,9 @@
 # Each night the members restart: all at once, by a crash, or in turn.  In the second half
 # they run on, since a restart hides a leak.  Without PGQ_SOAK it is six days.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

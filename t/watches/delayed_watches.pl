@@ -1,5 +1,8 @@
 # Watches that have to wait, and must neither end nor miss an event.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,6 +2,8 @@
 #
 # PGQ_WATCH_LOAD_SECONDS sets how long the random watches run.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # Named watches are rows of a table, and nobody can silence the other watches with them.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

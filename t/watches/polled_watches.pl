@@ -1,6 +1,9 @@
 # Watches that poll without notifications, as on a pool: they outlast a compaction if they have
 # missed nothing, and poll less often while their keys are quiet.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

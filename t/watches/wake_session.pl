@@ -1,5 +1,7 @@
 # A session that quorum.poll() has subscribed behaves like any idle one, and hears only what it may.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,7 @@
 # Watches by NOTIFY: every event once, in order, to whoever listens.
 #
+# Tier: ci
+# Needs: nothing
 # Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,5 +1,8 @@
 # Streams get their events from the notifier, and read for themselves when it cannot help.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Watches on every member while members are cut off and die: whoever listens
 # hears the one history, in order, nothing twice and nothing left out.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,6 +1,9 @@
 # Watches on a member that gives up its store and gets one with a lower revision: they
 # are told that they have missed changes, and miss none in silence.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

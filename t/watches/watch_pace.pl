@@ -1,5 +1,8 @@
 # Listeners that read late, or not at all, do not hold up the notifications of the others.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

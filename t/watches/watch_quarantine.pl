@@ -1,6 +1,9 @@
 # A member that is quarantined or removed gets no changes any more.  Whoever waits
 # for one there is told so.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -3,6 +3,9 @@
 # The oracle is a list of the writes.  Each session hears each of its events once and in the order of
 # revisions, none within a transaction, and all without sending a statement.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

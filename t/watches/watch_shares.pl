@@ -1,5 +1,8 @@
 # Places for watches are shared: a role with many sessions cannot take all of them.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -1,5 +1,8 @@
 # CALL quorum.watch_stream(), quorum.wait(), and where watches cannot be.
 #
+# Tier: ci
+# Needs: nothing
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -56,8 +56,8 @@ sub init_command
 	my ($self) = @_;
 	my $cgroup = Hosts::Init::control_group() . "/$$-$self->{bed}{boots}";
 	mkdir($cgroup) or croak "could not make \"$cgroup\": $!";
-	return ('bash', "$here/debian", $cgroup,
-		map { "/usr/$_/postgresql/" . version() } qw(lib share));
+	my $postgres = 'postgresql/' . version();
+	return ('bash', "$here/debian", $cgroup, glob("/usr/lib/$postgres/{bin,lib} /usr/share/$postgres"));
 }
 
 sub command

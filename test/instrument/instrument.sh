@@ -1,44 +1,11 @@
-# instrument.sh - tests with SANITIZE=1 or COVERAGE=1; sourced by common.sh.
+# instrument.sh - tests with SANITIZE=1 or COVERAGE=1; sourced by test/runner/build.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   scripts/lib/instrument.sh
-#
-# Such a library is of no use outside of the tests.  So the script moves into a
-# mount namespace, in which the folders of PostgreSQL are copies in memory: what
-# it installs there ends with it, and other servers of the machine never see it.
+#   test/instrument/instrument.sh
 #
 # shellcheck shell=bash
-
-instrumented() { [ -n "${SANITIZE:-}${COVERAGE:-}" ]; }
-
-# Start the script again, with these arguments, in a mount namespace of its own.
-instrument_isolate()
-{
-	local sudo=() user=()
-	instrumented || return 0
-	[ "${PGQ_ISOLATED:-}" = "$(readlink /proc/self/ns/mnt)" ] && return 0
-	[ -z "${PGQ_INSTALLED:-}" ] || die "SANITIZE and COVERAGE cannot be used with PGQ_INSTALLED"
-	[ -z "${SANITIZE:-}" ] || [ -z "${COVERAGE:-}" ] || die "SANITIZE and COVERAGE cannot be used together"
-	require_root_rights
-	as_root unshare --mount true || die "SANITIZE and COVERAGE need a mount namespace"
-	if [ "$(id -u)" -ne 0 ]; then
-		sudo=(sudo --preserve-env --)
-		user=(setpriv --reuid="$(id -u)" --regid="$(id -g)" --init-groups env PATH="$PATH")
-	fi
-	# shellcheck disable=SC2016
-	exec "${sudo[@]}" unshare --mount "${user[@]}" \
-		bash -c 'PGQ_ISOLATED=$(readlink /proc/self/ns/mnt) exec "$@"' - "$REPO/scripts/$PROGRAM" "$@"
-}
-
-# Put a copy in the place of a folder.  The working folder stays the original.
-cover_with_copy()
-{
-	# shellcheck disable=SC2016
-	as_root env -C "$1" sh -c 'mount -t tmpfs copy "$0" && cp -a . "$0"' "$1" ||
-		die "could not mount a copy of folder \"$1\""
-}
 
 # The runtime of AddressSanitizer must be in a process from its start.  As a
 # dependency of the program postgres, it is in every server and in nothing else.
@@ -47,29 +14,22 @@ cover_with_copy()
 # a malloc() inside newlocale() would leave the lock of the locales taken.
 sanitize_servers()
 {
-	local reports=$PGQ_BUILD_DIR/tree/build/sanitizers library
+	local bin=$1 reports=$PGQ_BUILD_DIR/tree/build/sanitizers library
 	as_pg rm -rf "$reports" && as_pg install -d -m 1777 "$reports" &&
-		as_root gcc -shared -fPIC -fsanitize=address -z initfirst -DREPORTS="\"$reports\"" \
-			-o "$PG_BIN/options.so" "$REPO/test/instrument/options.c" || return
-	for library in "$(gcc -print-file-name=libcrypt.so)" "$(gcc -print-file-name=libasan.so)" "$PG_BIN/options.so"; do
-		as_root patchelf --add-needed "$(realpath "$library")" "$PG_BIN/postgres" || return
+		as_pg gcc -shared -fPIC -fsanitize=address -z initfirst -DREPORTS="\"$reports\"" \
+			-o "$bin/options.so" "$PGQ_BUILD_DIR/tree/test/instrument/options.c" || return
+	for library in "$(gcc -print-file-name=libcrypt.so)" "$(gcc -print-file-name=libasan.so)" "$bin/options.so"; do
+		as_pg patchelf --add-needed "$(realpath "$library")" "$bin/postgres" || return
 	done
 }
 
-# Called before the build.  Outside of the namespace it refuses, so that no other
-# script installs such a library.
+# Prepare the private installation whose programs are in this folder.
 instrument_prepare()
 {
-	local folder counters=$PGQ_BUILD_DIR/tree/build/counters
-	instrumented || return 0
-	[ "${PGQ_ISOLATED:-}" = "$(readlink /proc/self/ns/mnt)" ] || die "$PROGRAM cannot be used with SANITIZE or COVERAGE"
-	for folder in "$PG_BIN" "$("$PG_CONFIG" --pkglibdir)" "$("$PG_CONFIG" --sharedir)/extension"; do
-		cover_with_copy "$folder"
-	done
 	if [ -n "${SANITIZE:-}" ]; then
-		sanitize_servers || die "could not add AddressSanitizer to the program postgres"
-	else
-		as_pg install -D -m 666 /dev/null "$counters" || die "could not create file \"$counters\""
+		sanitize_servers "$1"
+	elif [ -n "${COVERAGE:-}" ]; then
+		as_pg install -D -m 666 /dev/null "$PGQ_BUILD_DIR/tree/build/counters"
 	fi
 }
 
@@ -82,7 +42,7 @@ report_sanitizers()
 		return
 	fi
 	# shellcheck disable=SC2016
-	as_root awk '
+	awk '
 		function show() { if (text != "" && !shown[place == "" ? text : place]++) printf("%s", text); text = place = map = "" }
 		FNR == 1 { show() }
 		/: runtime error: / { show(); place = $1 }

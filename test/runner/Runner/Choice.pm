@@ -1,0 +1,71 @@
+# Runner::Choice - the tests that the arguments of scripts/test name.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   test/runner/Runner/Choice.pm
+
+package Runner::Choice;
+
+use strict;
+use warnings;
+use Cwd 'abs_path';
+use Exporter 'import';
+use File::Spec;
+use List::Util 'any';
+use Runner::Catalog qw(one_form_each up_to_tier);
+use Runner::Rotation 'choose_for_ci';
+
+our @EXPORT_OK = qw(choose);
+
+sub also_in
+{
+	my ($set, @tests) = @_;
+	return grep {
+		any { $_ eq $set } @{ $_->{also_in} }
+	} @tests;
+}
+
+sub quick
+{
+	my (@catalog) = @_;
+	my %has_short = map { ($_->{path} => 1) } grep { $_->{is_short} } @catalog;
+	return also_in('quick', grep { $_->{is_short} || !$has_short{ $_->{path} } } @catalog);
+}
+
+sub tap
+{
+	my (@catalog) = @_;
+	return map { named($_, @catalog) } glob($ENV{PROVE_TESTS}) if $ENV{PROVE_TESTS};
+	return grep { $_->{subject} && $_->{subject} !~ /^(?:clients|kubernetes|releases)$/ } @catalog;
+}
+
+my %SETS = (
+	default => sub { up_to_tier('default', @_) },
+	ci => \&choose_for_ci,
+	all => sub { up_to_tier('all', @_) },
+	quick => \&quick,
+	main => sub { also_in('main', @_) },
+	tap => \&tap);
+
+sub named
+{
+	my ($word, @catalog) = @_;
+	return $SETS{$word}->(@catalog) if $SETS{$word};
+	my $name = -e $word ? File::Spec->abs2rel(abs_path($word)) : $word;
+	my @tests = grep {
+		any { $_ eq $name } @$_{qw(name path)}, $_->{subject} ? ($_->{subject}, "t/$_->{subject}") : ()
+	} @catalog;
+	die "there is no tier, subject, suite or TAP file \"$word\"; see scripts/test --help\n"
+	  if !@tests;
+	return @tests;
+}
+
+sub choose
+{
+	my ($words, $results, @catalog) = @_;
+	return one_form_each(map { $_ eq 'failed' ? $results->failures(@catalog) : named($_, @catalog) }
+		  @$words);
+}
+
+1;

@@ -1,0 +1,50 @@
+# Runner::History - what git knows of the source in the current folder.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   test/runner/Runner/History.pm
+
+package Runner::History;
+
+use strict;
+use warnings;
+use feature 'state';
+use Exporter 'import';
+use List::Util 'uniq';
+use Runner::Files qw(lines_of read_file succeeds);
+
+our @EXPORT_OK = qw(has_history head_commit base_commit changes);
+
+sub git { my (@words) = @_; return lines_of(qw(git -c core.quotePath=false), @words) }
+sub has_commit { my ($name) = @_; return succeeds(qw(git cat-file -e), "$name^{commit}") }
+sub release_commits { return read_file('test/releases') =~ /^([0-9a-f]+) /mg }
+
+# An archive and a shallow clone have none.
+sub has_history { return state $has = -e '.git' && has_commit((release_commits())[0]) }
+
+sub head_commit { return (git(qw(rev-parse HEAD)))[0] }
+
+# The commit after which files count as changed
+sub base_commit
+{
+	my $base = $ENV{PGQ_BASE} or return (release_commits())[-1];
+	die "PGQ_BASE is \"$base\", which is no commit\n" if !has_commit($base);
+	return $base;
+}
+
+# Lists of the changed files: those not committed yet, then those of each commit, the latest first.
+sub changes
+{
+	my @modified = git(qw(diff --name-only HEAD --));
+	my @added = git(qw(ls-files --others --exclude-standard));
+	my @changes = [ uniq(@modified, @added) ];
+	for my $line (git(qw(log --name-only --format=tformat:/), base_commit() . '..HEAD', '--'))
+	{
+		if ($line eq '/') { push @changes, [] }
+		elsif ($line ne '') { push @{ $changes[-1] }, $line }
+	}
+	return @changes;
+}
+
+1;

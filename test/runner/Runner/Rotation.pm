@@ -1,0 +1,118 @@
+# Runner::Rotation - what CI adds to its own tier: one slice of the rest, and what covers the changes.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   test/runner/Runner/Rotation.pm
+
+package Runner::Rotation;
+
+use strict;
+use warnings;
+use feature 'state';
+use Exporter 'import';
+use List::Util qw(any uniq);
+use Runner::Catalog qw(one_form_each up_to_tier);
+use Runner::Costs qw(cost_of_run processor_of);
+use Runner::Files qw(read_file read_table);
+use Runner::History qw(changes has_history head_commit);
+use Runner::Needs qw(need needs_of);
+
+our @EXPORT_OK = qw(choose_for_ci covering slices CI_BUDGET);
+
+# Processor seconds.  Two cores have 5400 in CI's 45 minutes, and are not busy all the time.
+use constant { CI_BUDGET => 4400, SLICE_BUDGET => 650 };
+
+sub cost { my (@tests) = @_; return cost_of_run(one_form_each(@tests)) }
+
+sub preparations_of
+{
+	my ($test) = @_;
+	return join(' ', sort(grep { need($_)->{command} } needs_of($test)));
+}
+
+# Divide the tier "all" into lists.  Tests that need the same programs stay together.
+sub slices
+{
+	my (@catalog) = @_;
+	my @fixed = up_to_tier('ci', @catalog);
+	my @rest = sort { preparations_of($a) cmp preparations_of($b) || $a->{name} cmp $b->{name} }
+	  grep { $_->{tier} eq 'all' } @catalog;
+	my $limit = cost(@fixed) + SLICE_BUDGET;
+	my @slices;
+	for my $test (@rest)
+	{
+		push @slices, [] if !@slices || cost(@fixed, @{ $slices[-1] }, $test) > $limit;
+		push @{ $slices[-1] }, $test;
+	}
+	return @slices;
+}
+
+# The modules of t/lib that a file uses, also through others
+sub modules_of
+{
+	my ($path) = @_;
+	state %modules;
+	return @{ $modules{$path} } if $modules{$path};
+	$modules{$path} = [];    # ends a cycle
+	my @names = map { /[\w:]+/g } read_file($path) =~ /^use (parent .*|[\w:]+)/mg;
+	my @direct = grep { -f } map { 't/lib/' . s{::}{/}gr . '.pm' } @names;
+	$modules{$path} = [ uniq(@direct, map { modules_of($_) } @direct) ];
+	return @{ $modules{$path} };
+}
+
+# Those of the tests that cover these files: first the changed ones, then the cheapest.
+sub covering
+{
+	my ($files, @tests) = @_;
+	state $covers = read_table('test/covers.txt');
+	my %is_changed = map { ($_ => 1) } @$files;
+	my %is_named;
+	for my $folder (keys %$covers)
+	{
+		next if !any { index($_, $folder) == 0 } @$files;
+		$is_named{$_} = 1 for @{ $covers->{$folder} };
+	}
+	my @cheapest_first = sort { processor_of($a) <=> processor_of($b) } @tests;
+	my @changed = grep { $is_changed{ $_->{path} } } @cheapest_first;
+	my @named = grep { $is_named{ $_->{name} } || $is_named{ $_->{subject} // '' } } @cheapest_first;
+	my @users = grep {
+		any { $is_changed{$_} } modules_of($_->{path})
+	} @cheapest_first;
+	return uniq(@changed, @named, @users);
+}
+
+sub slice_number
+{
+	my ($count) = @_;
+	my $number = $ENV{PGQ_SLICE} // '';
+	return has_history() ? 1 + hex(substr(head_commit(), 0, 7)) % $count : 1 if $number eq '';
+	die "PGQ_SLICE must be a number from 1 to $count, or 0 for no slice\n"
+	  if $number !~ /^\d+$/ || $number > $count;
+	return $number;
+}
+
+# The tests of CI for this commit.  Says what it has chosen.
+sub choose_for_ci
+{
+	my (@catalog) = @_;
+	my @chosen = up_to_tier('ci', @catalog);
+	my @slices = slices(@catalog) or return @chosen;
+	my $number = slice_number(scalar @slices);
+	push @chosen, @{ $slices[ $number - 1 ] } if $number > 0;
+	printf("# slice %d of %d\n", $number, scalar @slices);
+
+	my %is_chosen = map { ($_->{name} => 1) } @chosen;
+	my @rest = grep { $_->{tier} eq 'all' && !$is_chosen{ $_->{name} } } @catalog;
+	my @wanted = has_history() ? uniq(map { covering($_, @rest) } changes()) : ();
+	my @added;
+	for my $test (@wanted)
+	{
+		push @added, $test if cost(@chosen, @added, $test) <= CI_BUDGET;
+	}
+	printf("# %d further tests cover the changes; there is time for %d of them\n",
+		scalar @wanted, scalar @added);
+	return (@chosen, @added);
+}
+
+1;
