@@ -36,4 +36,6 @@ jobs:
         uses: actions/upload-artifact@v6
         with:
           name: logs
-          path: /var/tmp/pg_quorum-test*/logs
+          path: |
+            /var/tmp/pg_quorum-test/logs
+            /var/tmp/pg_quorum-test/run/*/log

@@ -9,7 +9,7 @@
 # failed can be repeated alone.
 #
 # Tier: ci
-# Needs: rsync
+# Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
 #

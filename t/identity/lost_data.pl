@@ -3,7 +3,7 @@
 # members that have it there is no quorum.
 #
 # Tier: ci
-# Needs: rsync
+# Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -1,7 +1,7 @@
 # "pg_quorum etcd" as a process: its users, its signals, its data directory, and how it ends.
 #
 # Tier: ci
-# Needs: hosts, real-initdb
+# Needs: hosts, real-initdb, etcd
 #
 # Copyright (c) 2026, pg_quorum developers
 #

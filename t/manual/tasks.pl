@@ -2,7 +2,7 @@
 # A line "..." in the manual stands for any output.
 #
 # Tier: all
-# Needs: hosts
+# Needs: hosts, etcd
 #
 # Copyright (c) 2026, pg_quorum developers
 #

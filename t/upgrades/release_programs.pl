@@ -6,7 +6,7 @@
 # The tests of the recipes run only with PGQ_SOAK: they depend on short leases in real time.
 #
 # Tier: all
-# Needs: releases
+# Needs: releases, pgbouncer, psycopg2
 # Short tier: ci
 # Short needs: last-release
 #

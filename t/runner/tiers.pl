@@ -1,0 +1,94 @@
+# The tiers keep the rules of test/runner/README.md, and the headers agree with the tests' code.
+#
+# Tier: default
+# Needs: nothing
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/runner/tiers.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../test/runner";
+use List::Util qw(any max);
+use Manual qw(TOP text_of);
+use Runner::Catalog qw(one_form_each read_catalog subjects up_to_tier);
+use Runner::Costs 'cost_of_run';
+use Runner::Files 'read_table';
+use Runner::Needs qw(has_need need needs_of);
+use Runner::Rotation qw(covering slices CI_BUDGET);
+use Test::More;
+
+# Processor seconds.  Two cores have 1200 in ten minutes, and the packages come first.
+use constant DEFAULT_BUDGET => 900;
+
+chdir(TOP) or die "could not change to the top of the source: $!\n";
+my @catalog = read_catalog();
+my @full = grep { !$_->{is_short} } @catalog;
+my @default = up_to_tier('default', @catalog);
+my @ci = up_to_tier('ci', @catalog);
+
+sub names
+{
+	my (@tests) = @_;
+	return join(' ', sort map { $_->{name} } @tests);
+}
+
+sub missing_in
+{
+	my ($tier, @tests) = @_;
+	my %has = map { ($_->{path} => 1) } @$tier;
+	return names(grep { !$has{ $_->{path} } } @tests);
+}
+
+# Does it need only Debian's packages and this source?
+sub is_plain
+{
+	my ($test) = @_;
+	return !any { /^(?:root|checkout|history)$/ || need($_)->{is_download} } needs_of($test);
+}
+
+is(names(grep { !is_plain($_) } @default), '', 'the default needs no root, history or download');
+ok(!has_need($_, @default), "nor the packages of $_") for qw(ansible browser patroni);
+is(missing_in(\@ci, grep { $_->{subject} && is_plain($_) } up_to_tier('all', @catalog)), '', 'CI has all plain TAP files');
+
+my $guarantees = text_of('docs/about/guarantees.md');
+my @guaranteeing = grep { $guarantees =~ /\Q$_->{path}/ && !has_need('hosts', $_) } @full;
+cmp_ok(scalar @guaranteeing, '>', 20, 'the guarantees name their tests');
+is(missing_in(\@default, @guaranteeing), '', 'the default has those that need no hosts');
+
+my @rest = grep { $_->{tier} eq 'all' } @catalog;
+my @slices = slices(@catalog);
+is(names(map { @$_ } @slices), names(@rest), 'each other test is in one slice');
+cmp_ok(cost_of_run(@default), '<=', DEFAULT_BUDGET, 'the default is within its budget');
+cmp_ok(max(map { cost_of_run(one_form_each(@ci, @$_)) } @slices), '<=', CI_BUDGET, 'and CI with each slice');
+
+# The code that shows a need
+my %signs = (
+	hosts => qr/^use Host/m,
+	'last-release' => qr/^use Releases/m,
+	etcd => qr/\bEtcd(?:Members)?->new/,
+	patroni => qr/^use Patroni/m,
+	pgbouncer => qr/^use (?:Pooler|Recipes)/m,
+	systemd => qr/^use (?:Hosts::Debian|Hosts::Init|EtcdUnit)/m);
+for my $need (sort keys %signs)
+{
+	my @users = grep { text_of($_->{path}) =~ $signs{$need} } @catalog;
+	is(names(grep { !has_need($need, $_) } @users), '', "each test that uses $need declares it");
+}
+
+my $covers = read_table('test/covers.txt');
+my %is_known = map { ($_ => 1) } subjects(@catalog), map { $_->{name} } @catalog;
+is(join(' ', grep { !$is_known{$_} } map { @$_ } values %$covers), '', 'test/covers.txt names tests');
+is(join(' ', grep { !(() = glob("$_*")) } keys %$covers), '', 'for paths that exist');
+is(join(' ', grep { !$covers->{$_} } glob('src/*/')), '', 'and for each folder of src');
+is(names(covering(['console/index.html'], @rest)), 't/clients/console_browser.pl', 'a folder brings its tests');
+like(names(covering(['t/lib/Hosts/Wire.pm'], @rest)), qr/random_hosts/, 'a module those that use it through others');
+
+my $readme = text_of('scripts/README.md');
+my @scripts = grep { -f && !/README/ } glob('scripts/*');
+is(join(' ', grep { $readme !~ /^\| `\Q$_\E[` ]/m } @scripts), '', 'scripts/README.md explains each script');
+
+done_testing();
