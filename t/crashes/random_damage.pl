@@ -25,6 +25,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Damage;
 use FaultSeed 'fault_seed';
+use FaultSteps;
 use LoadErrors qw(odd_errors LOCK_ERRORS NO_EXTENSION);
 use Lockers;
 use POSIX 'strftime';
@@ -36,9 +37,9 @@ use Time::HiRes qw(sleep time);
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 15 : 8);
+my $episodes = FaultSteps->new($ENV{PGQ_SOAK} ? 4 : 2);
 my $members = $ENV{PGQ_FAULT_MEMBERS} // 3;
-my $longest = $seconds + 400;    # an episode is always ended
+my $longest = $episodes->longest(400);
 
 # Longer than any episode leaves a living session without a quorum.
 use constant TTL => 120;
@@ -261,7 +262,7 @@ sub episode
 # The test
 # ---------------------------------------------------------------------------
 
-diag("PGQ_FAULT_SEED=$seed PGQ_FAULT_MEMBERS=$members PGQ_FAULT_SECONDS=$seconds");
+diag("PGQ_FAULT_SEED=$seed PGQ_FAULT_MEMBERS=$members");
 my $lockers = Lockers->new($cluster, sessions => 2 * $members, duration => $longest, limit => $longest + 100,
 	name => 'lock', ttl => 3, hold => 20, cancel => 20, timeout => 20, die => 10, seed => $seed);
 my $counters = $cluster->start_counters(sessions => 2 * $members, ttl => TTL, duration => $longest);
@@ -271,8 +272,7 @@ my $wrong = '';
 $cluster->under_load(
 	"seed $seed",
 	sub {
-		my $until = time() + $seconds;
-		$wrong = episode($next++) while time() < $until && $wrong eq '';
+		$wrong = episode($next++) while $wrong eq '' && $episodes->take;
 	},
 	clients => 2 * $members, rate => 10, duration => $longest, timeout => 60, seed => $seed,
 	expect => [ '53100', NO_EXTENSION ]);
@@ -295,7 +295,7 @@ cmp_ok($count{answered}, '>', 0, "seed $seed: there were increments");
 $cluster->stop;
 diag(<<"HELP") unless Test::More->builder->is_passing;
 The notes above name each fault with its time.  The logs of the servers and the
-history of the load (damage_load1.tsv) are in tmp_check.  To repeat episode N and
-the next ones, set PGQ_FAULT_SEED=N PGQ_FAULT_MEMBERS=$members.
+history of the load (damage_load1.tsv) are in tmp_check.  To repeat episode N
+alone, set PGQ_FAULT_SEED=N PGQ_FAULT_STEPS=1 PGQ_FAULT_MEMBERS=$members.
 HELP
 done_testing();

@@ -14,19 +14,20 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Dice 'pick';
 use FaultSeed 'fault_seed';
+use FaultSteps;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'sleep';
 
 plan skip_all => 'needs PGQ_SOAK=1; random_damage.pl has such faults too' unless $ENV{PGQ_SOAK};
 
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // 12;
+my $steps = FaultSteps->new(20);
 srand($seed);
 note("PGQ_FAULT_SEED=$seed");
 
@@ -62,8 +63,7 @@ my %fault = (
 $cluster->under_load(
 	"seed $seed",
 	sub {
-		my $until = time() + $seconds;
-		while (time() < $until)
+		while ($steps->take)
 		{
 			my $name = pick(sort keys %fault);
 			my $member = pick($cluster->members);
@@ -79,7 +79,8 @@ $cluster->under_load(
 		}
 		$cluster->heal;
 		$cluster->start_member($_) for grep { !$cluster->is_running($_) } $cluster->members;
-	});
+	},
+	duration => $steps->longest(900));
 
 $cluster->stop;
 done_testing();

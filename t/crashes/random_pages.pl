@@ -19,6 +19,7 @@ use lib "$FindBin::RealBin/../lib";
 use BadPages qw(file_of blocks_with harm start_on_bad_disk set_checksums fill value_of);
 use Dice 'pick';
 use FaultSeed 'fault_seed';
+use FaultSteps;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
@@ -27,7 +28,7 @@ use Test::More;
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();
-my $until = time() + ($ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 300 : 25));
+my $episodes = FaultSteps->new($ENV{PGQ_SOAK} ? 100 : 8);
 diag("PGQ_FAULT_SEED=$seed");
 
 my $cluster = QuorumCluster->new(
@@ -122,7 +123,7 @@ sub episode
 	return 1;
 }
 
-$seed++ while episode($seed) && time() < $until;
+$seed++ while $episodes->take && episode($seed);
 
 $cluster->stop;
 command_ok([ 'pg_checksums', '--check', '-D', $cluster->node($_)->data_dir ],

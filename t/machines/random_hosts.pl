@@ -21,25 +21,26 @@ use lib "$FindBin::RealBin/../lib";
 use Damage;
 use Dice 'pick';
 use FaultSeed 'fault_seed';
+use FaultSteps;
 use HostCluster;
 use List::Util 'shuffle';
 use LoadErrors qw(odd_errors LOCK_ERRORS);
 use Lockers;
 use POSIX 'strftime';
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'sleep';
 use Watchers;
 
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 30 : 10);
+my $episodes = FaultSteps->new($ENV{PGQ_SOAK} ? 6 : 3);
 my $size = $ENV{PGQ_FAULT_MEMBERS} // 3;
-my $longest = $seconds + 600;    # an episode is always ended
+my $longest = $episodes->longest(600);
 
 # Longer than any episode leaves a living session without a quorum.
 use constant TTL => 180;
 
 my $bed = Hosts->new;
-diag("PGQ_FAULT_SEED=$seed PGQ_FAULT_MEMBERS=$size PGQ_FAULT_SECONDS=$seconds");
+diag("PGQ_FAULT_SEED=$seed PGQ_FAULT_MEMBERS=$size");
 my $cluster = HostCluster->by_names($bed, $size);
 my $proxy = $cluster->add_proxy;
 my @servers = ($cluster->members, $proxy);
@@ -332,8 +333,7 @@ my @wrong;
 $cluster->under_load(
 	"seed $seed",
 	sub {
-		my $until = time() + $seconds;
-		@wrong = grep { $_ ne '' } episode($next++) while time() < $until && !@wrong;
+		@wrong = grep { $_ ne '' } episode($next++) while !@wrong && $episodes->take;
 		diag("n$_: ", $cluster->try_sql($_, 'SELECT * FROM quorum.status') // 'no answer')
 		  for @wrong ? $cluster->members : ();
 	},
@@ -371,7 +371,7 @@ done_testing();
 END
 {
 	diag(<<"HELP") if $bed && ($? || !Test::More->builder->is_passing);
-The notes name each fault with its time.  To repeat episode N and the next ones:
-PGQ_FAULT_SEED=N PGQ_FAULT_MEMBERS=$size PGQ_FAULT_SECONDS=$seconds PROVE_TESTS=t/machines/random_hosts.pl scripts/test tap
+The notes name each fault with its time.  To repeat episode N alone:
+PGQ_FAULT_SEED=N PGQ_FAULT_MEMBERS=$size PGQ_FAULT_STEPS=1 scripts/test t/machines/random_hosts.pl
 HELP
 }

@@ -14,18 +14,19 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Dice 'pick';
 use FaultSeed 'fault_seed';
+use FaultSteps;
 use LoadErrors qw(crashes odd_errors);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes 'sleep';
 
 Psql::keep_all_sessions();
 
 my $seed = fault_seed();
-my $seconds = $ENV{PGQ_FAULT_SECONDS} // ($ENV{PGQ_SOAK} ? 20 : 10);
+my $steps = FaultSteps->new($ENV{PGQ_SOAK} ? 48 : 24);
 srand($seed);
 note("PGQ_FAULT_SEED=$seed");
 
@@ -82,10 +83,9 @@ sub voters
 	return split(/ /, $names // '');
 }
 
-my $load = $cluster->start_load(clients => 5, rate => 20);
+my $load = $cluster->start_load(clients => 5, rate => 20, duration => $steps->longest(900));
 $cluster->await_answers($load);
-my $until = time() + $seconds;
-while (time() < $until)
+while ($steps->take)
 {
 	$fault{ pick(sort(keys %fault), qw(add add add add remove move start start)) }->();
 	sleep(rand(1));
