@@ -17,13 +17,16 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use HostServers qw(be_patient);
-use List::Util qw(min sum0);
+use List::Util qw(none sum0);
 use Psql;
 use Test::More;
+use Timeout 'happens_within';
 
 Psql::keep_all_sessions();
 
-use constant SECONDS => $ENV{PGQ_CROWD_SECONDS} // 2;
+# Without a duration, each SQL client runs its script so many times.
+use constant SCRIPTS => 100;
+use constant SECONDS => $ENV{PGQ_CROWD_SECONDS} // 0;
 use constant SPINNERS => $ENV{PGQ_CROWD_SPINNERS} // 1;
 use constant CLIENTS => 32;
 use constant WATCHERS => 6;
@@ -83,10 +86,11 @@ sub start_sql_clients
 {
 	my ($i) = @_;
 	my $count = grep { $_ % @machines == $i } 1 .. CLIENTS;
+	my @amount = SECONDS ? ('-T', SECONDS) : ('-t', SCRIPTS);
 	return $app->start(
 		[
 			qw(pgbench -n -M prepared -f /srv/client.sql),
-			'-D', "member=$i", '-c', $count, '-T', SECONDS, conninfo($machines[$i])
+			'-D', "member=$i", '-c', $count, @amount, conninfo($machines[$i])
 		]);
 }
 
@@ -119,10 +123,16 @@ sub heard_revision
 }
 
 # A day of this history would not fit on the disks, so it is compacted, as Kubernetes does.
-my ($end, $compacted) = (time() + SECONDS, 0);
-while ((my $remaining = $end - time()) > 0)
+my ($began, $compacted) = (time(), 0);
+my $are_done = 0;
+while (!$are_done)
 {
-	sleep(min(ROUND, $remaining));
+	die "the SQL clients hang\n" if time() - $began > SECONDS + LONG;
+	$are_done = happens_within(
+		ROUND,
+		sub {
+			none { $_->is_running } @sql;
+		});
 	my $failures =
 	  join('', (map { $_->errors } @sql), $grpc->is_running ? () : 'gRPC: ' . $grpc->output);
 	die "a call has failed: $failures\n" if $failures ne '';
@@ -157,7 +167,7 @@ is(workers(), $workers, 'no worker was replaced');
 note(
 	sprintf(
 		'counts: %d s beside %d spinning processes: %d SQL calls, %d gRPC calls (the longest %d ms), %d writes, %d events for %d watchers, %d new terms',
-		SECONDS, SPINNERS, 3 * $rounds, @count{qw(calls worst_ms)},
+		time() - $began, SPINNERS, 3 * $rounds, @count{qw(calls worst_ms)},
 		$writes, $events, WATCHERS, term() - $term));
 
 done_testing();

@@ -54,7 +54,6 @@ my %KIT = (
 			't/lib/Fleet/Gauge.pm' => 'measures at a fixed pace',
 			't/lib/Operator/Doctor.pm' => 'plays an operator who follows advice',
 			't/links/connections.pl' => 'plays a client that takes all connections',
-			't/machines/crowd.pl' => 'compacts at intervals',
 			't/machines/dead_clients.pl' => 'lets a fixed time pass',
 			't/members/random_changes.pl' => 'pauses between changes',
 			't/proxy/proxy_slow_link.pl' => 'plays a slow link',

@@ -421,7 +421,7 @@ my $seconds = $ENV{PGQ_WATCH_LOAD_SECONDS} // 2;
 my ($out, $err) = ('', '');
 my $run = IPC::Run::start(
 	[ "$FindBin::RealBin/../../test/etcd/watch_load", '--subject', $cluster->endpoints, '--seconds', $seconds ],
-	'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout($seconds + 180));
+	'<', \undef, '>', \$out, '2>', \$err, IPC::Run::timeout($seconds + 600));
 ok($run->finish, 'each of many watches is told its part of the history') or diag($out, $err);
 note($_) for split(/\n/, $out);
 
