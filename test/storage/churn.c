@@ -26,7 +26,6 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/timestamp.h"
 
 #include "storage/scrub.h"
 #include "test_util.h"
@@ -45,12 +44,6 @@ static bool
 is_stable(uint64 number)
 {
 	return number % STABLE_STEP == 0;
-}
-
-static TimestampTz
-deadline(double seconds)
-{
-	return GetCurrentTimestamp() + (TimestampTz) (seconds * USECS_PER_SEC);
 }
 
 /* ----------------------------------------------------------------
@@ -260,12 +253,12 @@ test_churn_setup(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* Make random changes for some seconds; returns their number */
+/* Make so many random changes */
 Datum
 test_churn_write(PG_FUNCTION_ARGS)
 {
 	Random		random = {(uint64) PG_GETARG_INT64(0)};
-	TimestampTz end = deadline(PG_GETARG_FLOAT8(1));
+	int64		steps = PG_GETARG_INT64(1);
 	Relation	tree = open_relation(STORAGE_TREE, RowExclusiveLock);
 	Relation	log = open_relation(STORAGE_LOG, RowExclusiveLock);
 	LogRing    *ring = logring_open(log);
@@ -274,12 +267,11 @@ test_churn_write(PG_FUNCTION_ARGS)
 	LogBounds	bounds;
 	LogEntry   *last;
 	uint64		term = 3;
-	int64		steps = 0;
 
 	logring_bounds(ring, &bounds);
 	if (logring_read(log, bounds.last_index, bounds.last_index, 1, &last) == 1)
 		term = last->term + 1;
-	while (GetCurrentTimestamp() < end)
+	for (int64 step = 0; step < steps; step++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(context);
 		uint64		first = random_below(&random, KEYS);
@@ -308,13 +300,12 @@ test_churn_write(PG_FUNCTION_ARGS)
 		tree_collect_garbage(tree, 20);
 		shrink_some(tree, &random, 1 << random_below(&random, 11));
 		churn_log(log, ring, &random, &term);
-		steps++;
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(context);
 	}
 	relation_close(log, NoLock);
 	relation_close(tree, NoLock);
-	PG_RETURN_INT64(steps);
+	PG_RETURN_VOID();
 }
 
 /*
@@ -420,18 +411,17 @@ read_log(Relation rel, Random *random)
 	return n;
 }
 
-/* Read and verify for some seconds; ERROR at the first fault */
+/* Read and verify so many times; ERROR at the first fault */
 Datum
 test_churn_read(PG_FUNCTION_ARGS)
 {
 	Random		random = {(uint64) PG_GETARG_INT64(0)};
-	TimestampTz end = deadline(PG_GETARG_FLOAT8(1));
+	int64		scans = PG_GETARG_INT64(1);
 	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "read",
 												  ALLOCSET_DEFAULT_SIZES);
-	int64		scans = 0;
 	int64		entries = 0;
 
-	while (GetCurrentTimestamp() < end)
+	for (int64 scan = 0; scan < scans; scan++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(context);
 		Relation	tree = open_relation(STORAGE_TREE, AccessShareLock);
@@ -450,7 +440,6 @@ test_churn_read(PG_FUNCTION_ARGS)
 		for (int i = 0; i < 20; i++)
 			entries += read_log(log, &random);
 		relation_close(log, AccessShareLock);
-		scans++;
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(context);
 	}

@@ -41,9 +41,9 @@ CREATE FUNCTION quorum.bench_tree_lookup(n int4, nkeys int8) RETURNS float8
 -- a writer and readers at the same time
 CREATE FUNCTION quorum.churn_setup() RETURNS void
 	AS 'MODULE_PATHNAME', 'test_churn_setup' LANGUAGE C STRICT;
-CREATE FUNCTION quorum.churn_write(seed int8, seconds float8) RETURNS int8
+CREATE FUNCTION quorum.churn_write(seed int8, steps int8) RETURNS void
 	AS 'MODULE_PATHNAME', 'test_churn_write' LANGUAGE C STRICT;
-CREATE FUNCTION quorum.churn_read(seed int8, seconds float8) RETURNS text
+CREATE FUNCTION quorum.churn_read(seed int8, scans int8) RETURNS text
 	AS 'MODULE_PATHNAME', 'test_churn_read' LANGUAGE C STRICT;
 
 -- crashes and cancelled statements while writing

@@ -14,7 +14,7 @@
 #   STORAGE_TEST_SEEDS   number of seeds for each test with random operations
 #                        (default 4)
 #   STORAGE_TEST_CRASHES number of crashes, and number of WAL prefixes to
-#                        replay, and seconds of reads beside a writer (default 8)
+#                        replay; also scales the reads beside a writer (default 8)
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -331,10 +331,38 @@ test_interrupts()
 	stop_server primary
 }
 
-# read_beside PORT FILE SECONDS SEED: read and verify for some seconds
+# announce NAME...: these will work beside each other
+announce()
+{
+	local name
+	rm -f "$base"/busy.*
+	for name in "$@"; do touch "$base/busy.$name"; done
+}
+
+# work_beside NAME PORT STATEMENT FUNCTION: run the statement, and then call the
+# function until the others have run theirs.  So they overlap, whichever is faster.
+work_beside()
+{
+	local name=$1 on=$2 statement=$3 function=$4 status
+	sql "$on" "$statement"
+	status=$?
+	rm "$base/busy.$name"
+	[ "$status" -eq 0 ] || return 1
+	while compgen -G "$base/busy.*" >/dev/null; do
+		sql "$on" "SELECT quorum.$function($RANDOM, 30)" || return 1
+	done
+}
+
+# read_beside PORT NUMBER SCANS: read and verify, as the reader with that number
 read_beside()
 {
-	sql "$1" "SELECT quorum.churn_read($4, $3)" >"$2" 2>&1
+	work_beside "reader.$2" "$1" "SELECT quorum.churn_read($2, $3)" churn_read >"$base/reader.$2"
+}
+
+# write_beside STATEMENT
+write_beside()
+{
+	work_beside writer "$port" "$1" churn_write
 }
 
 test_readers()
@@ -342,11 +370,12 @@ test_readers()
 	local pids=() ok=1
 	fresh_primary >"$base/out" 2>&1 && sql "$port" "SELECT quorum.churn_setup()" >>"$base/out" 2>&1 ||
 		{ fail "readers: cannot start"; return; }
+	announce writer reader.{1,2,3}
 	for i in 1 2 3; do
-		read_beside "$port" "$base/reader.$i" "$crashes" "$i" &
+		read_beside "$port" "$i" $((50 * crashes)) &
 		pids+=($!)
 	done
-	expect "a writer beside readers" sql "$port" "SELECT quorum.churn_write(5, $crashes)"
+	expect "a writer beside readers" write_beside "SELECT quorum.churn_write(5, $((900 * crashes)))"
 	for i in 1 2 3; do
 		wait "${pids[$((i - 1))]}" || ok=0
 		cat "$base/reader.$i"
@@ -354,6 +383,15 @@ test_readers()
 	if [ "$ok" -eq 1 ]; then pass "readers beside a writer"; else fail "readers beside a writer"; fi
 	expect "relations are sound after that" sound "$port"
 	stop_server primary
+}
+
+# await_writes PID COUNT: wait for so many further acknowledgements, or for the writer's end
+await_writes()
+{
+	local wanted=$(($(wc -l <"$base/acknowledged") + $2))
+	while kill -0 "$1" 2>/dev/null && [ "$(wc -l <"$base/acknowledged")" -lt "$wanted" ]; do
+		sleep 0.05
+	done
 }
 
 # Kill the server while it writes, let it recover, compare with what was flushed
@@ -372,9 +410,9 @@ test_crashes()
 			done
 		) 2>/dev/null &
 		writer=$!
-		sleep "0.$((RANDOM % 9))"
+		await_writes "$writer" $((RANDOM % 36))
 		[ $((i % 3)) -ne 0 ] || sql "$port" "CHECKPOINT" >/dev/null 2>&1
-		sleep "0.$((RANDOM % 90 + 10))"
+		await_writes "$writer" $((RANDOM % 40 + 5))
 		if [ $((i % 2)) -eq 0 ]; then
 			stop_server primary immediate
 		else
@@ -476,6 +514,8 @@ test_standby()
 	"$bin/pg_basebackup" -h 127.0.0.1 -p "$port" -U postgres -D "$base/standby" -R -c fast \
 		-C -S standby >"$base/out" 2>&1 || { fail "standby: base backup"; return; }
 	configure "$base/standby" $((port + 1))
+	# However far the replay lags, it must not cancel the reader
+	printf '%s\n' "max_standby_streaming_delay = -1" "hot_standby_feedback = on" >>"$base/standby/postgresql.conf"
 	start_server standby || { fail "standby: cannot start"; return; }
 	expect "models with a standby" sql "$port" \
 		"SELECT quorum.tree_model(11, 150, 'mixed')" "SELECT quorum.tree_model(12, 100, 'long keys')" \
@@ -483,10 +523,11 @@ test_standby()
 		"SELECT quorum.shrink_model(2), quorum.shrink_model(5)"
 	sql "$port" "SELECT quorum.churn_setup()" >/dev/null 2>&1
 	expect "the standby catches up" caught_up
-	read_beside $((port + 1)) "$base/reader.1" 6 1 &
+	announce writer reader.1
+	read_beside $((port + 1)) 1 350 &
 	# The standby keeps the lock of a truncation until the commit
-	expect "a writer on the primary" sql "$port" \
-		"DO 'BEGIN FOR seed IN 1..60 LOOP PERFORM quorum.churn_write(seed, 0.1); COMMIT; END LOOP; END'"
+	expect "a writer on the primary" write_beside \
+		"DO 'BEGIN FOR seed IN 1..60 LOOP PERFORM quorum.churn_write(seed, 85); COMMIT; END LOOP; END'"
 	if wait $!; then pass "a reader on the standby"; else cp "$base/reader.1" "$base/out"; fail "a reader on the standby"; fi
 	expect "the standby replays all of it" caught_up
 	contents "$port" >"$base/contents"
