@@ -98,13 +98,19 @@ done
 
 # One process writes, three read, at the same time.
 sql "SELECT store_test_shared_setup()" >/dev/null
-sql "SELECT store_test_shared_write(6)" >"$folder/writer" 2>&1 &
+flag_file=$folder/writing
+shared_read="SELECT store_test_shared_read('$flag_file', rounds => 2500, revisions => 40000)"
+touch "$flag_file"
+(
+	trap 'rm -f "$flag_file"' EXIT
+	sql "SELECT store_test_shared_write('$flag_file')" >"$folder/writer"
+) &
 writer=$!
 for reader in 1 2; do
-	sql "SELECT store_test_shared_read(5)" >"$folder/reader$reader" 2>&1 &
+	sql "SET statement_timeout = '600s'; $shared_read" >"$folder/reader$reader" 2>&1 &
 	readers[reader]=$!
 done
-run_test "shared store, reader 3" "SELECT store_test_shared_read(5)"
+run_test "shared store, reader 3" "$shared_read"
 for reader in 1 2; do
 	if wait "${readers[reader]}"; then
 		passed=$((passed + 1))
@@ -113,6 +119,7 @@ for reader in 1 2; do
 		echo "not ok - shared store, reader $reader: $(cat "$folder/reader$reader")"
 	fi
 done
+rm -f "$flag_file"
 if wait "$writer"; then
 	passed=$((passed + 1))
 else

@@ -9,6 +9,9 @@
  * Short and long values alternate, and old versions are compacted all the
  * time, so pages are freed and reused while the readers use them.
  *
+ * The writer works as long as a flag file exists.  run.sh removes that when
+ * the readers are done, or when the writer has failed.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -18,6 +21,8 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "access/relation.h"
 #include "catalog/namespace.h"
 #include "fmgr.h"
@@ -25,7 +30,6 @@
 #include "nodes/makefuncs.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
-#include "utils/timestamp.h"
 
 #include "build_requests.h"
 #include "store/leases/lease_read.h"
@@ -37,6 +41,9 @@
 #define SHARED_TABLE	"store_test_shared"
 #define GROUP_KEYS		10
 #define KEPT_REVISIONS	300
+
+/* So many rounds of each reader must have a commit of the writer within them */
+#define MIN_OVERLAPS	100
 
 PG_FUNCTION_INFO_V1(store_test_shared_setup);
 PG_FUNCTION_INFO_V1(store_test_shared_write);
@@ -104,11 +111,16 @@ group_command(Gen *gen, uint64 number)
 	return txn_command(txn);
 }
 
+static bool
+is_writing(const char *flag_file)
+{
+	return access(flag_file, F_OK) == 0;
+}
+
 Datum
 store_test_shared_write(PG_FUNCTION_ARGS)
 {
-	TimestampTz end = TimestampTzPlusMilliseconds(GetCurrentTimestamp(),
-												  PG_GETARG_INT32(0) * 1000);
+	const char *flag_file = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	Relation	tree = relation_openrv(makeRangeVar(NULL, SHARED_TABLE, -1),
 									   RowExclusiveLock);
 	Store	   *store = store_open(tree);
@@ -121,7 +133,7 @@ store_test_shared_write(PG_FUNCTION_ARGS)
 	context = AllocSetContextCreate(CurrentMemoryContext, "batch",
 									ALLOCSET_DEFAULT_SIZES);
 	old_context = MemoryContextSwitchTo(context);
-	while (GetCurrentTimestamp() < end)
+	while (is_writing(flag_file))
 	{
 		int			n = 1 + gen_number(&gen, 6);
 
@@ -321,15 +333,24 @@ check_hash(Relation tree)
 	expect(again == hash);
 }
 
+/*
+ * Read for at least so many rounds, and until the writer has made so many
+ * revisions beside them.
+ */
 Datum
 store_test_shared_read(PG_FUNCTION_ARGS)
 {
-	TimestampTz end = TimestampTzPlusMilliseconds(GetCurrentTimestamp(),
-												  PG_GETARG_INT32(0) * 1000);
+	const char *flag_file = text_to_cstring(PG_GETARG_TEXT_PP(0));
+	int			min_rounds = PG_GETARG_INT32(1);
+	int			min_revisions = PG_GETARG_INT32(2);
 	Relation	tree = relation_openrv(makeRangeVar(NULL, SHARED_TABLE, -1),
 									   AccessShareLock);
 	MemoryContext context;
 	MemoryContext old_context;
+	int64		revision = store_read_meta(tree)->revision;
+	int64		last_revision = revision + min_revisions;
+	int			rounds = 0;
+	int			overlaps = 0;
 	int64		after = 1;
 	int64		remaining = 0;
 	int			told = 0;
@@ -341,10 +362,12 @@ store_test_shared_read(PG_FUNCTION_ARGS)
 	context = AllocSetContextCreate(CurrentMemoryContext, "read",
 									ALLOCSET_DEFAULT_SIZES);
 	old_context = MemoryContextSwitchTo(context);
-	while (GetCurrentTimestamp() < end)
+	while (rounds < min_rounds || revision < last_revision ||
+		   overlaps < MIN_OVERLAPS)
 	{
 		Quorum__StoreMeta *meta = store_read_meta(tree);
 
+		expect(is_writing(flag_file));
 		check_group(tree, 0, &reads);
 		check_group(tree,
 					Max(meta->revision - gen_number(&gen, KEPT_REVISIONS + 20),
@@ -354,6 +377,13 @@ store_test_shared_read(PG_FUNCTION_ARGS)
 			check_leases(tree, &remaining);
 		if (gen_chance(&gen, 5))
 			check_hash(tree);
+
+		/* the writer may start late */
+		if (meta->applied_index > 0)
+			rounds++;
+		revision = store_read_meta(tree)->revision;
+		if (revision > meta->revision)
+			overlaps++;
 		MemoryContextReset(context);
 		CHECK_FOR_INTERRUPTS();
 	}
