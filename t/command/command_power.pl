@@ -3,7 +3,8 @@
 # After a cut at any step, the command can be repeated.  After a cut at its end, what it has
 # done is there.  Each command is cut at its end, and some at a step that PGQ_FAULT_SEED
 # draws.  PGQ_SOAK cuts each command in both layouts at three steps.  With a pattern such as
-# PGQ_CASES="debian join" besides, it cuts those at every step.  For all commands that takes hours.
+# PGQ_CASES="debian join" besides, it cuts those at every step.  For all commands that takes hours,
+# so PGQ_POWER_ROUND=N takes one share of these steps.  Successive numbers take the shares in turn.
 #
 # Tier: all
 # Needs: hosts, real-initdb
@@ -28,7 +29,8 @@ Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
 my $seed = fault_seed();
-my $all = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
+my $round = $ENV{PGQ_POWER_ROUND};
+my $all = ($ENV{PGQ_SOAK} || defined $round) && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
 my @layouts = $all ? qw(debian plain) : pick(qw(debian plain));
@@ -241,22 +243,48 @@ sub reuse_pid
 # The steps at which to cut a command that has so many
 sub steps_to_cut
 {
-	my ($command, $count) = @_;
+	my ($share, $count) = @_;
+	my $command = $share->{case}[0];
+	return grep { $_ % $share->{parts} == $share->{part} } 1 .. $count if defined $round;
 	return 1 .. $count if $all && $ENV{PGQ_CASES};
 	return head(3, shuffle(1 .. $count)) if $all;
 	return defined $sample{$command} ? 1 + int($sample{$command} * $count) : ();
 }
 
-for my $each (@layouts)
+# The rounds over which a command is spread, so that each has about ten cuts
+my %ROUNDS = (create => 6, join => 6, authority => 4, move => 4, leave => 3);
+
+# A share is a command in a layout, or in a round only a part of its steps.
+sub shares_of
 {
-	clear();
-	$layout = $each;
-	for my $case (grep { !$all || "$layout $_->[0]" =~ /$all/ } @cases)
+	my ($name) = @_;
+	my @shares;
+	for my $case (grep { !$all || "$name $_->[0]" =~ /$all/ } @cases)
 	{
-		my @steps = cut_at_end(@$case);
-		reuse_pid() if $case->[0] eq 'create';
-		cut_at_step($_, @$case) for steps_to_cut($case->[0], scalar(@steps));
+		my $parts = defined $round ? $ROUNDS{ $case->[0] } // 1 : 1;
+		push @shares, { layout => $name, case => $case, part => $_, parts => $parts }
+		  for 0 .. $parts - 1;
 	}
+	return @shares;
+}
+
+my @shares = map { shares_of($_) } @layouts;
+BAIL_OUT('PGQ_CASES matches no command') if !@shares;
+if (defined $round)
+{
+	my $index = $round % @shares;
+	note('share ', $index + 1, ' of ', scalar(@shares));
+	@shares = ($shares[$index]);
+}
+
+for my $share (@shares)
+{
+	my $case = $share->{case};
+	clear() if $share->{layout} ne ($layout // '');
+	$layout = $share->{layout};
+	my @steps = cut_at_end(@$case);
+	reuse_pid() if $case->[0] eq 'create';
+	cut_at_step($_, @$case) for steps_to_cut($share, scalar(@steps));
 }
 
 done_testing();
