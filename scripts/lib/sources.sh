@@ -105,14 +105,14 @@ declare -A settings_of=([c]=.clang-tidy [perl]='.perlcriticrc .perltidyrc' [sql]
 changed_since()
 {
 	local -A is_changed is_whole
-	local language file settings
+	local language file patterns
 	cat >"$work/candidates"
 	git diff --name-only "$1" -- >"$work/changed" || die "could not compare the files with commit \"$1\""
 	git ls-files --others --exclude-standard >>"$work/changed"
 	while read -r file; do is_changed[$file]=1; done <"$work/changed"
 	for language in "${!settings_of[@]}"; do
-		read -ra settings <<<"${settings_of[$language]}"
-		git diff --quiet --diff-filter=M "$1" -- "${settings[@]}" || is_whole[$language]=1
+		read -ra patterns <<<"${settings_of[$language]}"
+		git diff --quiet --diff-filter=M "$1" -- "${patterns[@]}" || is_whole[$language]=1
 	done
 	while read -r language file; do
 		[[ -z ${is_changed[$file]:-} || $language =~ ^(c|perl)$ ]] || is_whole[$language]=1

@@ -52,7 +52,8 @@ sub is_plain
 
 is(names(grep { !is_plain($_) } @default), '', 'the default needs no root, history or download');
 ok(!has_need($_, @default), "nor the packages of $_") for qw(ansible browser patroni);
-is(missing_in(\@ci, grep { $_->{subject} && is_plain($_) } up_to_tier('all', @catalog)), '', 'CI has all plain TAP files');
+is(missing_in(\@ci, grep { $_->{subject} && is_plain($_) } up_to_tier('all', @catalog)),
+	'', 'CI has all plain TAP files');
 
 my $guarantees = text_of('docs/about/guarantees.md');
 my @guaranteeing = grep { $guarantees =~ /\Q$_->{path}/ && !has_need('hosts', $_) } @full;
@@ -63,7 +64,8 @@ my @rest = grep { $_->{tier} eq 'all' } @catalog;
 my @slices = slices(@catalog);
 is(names(map { @$_ } @slices), names(@rest), 'each other test is in one slice');
 cmp_ok(cost_of_run(@default), '<=', DEFAULT_BUDGET, 'the default is within its budget');
-cmp_ok(max(map { cost_of_run(one_form_each(@ci, @$_)) } @slices), '<=', CI_BUDGET, 'and CI with each slice');
+cmp_ok(max(map { cost_of_run(one_form_each(@ci, @$_)) } @slices),
+	'<=', CI_BUDGET, 'and CI with each slice');
 
 # The code that shows a need
 my %signs = (
@@ -81,14 +83,19 @@ for my $need (sort keys %signs)
 
 my $covers = read_table('test/covers.txt');
 my %is_known = map { ($_ => 1) } subjects(@catalog), map { $_->{name} } @catalog;
-is(join(' ', grep { !$is_known{$_} } map { @$_ } values %$covers), '', 'test/covers.txt names tests');
+is(join(' ', grep { !$is_known{$_} } map { @$_ } values %$covers),
+	'', 'test/covers.txt names tests');
 is(join(' ', grep { !(() = glob("$_*")) } keys %$covers), '', 'for paths that exist');
 is(join(' ', grep { !$covers->{$_} } glob('src/*/')), '', 'and for each folder of src');
-is(names(covering(['console/index.html'], @rest)), 't/clients/console_browser.pl', 'a folder brings its tests');
-like(names(covering(['t/lib/Hosts/Wire.pm'], @rest)), qr/random_hosts/, 'a module those that use it through others');
+is( names(covering(['console/index.html'], @rest)),
+	't/clients/console_browser.pl',
+	'a folder brings its tests');
+like(names(covering(['t/lib/Hosts/Wire.pm'], @rest)),
+	qr/random_hosts/, 'a module those that use it through others');
 
 my $readme = text_of('scripts/README.md');
 my @scripts = grep { -f && !/README/ } glob('scripts/*');
-is(join(' ', grep { $readme !~ /^\| `\Q$_\E[` ]/m } @scripts), '', 'scripts/README.md explains each script');
+is(join(' ', grep { $readme !~ /^\| `\Q$_\E[` ]/m } @scripts),
+	'', 'scripts/README.md explains each script');
 
 done_testing();

@@ -50,7 +50,8 @@ sub run_tests
 
 # The real runner, with nothing to compile, and with installations that fail
 make_path($source);
-system_or_bail(qw(env -C), TOP, qw(cp -r --parents scripts/test scripts/lib test/runner test/instrument), $source);
+system_or_bail(qw(env -C), TOP,
+	qw(cp -r --parents scripts/test scripts/lib test/runner test/instrument), $source);
 rename("$source/test/runner/build", "$source/test/runner/real") or die "could not rename: $!\n";
 put('test/runner/build', <<'SHELL');
 #!/bin/sh
@@ -107,7 +108,8 @@ sub ends_with_sums
 	{
 		push @sums, sum0(map { $_->{sums}[$i] } @counted);
 	}
-	return like($output, qr/\A1: .*^$sums[0] passed, $sums[1] failed, $sums[2] skipped\n\z/ms, $title);
+	return like($output, qr/\A1: .*^$sums[0] passed, $sums[1] failed, $sums[2] skipped\n\z/ms,
+		$title);
 }
 
 my $output = run_tests();
@@ -119,12 +121,15 @@ $_->{sums} = [ 0, 1, 0 ] for grep { $_->{need} ne 'nothing' } @all;
 my @failing = grep { $_->{sums}[1] } @all;
 $output = run_tests(qw(all --resume));
 ends_with_sums('"all" fails for what could not be installed', $output, @all);
-is(names_run($output), names(grep { $_->{sums}[1] || $_->{tier} ne 'default' } @all), '--resume runs what has not passed');
+is( names_run($output),
+	names(grep { $_->{sums}[1] || $_->{tier} ne 'default' } @all),
+	'--resume runs what has not passed');
 is(names_run(run_tests('failed')), names(@failing), '"failed" runs only the failures');
 
 my ($good) = grep { /good_default/ } map { $_->{name} } @tests;
 unlink(map { "$source/$_->{name}" } @failing);
-is(names_run(run_tests('--resume', "./$good")), $good, 'a result does not count for another source');
+is(names_run(run_tests('--resume', "./$good")), $good,
+	'a result does not count for another source');
 
 put('test/suites/seeded', <<'SHELL');
 #!/bin/sh
@@ -157,7 +162,8 @@ for my $signal (qw(INT KILL))
 	my $daemon = 0 + slurp_file("$folder/daemon");
 	$run->signal($signal);
 	$run->finish;
-	ok(wait_until('its end', sub { !kill(0, $daemon) }), "a daemon ends when the run gets SIG$signal");
+	ok( wait_until('its end', sub { !kill(0, $daemon) }),
+		"a daemon ends when the run gets SIG$signal");
 }
 {
 	local $ENV{PGQ_TAP_LIMIT} = 1;
@@ -165,7 +171,10 @@ for my $signal (qw(INT KILL))
 }
 
 like(run_tests('three'), qr/\A1: .*no tier, subject, suite or TAP file "three"/, 'an unknown name');
-for my $case ([ '', 'must declare its tier' ], [ "# Tier: fast\n", '"fast"' ], [ "# Tier: ci\n# Needs: tea\n", '"tea"' ])
+for my $case (
+	[ '', 'must declare its tier' ],
+	[ "# Tier: fast\n", '"fast"' ],
+	[ "# Tier: ci\n# Needs: tea\n", '"tea"' ])
 {
 	my ($header, $error) = @$case;
 	put('t/one/new.pl', $header);

@@ -57,7 +57,8 @@ sub init_command
 	my $cgroup = Hosts::Init::control_group() . "/$$-$self->{bed}{boots}";
 	mkdir($cgroup) or croak "could not make \"$cgroup\": $!";
 	my $postgres = 'postgresql/' . version();
-	return ('bash', "$here/debian", $cgroup, glob("/usr/lib/$postgres/{bin,lib} /usr/share/$postgres"));
+	return ('bash', "$here/debian", $cgroup,
+		glob("/usr/lib/$postgres/{bin,lib} /usr/share/$postgres"));
 }
 
 sub command

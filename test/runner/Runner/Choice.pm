@@ -22,7 +22,8 @@ sub also_in
 {
 	my ($set, @tests) = @_;
 	return grep {
-		any { $_ eq $set } @{ $_->{also_in} }
+		any { $_ eq $set }
+		  @{ $_->{also_in} }
 	} @tests;
 }
 
@@ -54,7 +55,9 @@ sub named
 	return $SETS{$word}->(@catalog) if $SETS{$word};
 	my $name = -e $word ? File::Spec->abs2rel(abs_path($word)) : $word;
 	my @tests = grep {
-		any { $_ eq $name } @$_{qw(name path)}, $_->{subject} ? ($_->{subject}, "t/$_->{subject}") : ()
+		any { $_ eq $name } @$_{qw(name path)}, $_->{subject}
+		  ? ($_->{subject}, "t/$_->{subject}")
+		  : ()
 	} @catalog;
 	die "there is no tier, subject, suite or TAP file \"$word\"; see scripts/test --help\n"
 	  if !@tests;

@@ -65,7 +65,9 @@ sub client_programs
 sub toolchain
 {
 	my ($program) = @_;
-	return { obstacle => sub { !succeeds(qw(command -v), $program) && "$program is not installed" } };
+	return {
+		obstacle => sub { !succeeds(qw(command -v), $program) && "$program is not installed" }
+	};
 }
 
 sub obstacle_to_hosts

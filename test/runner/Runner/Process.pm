@@ -32,7 +32,8 @@ my %started;
 sub children
 {
 	my @stats = map {
-		eval { read_file($_) } // ()
+		eval { read_file($_) }
+		  // ()
 	} glob('/proc/[0-9]*/stat');
 	return map { /\A(\d+) .*\) \S $$ /s } @stats;
 }
@@ -72,7 +73,8 @@ sub supervise
 	# Linux shares the processors evenly among sessions.
 	POSIX::setsid();
 	syscall($prctl, PR_SET_CHILD_SUBREAPER, 1) == 0 or die "could not adopt orphans: $!\n";
-	syscall($prctl, PR_SET_PDEATHSIG, POSIX::SIGTERM) == 0 or die "could not watch the parent: $!\n";
+	syscall($prctl, PR_SET_PDEATHSIG, POSIX::SIGTERM) == 0
+	  or die "could not watch the parent: $!\n";
 	open(STDIN, '<', '/dev/null') or die "could not open /dev/null: $!\n";
 	open(STDOUT, '>', $job->{log}) or die "could not create file \"$job->{log}\": $!\n";
 	open(STDERR, '>&', \*STDOUT) or die "could not redirect the errors: $!\n";
@@ -114,7 +116,10 @@ sub await_command
 	die "no command is running\n" if $pid < 0;
 	my $start = delete $started{$pid} // return await_command();
 	my $status = $? >> 8 || $?;
-	return ($pid, $status, processor => processor_of_children() - $before, duration => time() - $start);
+	return (
+		$pid, $status,
+		processor => processor_of_children() - $before,
+		duration => time() - $start);
 }
 
 sub end_commands

@@ -28,7 +28,8 @@ sub add
 {
 	my ($self, $name, $result, $remark) = @_;
 	my $outcome = $result->{failed} ? 'FAILED' : $result->{passed} ? 'ok' : 'skip';
-	printf("%-44s %-6s %4d tests %4.0f s, processor %3.0f s%s\n",
+	printf(
+		"%-44s %-6s %4d tests %4.0f s, processor %3.0f s%s\n",
 		$name, $outcome,
 		$result->{passed} + $result->{failed},
 		$result->{duration} // 0,

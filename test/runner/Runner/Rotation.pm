@@ -75,9 +75,11 @@ sub covering
 	}
 	my @cheapest_first = sort { processor_of($a) <=> processor_of($b) } @tests;
 	my @changed = grep { $is_changed{ $_->{path} } } @cheapest_first;
-	my @named = grep { $is_named{ $_->{name} } || $is_named{ $_->{subject} // '' } } @cheapest_first;
+	my @named =
+	  grep { $is_named{ $_->{name} } || $is_named{ $_->{subject} // '' } } @cheapest_first;
 	my @users = grep {
-		any { $is_changed{$_} } modules_of($_->{path})
+		any { $is_changed{$_} }
+		  modules_of($_->{path})
 	} @cheapest_first;
 	return uniq(@changed, @named, @users);
 }
@@ -110,8 +112,10 @@ sub choose_for_ci
 	{
 		push @added, $test if cost(@chosen, @added, $test) <= CI_BUDGET;
 	}
-	printf("# %d further tests cover the changes; there is time for %d of them\n",
-		scalar @wanted, scalar @added);
+	printf(
+		"# %d further tests cover the changes; there is time for %d of them\n",
+		scalar @wanted,
+		scalar @added);
 	return (@chosen, @added);
 }
 

@@ -29,7 +29,8 @@ sub available_memory
 # That of a container is small, and runs no programs.
 sub room_in_shm
 {
-	my @mounts = eval { lines_of(qw(findmnt --noheadings --bytes --output), 'AVAIL,OPTIONS', '/dev/shm') };
+	my @mounts =
+	  eval { lines_of(qw(findmnt --noheadings --bytes --output), 'AVAIL,OPTIONS', '/dev/shm') };
 	my ($bytes, $options) = split(' ', $mounts[-1] // '0 none');
 	return $options =~ /noexec/ || !-w '/dev/shm' ? 0 : $bytes;
 }
@@ -41,13 +42,15 @@ sub new
 	my $is_isolated = $> == 0 && succeeds(UNSHARE, qw(ip link set lo up));
 	my $has_memory = !$ENV{PGQ_TAP_DISK} && available_memory() > $jobs * MEMORY;
 	my $in_memory = $has_memory && ($is_isolated || room_in_shm() > $jobs * MEMORY);
-	return bless { workspace => $workspace, is_isolated => $is_isolated, in_memory => $in_memory }, $class;
+	return bless { workspace => $workspace, is_isolated => $is_isolated, in_memory => $in_memory },
+	  $class;
 }
 
 sub description
 {
 	my ($self) = @_;
-	return sprintf('%s namespaces, with their data %s',
+	return sprintf(
+		'%s namespaces, with their data %s',
 		$self->{is_isolated} ? 'in' : 'without',
 		$self->{in_memory} ? 'in memory' : 'on disk');
 }
@@ -64,7 +67,8 @@ sub copies_initdb
 sub installation_of
 {
 	my ($self, $test, $env) = @_;
-	return "$self->{workspace}{folder}/" . (copies_initdb($test, $env) ? 'install-fast' : 'install');
+	return "$self->{workspace}{folder}/"
+	  . (copies_initdb($test, $env) ? 'install-fast' : 'install');
 }
 
 sub variables
@@ -80,7 +84,8 @@ sub variables
 
 	# Programs that a test has not declared can be stale, or half built.
 	my %is_declared = map { (need($_)->{variable} // '' => 1) } needs_of($test);
-	$env{$_} = '/nonexistent' for grep { !$is_declared{$_} } qw(PGQ_CLIENTS PGQ_ETCD_TOOLS PGQ_RELEASES);
+	$env{$_} = '/nonexistent'
+	  for grep { !$is_declared{$_} } qw(PGQ_CLIENTS PGQ_ETCD_TOOLS PGQ_RELEASES);
 
 	# For etcd's data, and for folders that need a short path.  Hosts do not share this one.
 	$env{TMPDIR} = '/dev/shm' if $self->{in_memory} && !has_need('hosts', $test);
@@ -162,7 +167,9 @@ sub job
 {
 	my ($self, $test) = @_;
 	my $workspace = $self->{workspace};
-	my %env = (%{ $test->{settings} // {} }, $workspace->environment, PGQ_SHORT => $test->{is_short} // '');
+	my %env = (
+		%{ $test->{settings} // {} },
+		$workspace->environment, PGQ_SHORT => $test->{is_short} // '');
 	my $limit = $env{PGQ_TAP_LIMIT} || ($env{PGQ_SOAK} ? 14400 : 1800);
 	my $is_root = has_need('root', $test);
 
@@ -176,7 +183,8 @@ sub job
 	%env = $self->variables($test, %env);
 	my $tree = "$workspace->{folder}/tree";
 	my @options = ('--isolated', $self->{in_memory} ? '--memory' : (), $self->mounts($test, \%env));
-	my @enter = $self->{is_isolated} ? (UNSHARE, 'test/runner/enter', @options) : 'test/runner/enter';
+	my @enter =
+	  $self->{is_isolated} ? (UNSHARE, 'test/runner/enter', @options) : 'test/runner/enter';
 	my @perl = ('perl', '-I' . $self->postgres_tests . '/perl', "-I$tree/t/lib");
 	my @command = (
 		qw(env -C), $tree, @enter, '--',

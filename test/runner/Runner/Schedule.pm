@@ -26,7 +26,8 @@ use Runner::Verdict qw(judge_suite judge_tap result);
 sub new
 {
 	my ($class, %fields) = @_;
-	my %state = map { ($_ => { reason => "the packages of \"$_\" could not be installed" }) } @{ $fields{lacking} };
+	my %state = map { ($_ => { reason => "the packages of \"$_\" could not be installed" }) }
+	  @{ $fields{lacking} };
 	return bless { %fields, state => \%state, running => {}, lanes => {} }, $class;
 }
 
@@ -124,8 +125,10 @@ sub test_ended
 {
 	my ($self, $test, $status, $output, $log, %times) = @_;
 	my $folder = $self->{sandbox}->folder_of($test);
-	my $result = $test->{subject} ? judge_tap($output, $status, $folder) : judge_suite($output, $status);
-	push @{ $result->{details} }, 'logs: ' . join(' ', grep { -e } $log, $folder) if $result->{failed};
+	my $result =
+	  $test->{subject} ? judge_tap($output, $status, $folder) : judge_suite($output, $status);
+	push @{ $result->{details} }, 'logs: ' . join(' ', grep { -e } $log, $folder)
+	  if $result->{failed};
 	return $self->conclude($test, { %$result, %times });
 }
 
@@ -136,7 +139,8 @@ sub start_test
 	{
 		my $why = [ $hindrance->{reason} ];
 		my $fails = $hindrance->{is_fault} || $self->{is_strict};
-		return $self->conclude($test, $fails ? result(failed => 1, details => $why) : result(skipped => 1, reasons => $why));
+		return $self->conclude($test,
+			$fails ? result(failed => 1, details => $why) : result(skipped => 1, reasons => $why));
 	}
 	my %job = $self->{sandbox}->job($test);
 	return $self->start($test->{stem}, \%job, sub { $self->test_ended($test, @_) });

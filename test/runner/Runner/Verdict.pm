@@ -37,7 +37,8 @@ sub result
 sub search_logs
 {
 	my (@arguments) = @_;
-	open(my $pipe, '-|', qw(grep --text --no-messages), @arguments) or die "could not run grep: $!\n";
+	open(my $pipe, '-|', qw(grep --text --no-messages), @arguments)
+	  or die "could not run grep: $!\n";
 	chomp(my @lines = <$pipe>);
 	close($pipe);
 	return @lines;
@@ -49,7 +50,8 @@ sub excerpt
 	my ($output) = @_;
 	my $failure = qr/^(?: *not ok|.*FAILED)/m;
 	my $shown = $ENV{PGQ_SHOWN_LINES} || 40;
-	my @lines = grep { !/^\s*ok |^\S+ +ok +\d|\.\.\. ok/ } split(/\n/, $output =~ s/\A.*?(?=$failure)//sr);
+	my @lines =
+	  grep { !/^\s*ok |^\S+ +ok +\d|\.\.\. ok/ } split(/\n/, $output =~ s/\A.*?(?=$failure)//sr);
 	return @lines if @lines <= $shown;
 	my @last = splice(@lines, -1 - $shown / 4);
 	my @first = splice(@lines, 0, $shown * 3 / 4);
@@ -80,7 +82,8 @@ sub judge_tap
 
 	# The message of a test that died can be in this log only.
 	my $own_log = "$folder/log/regress_log_" . basename($folder);
-	unshift @problems, tail(10, search_logs('-B4', ' at .* line [0-9]*[.,]', $own_log)) if @problems;
+	unshift @problems, tail(10, search_logs('-B4', ' at .* line [0-9]*[.,]', $own_log))
+	  if @problems;
 	push @problems, search_logs('-r', '-m1', BLOCKED, "$folder/log");
 	push @problems, $output =~ TIMED_OUT;
 	push @problems, 'a skip names no reason' if grep { $_ eq '' } @skips;
