@@ -1,7 +1,7 @@
 # Writing a key with a lease, and renewing a lease, need write permission for all keys of the lease; listing
 # leases needs read permission.  The number of keys does not matter for the time that this takes.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

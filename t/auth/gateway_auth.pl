@@ -2,7 +2,7 @@
 # simple tokens and JWTs on every member, forged and stale ones, passwords that
 # stay secret, and a flood of attempts that holds nobody up.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

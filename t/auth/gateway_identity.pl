@@ -1,6 +1,6 @@
 # For whom the gateway takes a client: unusual names in certificates, resumed TLS sessions, and old JWTs.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 # After each, a model says who gets in by which interface, and which open connections have ended.
 # With PGQ_SOAK there are more steps, and a recovery.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

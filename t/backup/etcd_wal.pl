@@ -1,7 +1,7 @@
 # A data directory of etcd whose WAL is ahead of its database: no write is dropped, and none that etcd
 # has refused is carried out.
 #
-# Tier: ci
+# Tier: default
 # Needs: etcd
 #
 # Copyright (c) 2026, pg_quorum developers

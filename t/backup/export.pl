@@ -1,7 +1,7 @@
 # Export under load, to a file and back into another cluster; imports that are
 # watched, read, cut off by crashes, or of damaged files.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # An import that is held in its middle, while others write and read, a member
 # crashes and another gets a snapshot; and workers that fail in its commands.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

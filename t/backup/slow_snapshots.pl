@@ -1,7 +1,7 @@
 # Clients that read snapshots slowly, but never stop, do not keep all places for
 # snapshots, and compaction, waiting.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

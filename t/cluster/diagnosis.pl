@@ -1,7 +1,7 @@
 # The diagnosis, in SQL and through the gateway: on a leader, followers, a learner, a joining and a
 # removed member; with a broken link or a full disk, without a quorum, at the quota; and who may see what.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The arithmetic behind the findings about a member that catches up, on samples that are made up:
 # its figures are about right, and do not flicker.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

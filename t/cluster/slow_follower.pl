@@ -1,6 +1,6 @@
 # A follower that pauses keeps its log and its snapshot, and raises no alarm for the others.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

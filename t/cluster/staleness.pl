@@ -1,7 +1,7 @@
 # max_staleness: a member that is cut off, be it a follower or the leader, stops
 # answering in time, and no read ever misses a write that was acknowledged longer ago.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The SQL functions and views on a hot standby of a member: this server's
 # state can be read there, and nothing else.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Calls in places where the store cannot work: each a clear error.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

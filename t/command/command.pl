@@ -1,6 +1,6 @@
 # The command pg_quorum: a cluster of three from nothing, and what is done with it.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick, main
 #

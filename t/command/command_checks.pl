@@ -2,7 +2,7 @@
 # Only Error.pm looks for words in errors.
 # This reads its source; t/command/command_failures.pl makes its steps fail.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The command's table and what comes from it: help, manual page and completion.  Options and
 # files as people type and save them.
 #
-# Tier: ci
+# Tier: default
 # Needs: groff
 #
 # Copyright (c) 2026, pg_quorum developers

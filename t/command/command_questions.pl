@@ -1,7 +1,7 @@
 # Each kind of question ends at a terminal where nobody sits, and follows a person's answer.
 # t/releases runs whole commands at such a terminal.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # kill -9 and immediate stops under load: nothing acknowledged is lost.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick, main
 #

@@ -2,7 +2,7 @@
 #
 # The hang is made by stopping the processes that flush the WAL.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

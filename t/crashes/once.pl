@@ -5,7 +5,7 @@
 # other.  The counter is then compared with the number of answers.  A request
 # that makes every worker fail is answered too.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -8,7 +8,7 @@
 # the first episode, and the next one has the next number.  So an episode that
 # failed can be repeated alone.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -4,7 +4,7 @@
 # All members see a volume with 200 MB of free space (test/tools/statfs.c), so the reserve decides
 # whether their disks are low or full.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

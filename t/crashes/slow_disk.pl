@@ -1,6 +1,6 @@
 # A leader whose disk is slow, but does not hang: the clients of the other members do not wait for it.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

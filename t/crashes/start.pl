@@ -1,7 +1,7 @@
 # What a member answers while it starts: nothing older than before a crash, and
 # nothing at all before it has found the others, but not for ever.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

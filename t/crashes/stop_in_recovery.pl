@@ -1,6 +1,6 @@
 # A server that is stopped during crash recovery leaves a control file like a standby's.  It is no copy.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 #
 # PGQ_DIFFERENTIAL_ETCD names another program to compare with instead.
 #
-# Tier: ci
+# Tier: default
 # Needs: etcd
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 # clients must stay available for others: their long answers arrive, and a connection with many
 # watches stays open.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

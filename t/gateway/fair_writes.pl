@@ -1,6 +1,6 @@
 # Writes that wait in the gateway: a connection with many does not keep the others waiting.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The gateway as a server of protocols: framing, limits, timeouts, order, clients that break every
 # rule, and what all of that costs the others.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The gateway's TLS as etcd has it: intermediate authorities, files that are replaced without
 # a reload, allowed host names, versions and cipher suites.  The keys of JSON Web Tokens.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

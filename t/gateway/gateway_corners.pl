@@ -1,6 +1,6 @@
 # Unusual requests about passwords, members, elections and leases.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # URLs for one purpose, and Unix sockets.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # TLS at the gateway: protocols, certificates of clients, files that change or are not right,
 # and where it listens without TLS.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick, main
 #

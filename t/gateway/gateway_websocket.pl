@@ -2,7 +2,7 @@
 # the goodbye by RFC 6455, kept and broken; tokens; TLS; clients that flood, do not read, or vanish; a
 # member that stops.
 #
-# Tier: ci
+# Tier: default
 # Needs: etcd
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 # that has lost its data is refused, also if the member that could tell the others
 # of it is down, and a write that it acknowledged is not lost.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 # were restarted meanwhile.  So an acknowledged write is never lost: without the
 # members that have it there is no quorum.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

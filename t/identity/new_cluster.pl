@@ -3,7 +3,7 @@
 #
 # Also a crash half way, a worker that fails at each start, a survivor with an empty log, and a backup.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # A member that may have forgotten its promises neither votes nor appends, and rejoins: after a
 # base backup, an old copy, a promotion and pg_rewind.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # A member whose WAL was reset after a crash, with pages that contradict each other,
 # joins again, and all of its pages are sound.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # What a stranger at a member's address says has no lasting effect.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Settings with which a loss of power can undo acknowledged writes: a member does not take part while one is off,
 # nor after a loss of power that follows.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

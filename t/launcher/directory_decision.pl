@@ -2,7 +2,7 @@
 # The decision must be that of the table in cli/PgQuorum/Launcher/README.md, and must keep the
 # rules below.  No server runs.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # From etcd's flags, variables and configuration file to settings.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

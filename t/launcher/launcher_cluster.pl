@@ -1,7 +1,7 @@
 # "pg_quorum etcd" on three hosts, as etcd's manual describes it: a new cluster, a planned stop,
 # a member that is replaced, the loss of the majority, and TLS between the members.
 #
-# Tier: all
+# Tier: ci
 # Needs: hosts
 #
 # Copyright (c) 2026, pg_quorum developers

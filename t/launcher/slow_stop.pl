@@ -2,7 +2,7 @@
 #
 # A program stands in for the server, and the launcher's clock runs faster.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 #
 # random_signals.pl hits the short lives of these children only by chance.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

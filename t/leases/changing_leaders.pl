@@ -1,6 +1,6 @@
 # While leadership keeps changing, a lease that nobody renews ends, and one that is renewed stays.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Leases stay while the raft worker of their member hangs, as it does on a stalled disk.  If no member
 # can renew them, the clients are told.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Entries that the worker proposes in the last round of a turn are in the log as they were
 # proposed.  A turn has eight rounds only if there is much to apply, so a fault ends it after one.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Leases of three members: when they end, and that a change of leader, a leader that
 # was cut off or one that was paused neither kills nor prolongs them.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

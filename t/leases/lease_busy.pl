@@ -1,7 +1,7 @@
 # Leases are renewed while members apply a long command, and after a worker was held up.  Those that
 # nobody renews still end.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # A new leader reads all leases from the store before it can renew any.  With many leases it must
 # not pause in between: nobody can renew a lease until it has finished.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # A test build aborts a worker that blocks on the network, and no worker that only stalls.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # An application that takes every connection that it can get, and takes them again after each restart,
 # leaves the members the connections that they need, even if it calls itself a member.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

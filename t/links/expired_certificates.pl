@@ -3,7 +3,7 @@
 #
 # TLS is set up as by "pg_quorum create", except that server and client have a file each.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

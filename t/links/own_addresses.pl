@@ -3,7 +3,7 @@
 # as localhost.  Nothing that the members tell each other replaces the addresses
 # in a member's configuration, until member_update() does.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Members cut off from one or both others, one way or both, and healed.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

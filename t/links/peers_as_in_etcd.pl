@@ -1,7 +1,7 @@
 # Members as etcd's operators set them up: host names as names, several peer URLs, a new member
 # with only what "etcdctl member add" prints, and a peer port that trusts whoever reaches it.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

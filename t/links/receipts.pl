@@ -1,7 +1,7 @@
 # A follower's connection to the leader breaks while a write is on it.  The write must succeed
 # once, without a change of leader.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: main
 #

@@ -1,6 +1,6 @@
 # Connections between members: hostile bytes, ends of every kind, TLS.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

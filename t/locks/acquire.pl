@@ -1,7 +1,7 @@
 # Locks without a session: holders on several members, each call through another
 # connection; expiry, waiting, and calls that are repeated.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

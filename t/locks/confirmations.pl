@@ -1,6 +1,6 @@
 # Confirmations: which of them count, and many of them at a time.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Keys in a queue that were written by hand.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

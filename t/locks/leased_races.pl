@@ -1,7 +1,7 @@
 # Locks without a session, when calls coincide: a repeated call with the end of the
 # first one, renewals with the end of the lease, several callers of once().
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Calls of acquire() that are cancelled, terminated or delayed: what they leave in the
 # queue, and what they do to later calls of their holder.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -3,7 +3,7 @@
 # ever held the lock at once.  Holders without a session must also keep the lock
 # for as long as they were promised.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Locks on three members: who waits, who is woken, who is let in, and that nobody
 # is left in a queue, however a wait ends.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick, main
 #

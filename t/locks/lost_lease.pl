@@ -1,6 +1,6 @@
 # A session is told when it has lost its locks, and has lost them when it is told so.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # acquire() enters the queue again if a renewal tells it first that its place is lost, as happens
 # on a member that was cut off.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The items of a poll wait alone: for the COMMIT of another session, and for a slow disk.
 # A holder gets away from a silent leader in time, and hangs up only if it will find a connection again.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The manual has the commands and options of pg_quorum, the flags of etcd, and the findings of doctor.
 # Each finding also has a test.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

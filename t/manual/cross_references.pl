@@ -1,6 +1,6 @@
 # Every link leads somewhere: in Markdown, in messages and in comments.  The index has every page.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

@@ -3,7 +3,7 @@
 #
 # Other files run scripts/quickstart (t/command), the recipes (t/recipes) and the frameworks (t/clients).
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # No page or example stores a key below the name of a lock, where it would block that lock.  Readers combine the
 # examples, so this compares the names of all with the keys of all.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

@@ -1,7 +1,7 @@
 # Each error in the source has a reason, and the manual explains them all.
 # t/sql/error_reasons.pl shows that they reach a client.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

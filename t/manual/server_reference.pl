@@ -1,7 +1,7 @@
 # The references of SQL and of the settings have what the catalog and pg_settings have, and the
 # examples print what the page shows.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

@@ -1,6 +1,6 @@
 # No test has its own copy of what the kit in t/README.md does.  This reads the tests' source.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick
 #

@@ -1,7 +1,7 @@
 # The judge: its rulings beside an oracle's; quorum.assess() on each member; removals beside a
 # member that is down, frozen or just restarted; mistyped addresses.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

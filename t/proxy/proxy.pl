@@ -1,7 +1,7 @@
 # An instance that is no member: all kinds of calls, members that fail, locks that
 # end with the session, writes that belong to a transaction, a hot standby.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick, main
 #

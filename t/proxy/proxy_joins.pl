@@ -1,7 +1,7 @@
 # A proxy's join with quorum.keys fetches the keys of many rows together, and returns what a
 # join with an ordinary table returns.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The statements that a session of a proxy prepares on its member: failed
 # transactions, new connections, an extension that is changed or created again.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # What a member gives to the watches of a proxy: only what they need, and only what the proxy's
 # login may read.  Wrong arguments of quorum.pull().
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Reads through a proxy: how much of a range is fetched; read-only transactions.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 # while members fail in turn and while it cannot notify; named watches go on after a
 # failover of that database.  A database with another encoding.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

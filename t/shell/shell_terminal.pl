@@ -1,6 +1,6 @@
 # pg_quorum_run below an interactive shell: input, Ctrl-C, Ctrl-Z, pipelines and scripts.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Roles try to use permissions that they have lost, or that a proxy has.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

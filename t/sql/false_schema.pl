@@ -1,7 +1,7 @@
 # While the extension does not exist, the owner of the database makes objects
 # with its names.  A proxy's worker, which is a superuser, does not use them.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # A role without privileges fills PostgreSQL's lock table on all members: the cluster goes on.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # quorum.prefix: one application runs without a prefix, and then with several, on a member, in
 # its other databases and on a proxy.  All see the same, whatever the others have left behind.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # The extension is dropped and created anew: the member starts over by itself, at once.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # A role that does not own the relations of a member cannot stop it by asking for a strong lock on them.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # The memory that a transaction needs does not depend on how often it reads large values.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

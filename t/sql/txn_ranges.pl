@@ -2,7 +2,7 @@
 # the transaction was applied: as of their places in it, whatever is written and
 # compacted meanwhile.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Names with zero bytes.  Code that takes them for C strings copies too little, and then
 # shows other memory of the process, or crashes.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

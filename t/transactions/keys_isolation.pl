@@ -1,7 +1,7 @@
 # Which reads of keys are conditions of a write, and which are not: the same cases on a member, in
 # another of its databases and on a proxy, in both commit modes.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Random concurrent transactions and statements on quorum.keys, with a plain table as the control
 # (test/isolation/).  They run on three members, in another database and on a proxy.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Row locks on quorum.keys outlast a change of leader.  A transaction that loses them fails.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

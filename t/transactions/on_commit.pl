@@ -1,7 +1,7 @@
 # commit_mode on_commit: tables and keys change together, with many writers on all
 # members, and not at all when the quorum is lost or the local commit fails.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

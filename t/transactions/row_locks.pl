@@ -1,6 +1,6 @@
 # A row lock on quorum.keys lasts as long as its transaction, and no deadlock lasts for ever.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # A SERIALIZABLE transaction that sees half of a transfer between a row and a key is warned, however it has begun,
 # read and ended.  One that has nothing to fear is not.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: main
 #

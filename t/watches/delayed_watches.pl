@@ -1,6 +1,6 @@
 # Watches that have to wait, and must neither end nor miss an event.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # Named watches are rows of a table, and nobody can silence the other watches with them.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

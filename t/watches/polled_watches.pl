@@ -1,7 +1,7 @@
 # Watches that poll without notifications, as on a pool: they outlast a compaction if they have
 # missed nothing, and poll less often while their keys are quiet.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -3,7 +3,7 @@
 # The clients have no timer.  So one whose wake-up is lost never agrees with the oracle, which is
 # the history for events, and a model for the queues.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

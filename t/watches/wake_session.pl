@@ -1,6 +1,6 @@
 # A session that quorum.poll() has subscribed behaves like any idle one, and hears only what it may.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: main
 #

@@ -1,6 +1,6 @@
 # Watches by NOTIFY: every event once, in order, to whoever listens.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: quick, main
 #

@@ -1,6 +1,6 @@
 # Streams get their events from the notifier, and read for themselves when it cannot help.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Watches on every member while members are cut off and die: whoever listens
 # hears the one history, in order, nothing twice and nothing left out.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

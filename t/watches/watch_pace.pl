@@ -1,6 +1,6 @@
 # Listeners that read late, or not at all, do not hold up the notifications of the others.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # CALL quorum.watch_stream(), quorum.wait(), and where watches cannot be.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
