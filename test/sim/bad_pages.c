@@ -51,6 +51,7 @@ bad_pages_spoil_one(SimServer *server)
 	/* the low blocks are those that are in use most often */
 	block = (BlockNumber) sim_spread(1, file->nblocks - 1);
 	bad_pages[server->number] = (BadPage) {true, kind, block};
+	sim_trait("bad_log", kind == STORAGE_LOG);
 	sim_trace("block %u of \"%s\" goes bad at %s", block,
 			  NameStr(file->class.relname), server->name);
 	sim_count("damage: pages that cannot be read");
@@ -65,6 +66,7 @@ bad_pages_lose_first(SimServer *server, StorageKind kind)
 		sim_server_crash(server);
 	disk_zero_page(server->disk, kind, 0);
 	bad_pages[server->number] = (BadPage) {true, kind, 0};
+	sim_trait("lost_log", kind == STORAGE_LOG);
 	sim_trace("%s loses the first page of its %s", server->name,
 			  kind == STORAGE_LOG ? "log" : "store");
 	sim_count("damage: first pages lost");

@@ -31,8 +31,13 @@ static ClockTime think_time;
 static uint64 left_out;			/* a bit for each kind that the run lacks */
 static int	last_value;
 
+/* A kind that is sent so often that its commands meet in batches, or NULL */
+static const ProtobufCFieldDescriptor *favorite;
+
 /* By server: has it served a write since the faults ended? */
 static bool served[SIM_MAX_SERVERS];
+
+static const ProtobufCFieldDescriptor *draw_kind(void);
 
 static bool
 commands_begin(void)
@@ -40,6 +45,9 @@ commands_begin(void)
 	think_time = sim_between(SECOND, 4 * SECOND);
 	left_out = sim_random();
 	left_out &= sim_random();
+	favorite = sim_one_in(2) ? draw_kind() : NULL;
+	sim_trait("many_logins",
+			  favorite != NULL && favorite->id == QUORUM__COMMAND__OP_LOGIN);
 	return true;
 }
 
@@ -172,9 +180,8 @@ draw_kind(void)
 /* ---------- sending ---------- */
 
 static void
-send_any(void)
+send_one(const ProtobufCFieldDescriptor *kind)
 {
-	const ProtobufCFieldDescriptor *kind = draw_kind();
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__Result *result;
 	int			tries = 0;
@@ -263,7 +270,11 @@ commands_step(void *arg)
 	else if (sim_one_in(4))
 		(void) put_modelled();
 	else
-		send_any();
+	{
+		send_one(draw_kind());
+		if (favorite != NULL)
+			send_one(favorite);
+	}
 	return !served[sim.server->number];
 }
 

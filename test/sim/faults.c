@@ -369,6 +369,8 @@ faults_begin(void)
 	{
 		/* in turns, so that a few seeds have both kinds */
 		total_weight = weights[sim.seed % 16 == 4] = 1;
+		sim_trait("long_applies", weights[0] != 0);
+		sim_trait("planned_restarts", weights[1] != 0);
 		return;
 	}
 	total_weight = weights[0] = sim_swarm(4, 30);
@@ -382,6 +384,9 @@ faults_begin(void)
 	at_point_one_in = sim_swarm(100, 2000);
 	hold_apply_one_in = sim_swarm(2, 20);
 	one_round_one_in = sim_swarm(1, 10);
+	sim_trait("many_faults", interval < 2 * SECOND);
+	sim_trait("crashes_after_renewals", after_renewal_one_in != 0);
+	sim_trait("fault_points", at_point_one_in != 0 && at_point_one_in < 500);
 }
 
 /* What lasts for a time ends by itself */

@@ -598,6 +598,8 @@ play_fork(Duplication of_first, Duplication of_second)
 	bool		grows = of_first != SNAPSHOTS && of_second != SNAPSHOTS &&
 		sim_one_in(2);
 
+	sim_trait("new_member", grows);
+
 	/* a set of originals that has not worked has nothing to keep */
 	if (of_first != SAME_DISKS || sim_one_in(2))
 	{
@@ -722,6 +724,10 @@ forks_main(void *done)
 
 	sim_trace("%s", story_names[story]);
 	sim_count(story_names[story]);
+	sim_trait("returning_copy", story == STORY_COPY_RETURNS);
+	sim_trait("some_copies", story == STORY_SOME_COPIES);
+	sim_trait("stale_copy", story == STORY_STALE_COPY);
+	sim_trait("rollback", story == STORY_ROLLBACK);
 	write_some();
 	operator_await(founders(), has_met_all, "the cluster is not founded");
 	note_fork_incarnations();

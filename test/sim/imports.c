@@ -29,7 +29,7 @@ imports_begin(void)
 {
 	store_export_bytes = (int) sim_spread(50, 2000);
 	give_up_one_in = sim_swarm(5, 30);
-	return !sim_one_in(4);
+	return sim_trait("imports", !sim_one_in(4));
 }
 
 static bool

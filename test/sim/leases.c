@@ -46,7 +46,11 @@ leases_begin(void)
 	nwanted = (int) sim_spread(1, 8);
 	max_ttl = (int) sim_between(3, 15);
 	extend_one_in = sim_swarm(1, 4);
-	return sim.calm || sim.slow || !sim_one_in(4);
+	sim_trait("many_leases", nwanted >= 4);
+	sim_trait("short_leases", max_ttl <= 6);
+	sim_trait("extensions", extend_one_in == 1 || extend_one_in == 2);
+	sim_trait("renewals", extend_one_in != 1);
+	return sim_trait("leases", sim.calm || sim.slow || !sim_one_in(4));
 }
 
 /* ---------- checks ---------- */

@@ -23,6 +23,7 @@
 
 #include "fmgr.h"
 #include "utils/builtins.h"
+#include "utils/varlena.h"
 
 #include "report.h"
 #include "settings/settings.h"
@@ -62,6 +63,7 @@ run_in_child(uint64 seed, bool tracing)
 
 	report->hash = 0;
 	report->duration = 0;
+	report->lacks_trait = wanted_traits != NIL;
 	report->failure[0] = '\0';
 	fflush(NULL);
 	child = fork();
@@ -128,6 +130,18 @@ print_speed(int runs, ClockTime simulated)
 		   seconds, (double) simulated / SECOND / seconds, runs / seconds);
 }
 
+static void
+read_traits(const char *options)
+{
+	const char *names = strstr(options, "--with=");
+
+	if (names == NULL)
+		return;
+	names += strlen("--with=");
+	if (!SplitGUCList(pnstrdup(names, strcspn(names, " ")), ',', &wanted_traits))
+		elog(ERROR, "invalid list of traits");
+}
+
 /*
  * simulate(first seed, last seed, options) -- the options are those of run.sh.
  */
@@ -149,6 +163,7 @@ simulate(PG_FUNCTION_ARGS)
 				  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (report == MAP_FAILED)
 		elog(ERROR, "could not map shared memory: %m");
+	read_traits(options);
 	printf("\n");
 	for (uint64 seed = first; seed <= last && !(stop && failed > 0); seed++)
 	{
@@ -167,6 +182,8 @@ simulate(PG_FUNCTION_ARGS)
 		if (story != NULL && SLOW_STORY(seed) != story[strlen("--slow=")] - '0')
 			continue;
 		ok = run_in_child(seed, tracing);
+		if (ok && report->lacks_trait)
+			continue;
 		runs++;
 		simulated += report->duration;
 		if (strstr(options, "--hashes") != NULL)

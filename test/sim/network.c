@@ -723,4 +723,6 @@ network_begin(void)
 		return;
 	straggle_one_in = sim_swarm(300, 10000);
 	break_one_in = sim_swarm(100, 5000);
+	sim_trait("long_delays", longest_delay > 8 * MS);
+	sim_trait("stragglers", straggle_one_in != 0 && straggle_one_in < 1000);
 }

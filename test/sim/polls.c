@@ -688,6 +688,7 @@ polls_begin(void)
 	queues[1] = (PolledQueue) {"pb/", sim_between(2, 3)};
 	longest_hold = sim_spread(20, 2000) * MS;
 	late_one_in = sim_swarm(4, 30);
+	sim_trait("late_polls", late_one_in != 0);
 	running_clients = (int) sim_between(2, MAX_CLIENTS);
 	for (int i = 0; i < running_clients; i++)
 	{

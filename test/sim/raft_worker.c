@@ -58,6 +58,7 @@ void
 raft_worker_begin(void)
 {
 	probe_one_in = sim_swarm(2, 20);
+	sim_trait("many_probes", probe_one_in != 0 && probe_one_in < 4);
 }
 
 /* ---------- checks ---------- */

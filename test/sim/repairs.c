@@ -118,9 +118,12 @@ damage_minority(int first)
 	for (int i = 0; i < count; i++)
 	{
 		SimServer  *server = nth_founder(first, i);
+		bool		unreadable = sim_one_in(2);
 
 		seen[server->number].was_damaged = true;
-		if (sim_one_in(2))
+		sim_trait("unreadable_page", unreadable);
+		sim_trait("lost_page", !unreadable);
+		if (unreadable)
 			bad_pages_spoil_one(server);
 		else
 			bad_pages_lose_first(server,
@@ -157,12 +160,15 @@ repairs_main(void *done)
 	for (int i = 0; i < 2; i++)
 	{
 		int			first = (int) sim_between(0, sim.nfounders - 1);
+		bool		few;
 
 		sim_sleep(sim_between(SECOND, 10 * SECOND));
 		if (i > 0 && sim.healed)
 			break;
 		operator_await(founders(), is_sound_voter, "the cluster is not whole");
-		if (sim_one_in(2))
+		few = sim_trait("few_damaged", sim_one_in(2));
+		sim_trait("many_damaged", !few);
+		if (few)
 			damage_minority(first);
 		else
 			damage_too_many(first);

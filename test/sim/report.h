@@ -13,6 +13,8 @@
 #ifndef PGQ_SIM_REPORT_H
 #define PGQ_SIM_REPORT_H
 
+#include "nodes/pg_list.h"
+
 #include "util/clock.h"
 
 #define REPORT_MAX_COUNTS	256
@@ -28,11 +30,15 @@ typedef struct Report
 {
 	uint64		hash;
 	ClockTime	duration;		/* simulated */
+	bool		lacks_trait;	/* one of wanted_traits */
 	char		failure[1024];	/* empty if no check has failed */
 	Count		counts[REPORT_MAX_COUNTS];	/* of all runs so far */
 } Report;
 
 extern Report *report;
+
+/* The names after --with.  A run removes those that it has from its copy. */
+extern List *wanted_traits;
 
 #define IS_ADMINISTERED(seed)	((seed) % 4 == 3)
 #define HAS_FORKS(seed)			((seed) % 8 == 1)

@@ -47,7 +47,7 @@ retention_begin(void)
 	int			number = (int) sim_between(sim.seed % 2 == 1 ? 15 : 3, 20);
 
 	/* in turns, so that a few seeds have all kinds */
-	if (sim.seed % 3 != 2)
+	if (!sim_trait("retention", sim.seed % 3 == 2))
 		return false;
 	if (sim.seed % 5 == 3)
 	{
@@ -58,7 +58,9 @@ retention_begin(void)
 		keep_time = number * SECOND;
 	setting_auto_compaction_retention =
 		psprintf("%d%s", number, keep_time > 0 ? "s" : "");
-	members_forget = sim.seed % 2 == 1;
+	members_forget = sim_trait("lost_ages", sim.seed % 2 == 1);
+	sim_trait("kept_ages", !members_forget);
+	sim_trait("long_period", keep_time >= 10 * SECOND);
 	initStringInfo(&births);
 	sim_after(sim_between(1, 20 * SECOND), set_time_of_day, NULL);
 	return true;

@@ -92,6 +92,9 @@ choose_settings(void)
 	setting_auto_rejoin = sim.launcher;
 	if (sim.administered && sim_one_in(4))
 		setting_auto_compaction_retention = "5s";
+	sim_trait("checkpoints", setting_lease_checkpoint_interval <= 2);
+	sim_trait("short_log", setting_catchup_entries < 32);
+	sim_trait("long_timeout", setting_request_timeout > 5000);
 }
 
 /* ---------- the end ---------- */
@@ -199,14 +202,16 @@ sim_run(uint64 seed, bool tracing)
 	PG_TRY();
 	{
 		sim_seed_random(seed);
-		sim.calm = seed % 8 == 4;
+		sim.calm = sim_trait("calm", seed % 8 == 4);
 		sim.administered = IS_ADMINISTERED(seed);
-		sim.recovers = sim.administered && seed % 8 == 7;
+		sim.recovers = sim_trait("recoveries", sim.administered && seed % 8 == 7);
 		sim.forks = HAS_FORKS(seed);
 		sim.takeover = HAS_TAKEOVER(seed);
 		sim.damage = HAS_DAMAGE(seed);
 		sim.slow = IS_SLOW(seed);
 		sim.launcher = sim.forks;
+		sim_trait("ordinary", !sim.calm && !sim.administered && !sim.forks &&
+				  !sim.takeover && !sim.damage && !sim.slow);
 		choose_settings();
 		sim_scheduler_begin();
 		history_begin();

@@ -13,6 +13,7 @@
 #   --damage    only the seeds with bad pages
 #   --slow      only the seeds that check the promises of progress
 #   --slow=N    only those of them with this story of README.md
+#   --with=TRAIT,...   only the runs with all these traits; see README.md
 #
 # Must not run as root; installs nothing.  The last line is "N passed, N failed".
 #
@@ -31,13 +32,22 @@ bin=$("${PG_CONFIG:-pg_config}" --bindir) || exit 1
 library=${SIM_LIBRARY:-$top/build/sim/sim.so}
 data=${SIM_DATA:-$top/build/sim/data}-$("$bin/postgres" --version | awk '{print $3}')
 
-if ! [[ " $*" =~ ^((\ --(trace|counts|hashes|stop|administered|forks|takeovers|damage|slow|slow=[0-7]))*)\ ([0-9]+)(-([0-9]+))?$ ]]; then
+if ! [[ " $*" =~ ^((\ --(trace|counts|hashes|stop|administered|forks|takeovers|damage|slow|slow=[0-7]|with=[a-z_,]+))*)\ ([0-9]+)(-([0-9]+))?$ ]]; then
 	sed -n '2,/^# Copyright/{/Copyright/d;s/^# \{0,1\}//p}' "$0" >&2
 	exit 2
 fi
 options=${BASH_REMATCH[1]}
 first=${BASH_REMATCH[4]}
 last=${BASH_REMATCH[6]:-$first}
+
+# A misspelt trait would select nothing, and take long to show it.
+if [[ $options =~ --with=([a-z_,]+) ]]; then
+	for trait in ${BASH_REMATCH[1]//,/ }; do
+		grep -qF "sim_trait(\"$trait\"" "$top"/test/sim/*.c && continue
+		echo "there is no trait \"$trait\"" >&2
+		exit 2
+	done
+fi
 
 # The server only lends its memory contexts, errors and hash tables.
 [ -d "$data" ] || "$bin/initdb" -D "$data" -U postgres -A trust --no-sync --locale=C >/dev/null || exit 1

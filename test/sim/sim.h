@@ -212,6 +212,13 @@ extern void sim_hash(const void *bytes, size_t len);
 /* Count something that has happened, to show how much the runs test */
 extern void sim_count(const char *literal);
 
+/*
+ * Say whether the run has a trait, as soon as that is drawn, and return it.  If
+ * it lacks one that "run.sh --with" asks for, the run ends and does not count.
+ * The first call with a name decides.
+ */
+extern bool sim_trait(const char *name, bool present);
+
 /* End the run as failed, with a message, unless the condition holds */
 #define sim_check(condition, ...) \
 	do { if (!(condition)) { sim_fail(__VA_ARGS__); pg_unreachable(); } } while (0)

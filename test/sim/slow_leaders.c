@@ -51,6 +51,31 @@ lock_leader_out(SimServer *leader)
 	sim_after(sim_between(MS, 2 * heartbeat), hurry, leader);
 }
 
+/*
+ * Leadership moves while commands of a distant follower are on their way.  It
+ * has sent them to the new leader when the old one's refusals arrive.
+ */
+static void
+outrun_follower(Demands demands)
+{
+	SimServer  *distant = slow_choose(~set_of(slow_await_leader()));
+	ClockTime	round_trip = ELECTION_TIMEOUT / 3;
+
+	network_delay(distant, round_trip);
+	demands.pace += 3 * round_trip;
+	progress_demand(demands);
+	for (int i = 0; i < 6; i++)
+	{
+		SimServer  *leader = slow_await_leader();
+
+		network_route(leader, distant)->latency =
+			sim_between(round_trip, 2 * round_trip);
+		operator_move_leader(slow_choose(~(set_of(leader) | set_of(distant))));
+		sim_sleep(sim_between(ELECTION_TIMEOUT, 2 * ELECTION_TIMEOUT));
+		network_delay(distant, round_trip);
+	}
+}
+
 /* No leader lasts as long as a lease */
 void
 story_of_restless_leaders(void)
@@ -61,6 +86,7 @@ story_of_restless_leaders(void)
 	int			refuse_one_in = sim_swarm(2, 6);
 	ClockTime	end;
 
+	sim_trait("refused_leaders", refuse_one_in != 0);
 	slow_begin_story();
 	demands.serving = 0;
 	demands.new_leaders = INT_MAX;
@@ -86,6 +112,7 @@ story_of_restless_leaders(void)
 		else
 			operator_move_leader(slow_choose(~set_of(leader)));
 	}
+	outrun_follower(demands);
 }
 
 /* ---------- a leader that is dead, and one that only seems so ---------- */

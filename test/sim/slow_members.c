@@ -138,8 +138,12 @@ slow_down_disks(void)
 {
 	ClockTime	longest = sim_spread(ELECTION_TIMEOUT / 4, SLOWEST_FLUSH);
 	bool		even = sim_one_in(2);
+	bool		flickers = sim_one_in(4);
 
-	if (sim_one_in(4))
+	sim_trait("uneven_flushes", !even && !flickers &&
+			  longest > ELECTION_TIMEOUT * 2 / 3 && longest < 2 * ELECTION_TIMEOUT);
+	sim_trait("long_flushes", longest > 2 * ELECTION_TIMEOUT && !flickers);
+	if (flickers)
 	{
 		bool		writes_hang = sim_one_in(2);
 
@@ -169,7 +173,7 @@ story_of_slow_cluster(void)
 
 	slow_begin_story();
 	sim_sleep(SECOND);
-	if (!sim_one_in(5))
+	if (sim_trait("slow_disks", !sim_one_in(5)))
 		flush = slow_down_disks();
 	if (flush == 0 || sim_one_in(3))
 		round_trip = sim_between(ELECTION_TIMEOUT / 10, LONGEST_ROUND_TRIP);
@@ -212,7 +216,7 @@ story_of_stall(void)
 	holders_stay();
 	sim_sleep(sim_between(3 * SECOND, 5 * SECOND));
 	server = slow_choose(founders());
-	server->disk->writes_hang = sim_one_in(3);
+	server->disk->writes_hang = sim_trait("hanging_writes", sim_one_in(3));
 	sim_trace("the disk of %s takes no %s", server->name,
 			  server->disk->writes_hang ? "writes" : "flushes");
 	server->disk->hangs_until = sim.now + FOR_GOOD;

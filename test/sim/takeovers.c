@@ -215,6 +215,26 @@ draw_flaw(const SimEtcdDir *dir)
 	return (DirFlaw) sim_between(DIR_UNREADABLE, DIR_BREAKS_IN_LOAD);
 }
 
+static void
+name_traits(const bool *is_late)
+{
+	bool		unreadable = false;
+	bool		long_tail = false;
+
+	for (int i = 0; i < sim.nfounders; i++)
+	{
+		const SimEtcdDir *dir = &sim_etcd.dirs[i];
+
+		if (is_late[i])
+			continue;
+		unreadable |= dir->flaw == DIR_UNREADABLE;
+		long_tail |= dir->flaw == DIR_USABLE && dir->has_stale_tail &&
+			dir->last_index > sim_etcd.acknowledged;
+	}
+	sim_trait("unreadable_directory", unreadable);
+	sim_trait("long_stale_tail", long_tail);
+}
+
 /* Start the founders, but let a minority be late or have flawed directories */
 static void
 start_founders(void)
@@ -230,6 +250,7 @@ start_founders(void)
 		if (!sim_one_in(3))
 			dir->flaw = draw_flaw(dir);
 	}
+	name_traits(is_late);
 	for (int i = 0; i < sim.nfounders; i++)
 	{
 		const SimEtcdDir *dir = &sim_etcd.dirs[i];

@@ -20,6 +20,7 @@
 #include "sim.h"
 
 Report	   *report;
+List	   *wanted_traits;
 
 static void
 describe_place(char *text, size_t size)
@@ -84,6 +85,23 @@ sim_count(const char *literal)
 		i = (i + 1) % REPORT_MAX_COUNTS;
 	report->counts[i].literal = literal;
 	report->counts[i].times++;
+}
+
+bool
+sim_trait(const char *name, bool present)
+{
+	ListCell   *cell;
+
+	foreach(cell, wanted_traits)
+	{
+		if (strcmp(lfirst(cell), name) != 0)
+			continue;
+		if (!present)
+			_exit(0);
+		wanted_traits = foreach_delete_current(wanted_traits, cell);
+	}
+	report->lacks_trait = wanted_traits != NIL;
+	return present;
 }
 
 void

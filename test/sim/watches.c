@@ -64,7 +64,7 @@ watches_begin(void)
 		watch->kinds = sim_one_in(3) ? (int) sim_between(1, 2) : WATCH_ALL;
 		watch->next.revision = 2;
 	}
-	return !sim_one_in(3);
+	return sim_trait("watches", !sim_one_in(3));
 }
 
 /* ---------- checks ---------- */
