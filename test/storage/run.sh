@@ -223,8 +223,10 @@ test_extension()
 	expect "the new pages can be used" sql "$port" "SELECT quorum.tree_fill(100000, 100, 0)"
 	expect "and the tree is sound" sound "$port"
 	sql "$port" "SELECT quorum.churn_setup()" >"$base/out" 2>&1
-	read_beside "$port" "$base/reader.1" 2 1 &
+	announce writer reader.1
+	read_beside "$port" 1 120 &
 	expect "it shrinks beside a reader" gives t "$port" "SELECT quorum.tree_shrink() < 2000 FROM pg_sleep(0.5)"
+	rm "$base/busy.writer"
 	expect "which has both segments open" wait $!
 	stop_server primary
 	rm -rf "$base/primary"
