@@ -1,6 +1,6 @@
 # Root's commands work with the short PATH of cron and with none, in a folder that only root may enter.
 #
-# Tier: all
+# Tier: ci
 # Needs: hosts
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # The KV service of etcd's interface: every field, every refusal with its code and
 # text, long ranges, and puts while leaders, gateways and workers die and the quorum is lost.
 #
-# Tier: ci
+# Tier: default
 # Needs: nghttp
 # Also in: main
 #

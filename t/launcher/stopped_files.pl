@@ -24,7 +24,7 @@ my $cluster = EtcdMembers->new('etcd', 0);
 END { undef $cluster }
 $cluster->use_pg_quorum;
 my ($one, $two, $three) = my @all =
-  map { $cluster->enrol(state => 'new') } 1 .. ($ENV{PGQ_SOAK} ? 3 : 2);
+  map { $cluster->enrol(state => 'new') } 1 .. 3;
 my $db = "$one->{dir}/member/snap/db";
 
 sub start
@@ -99,54 +99,50 @@ start(@all);
 is(revision(), $revision, 'the copies of all stopped members serve');
 ok(-l $db && !-e $db, 'a running member has no database to copy');
 
-if ($three)
+# only the first member has the write then, and the other two are a majority
+stop($two, $three);
+copy($three);
+start($three);
+$revision = put();
+stop($one, $three);
+swap($three);
+$cluster->start($_) for $two, $three;
+hear($three, 'copy of a stopped member');
+ok( $cluster->call($two, 'kv/range', { key => 'a' })->{code},
+	'an old copy makes no majority with a member that knows no better');
+start($one);
+ok(has_said($three, 'gives up id') && !is_accepted($three), 'it rejoins');
+is(revision(), $revision, 'and nothing is lost');
+await_voters();
+
+stop($two);
+copy($two);
+swap($two);
+start($two);
+ok(has_said($two, 'gives up id') && !is_accepted($two), 'a copy among originals rejoins');
+await_voters();
+
+# a copying that overlaps the stop has one of these files from the running member
+for my $file (qw(pg_quorum.identity global/pg_control))
 {
-	# only the first member has the write then, and the other two are a majority
-	stop($two, $three);
-	copy($three);
-	start($three);
-	$revision = put();
-	stop($one, $three);
-	swap($three);
-	$cluster->start($_) for $two, $three;
-	hear($three, 'copy of a stopped member');
-	ok( $cluster->call($two, 'kv/range', { key => 'a' })->{code},
-		'an old copy makes no majority with a member that knows no better');
-	start($one);
-	ok(has_said($three, 'gives up id') && !is_accepted($three), 'it rejoins');
-	is(revision(), $revision, 'and nothing is lost');
-	await_voters();
-
-	stop($two);
+	my $content = slurp_file("$two->{dir}/pg_quorum/data/$file");
+	stop(@all);
 	copy($two);
+	truncate($_, 0) and append_to_file($_, $content) for "$two->{dir}.copy/pg_quorum/data/$file";
 	swap($two);
-	start($two);
-	ok(has_said($two, 'gives up id') && !is_accepted($two), 'a copy among originals rejoins');
-	await_voters();
-
-	# a copying that overlaps the stop has one of these files from the running member
-	for my $file (qw(pg_quorum.identity global/pg_control))
+	for my $start (1, 2)
 	{
-		my $content = slurp_file("$two->{dir}/pg_quorum/data/$file");
-		stop(@all);
-		copy($two);
-		truncate($_, 0) and append_to_file($_, $content)
-		  for "$two->{dir}.copy/pg_quorum/data/$file";
-		swap($two);
-		for my $start (1, 2)
-		{
-			$cluster->start($two);
-			hear($two, 'is quarantined');
-			stop($two);
-			ok(!has_said($two, 'copy of a stopped member'),
-				"an early $file shows at start $start that the member was running");
-		}
-		ok(has_said($two, 'leaving no snapshot') && !-e "$two->{dir}/member/snap/db",
-			'a quarantined member leaves no snapshot');
-		start(@all);
-		ok(has_said($two, 'gives up id'), 'it rejoins');
-		await_voters();
+		$cluster->start($two);
+		hear($two, 'is quarantined');
+		stop($two);
+		ok(!has_said($two, 'copy of a stopped member'),
+			"an early $file shows at start $start that the member was running");
 	}
+	ok(has_said($two, 'leaving no snapshot') && !-e "$two->{dir}/member/snap/db",
+		'a quarantined member leaves no snapshot');
+	start(@all);
+	ok(has_said($two, 'gives up id'), 'it rejoins');
+	await_voters();
 }
 
 done_testing();

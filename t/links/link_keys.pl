@@ -2,8 +2,8 @@
 #
 # Tier: all
 # Needs: releases
-# Short tier: ci
-# Short needs: last-release
+# Short tier: default
+# Short needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -27,7 +27,7 @@ local $ENV{PGQ_FAULTS} = 1;
 use constant KEY_UPDATE => 22;
 
 # 1.1.0 is the first release with the workers' own session.  The links to n2 pass the middlebox.
-my ($release) = grep { $_->{name} eq '751f9a5' } releases();
+my ($release) = grep { $_->{name} eq '751f9a5' } $ENV{PGQ_SHORT} ? () : releases();
 my $cluster = QuorumCluster->new(
 	'keys',
 	members => 2,
@@ -44,7 +44,7 @@ sub renewals
 	return scalar grep { length == KEY_UPDATE } unpack('(x3 n/a)*', slurp_file($capture));
 }
 
-for my $step ([ 1, 'a release' ], [ 2, 'the present tree' ])
+for my $step ([ 1, $release->{name} // 'a member with long-lived keys' ], [ 2, 'the present tree' ])
 {
 	my ($i, $receiver) = @$step;
 	$cluster->node($i)->stop;

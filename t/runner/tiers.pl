@@ -77,7 +77,7 @@ my %signs = (
 	systemd => qr/^use (?:Hosts::Debian|Hosts::Init|EtcdUnit)/m);
 for my $need (sort keys %signs)
 {
-	my @users = grep { text_of($_->{path}) =~ $signs{$need} } @catalog;
+	my @users = grep { text_of($_->{path}) =~ $signs{$need} } @full;
 	is(names(grep { !has_need($need, $_) } @users), '', "each test that uses $need declares it");
 }
 

@@ -1,7 +1,7 @@
 # The SQL interface among the rest of a database: names, expanded calls, settings and maintenance.
 # No result depends on the search path, the collation or the encoding.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
