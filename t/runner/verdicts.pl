@@ -124,7 +124,9 @@ ends_with_sums('"all" fails for what could not be installed', $output, @all);
 is( names_run($output),
 	names(grep { $_->{sums}[1] || $_->{tier} ne 'default' } @all),
 	'--resume runs what has not passed');
-is(names_run(run_tests('failed')), names(@failing), '"failed" runs only the failures');
+$output = run_tests('failed');
+is(names_run($output), names(@failing), '"failed" runs only the failures');
+ends_with_sums('and is as strict as their run', $output, @failing);
 
 my ($good) = grep { /good_default/ } map { $_->{name} } @tests;
 unlink(map { "$source/$_->{name}" } @failing);

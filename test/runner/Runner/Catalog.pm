@@ -10,6 +10,10 @@
 #   needs      names of Runner::Needs
 #   also_in    further sets that have it
 #
+# Its choice for a run can add:
+#   is_strict  it fails if it lacks something, and is not skipped
+#   settings   environment variables
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

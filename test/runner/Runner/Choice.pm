@@ -41,10 +41,18 @@ sub tap
 	return grep { $_->{subject} && $_->{subject} !~ /^(?:clients|kubernetes|releases)$/ } @catalog;
 }
 
+sub all_tests
+{
+	my (@catalog) = @_;
+	my @tests = up_to_tier('all', @catalog);
+	$_->{is_strict} = 1 for @tests;
+	return @tests;
+}
+
 my %SETS = (
 	default => sub { up_to_tier('default', @_) },
 	ci => \&choose_for_ci,
-	all => sub { up_to_tier('all', @_) },
+	all => \&all_tests,
 	quick => \&quick,
 	main => sub { also_in('main', @_) },
 	tap => \&tap);

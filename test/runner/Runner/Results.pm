@@ -4,6 +4,8 @@
 #   processor, duration   in seconds
 #   source                a digest of the source, and the version of PostgreSQL
 #   settings              the environment variables that it ran with
+#   is_strict             as in the test
+#   lacked                whether one of its needs was not met
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -47,7 +49,7 @@ sub settings_of
 sub save
 {
 	my ($self, $test, $result, $source) = @_;
-	my %record = (%$result, source => $source, settings => settings_of($test));
+	my %record = (%$result, %$test{is_strict}, source => $source, settings => settings_of($test));
 	write_file($self->file_of($test->{name}), $json->encode(\%record));
 
 	# The full form speaks for the short one.
@@ -65,7 +67,7 @@ sub failures
 	{
 		my $result = $self->latest($test->{name});
 		next if !$result || !$result->{failed};
-		$test->{settings} = $result->{settings};
+		@$test{qw(settings is_strict)} = @$result{qw(settings is_strict)};
 		push @failures, $test;
 	}
 	return @failures;

@@ -21,7 +21,6 @@ use Runner::Verdict qw(judge_suite judge_tap result);
 
 # Takes workspace, sandbox, results and report, and:
 #   jobs        the number of tests at a time
-#   is_strict   whether a test fails if it lacks something
 #   lacking     the groups of packages that could not be installed
 sub new
 {
@@ -47,7 +46,7 @@ sub unmet
 sub hindrance
 {
 	my ($self, $holder) = @_;
-	my @hindering = grep { $self->{is_strict} || !need($_)->{is_partial} } $self->unmet($holder);
+	my @hindering = grep { $holder->{is_strict} || !need($_)->{is_partial} } $self->unmet($holder);
 	my @states = @{ $self->{state} }{@hindering};
 	return (first { $_->{is_fault} } @states) // $states[0];
 }
@@ -138,7 +137,7 @@ sub start_test
 	if (my $hindrance = $self->hindrance($test))
 	{
 		my $why = [ $hindrance->{reason} ];
-		my $fails = $hindrance->{is_fault} || $self->{is_strict};
+		my $fails = $hindrance->{is_fault} || $test->{is_strict};
 		return $self->conclude($test,
 			$fails ? result(failed => 1, details => $why) : result(skipped => 1, reasons => $why));
 	}
