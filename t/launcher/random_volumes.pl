@@ -1,7 +1,7 @@
 # What file systems report of a volume that has room.  etcd never asks, and so serves on all of them.
 # The check, the launcher, the command and the server must not take such a volume for a full one.
 #
-# Tier: default
+# Tier: ci
 # Needs: etcd
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -2,7 +2,7 @@
 # command, and before the news has come the command has been forwarded to a new leader.  It
 # must not be done twice.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Commands for a lock that get lost on their way to a leader that stays, and commands that
 # arrive after later ones.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

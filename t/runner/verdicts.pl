@@ -52,8 +52,8 @@ sub run_tests
 make_path($source);
 system_or_bail(qw(env -C), TOP,
 	qw(cp -r --parents scripts/test scripts/lib test/runner test/instrument), $source);
-rename("$source/test/runner/build", "$source/test/runner/real") or die "could not rename: $!\n";
-put('test/runner/build', <<'SHELL');
+rename("$source/test/runner/prepare", "$source/test/runner/real") or die "could not rename: $!\n";
+put('test/runner/prepare', <<'SHELL');
 #!/bin/sh
 case $1 in
 	folder|source) exec test/runner/real $1 ;;

@@ -1,7 +1,7 @@
 # Alarms: a quota that is reached and the way out of it, a member whose contents
 # differ.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 # Also in: quick
 #

@@ -1,4 +1,4 @@
-# instrument.sh - tests with SANITIZE=1 or COVERAGE=1; sourced by test/runner/build.
+# instrument.sh - tests with SANITIZE=1 or COVERAGE=1; sourced by test/runner/prepare.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

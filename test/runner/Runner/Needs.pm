@@ -30,7 +30,7 @@ our @EXPORT_OK = qw(need is_need is_package_group needs_of has_need);
 sub built
 {
 	my ($target, @needs) = @_;
-	return { command => [ 'test/runner/build', $target ], lane => 'tree', needs => \@needs };
+	return { command => [ 'test/runner/prepare', $target ], lane => 'tree', needs => \@needs };
 }
 
 sub releases

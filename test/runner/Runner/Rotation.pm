@@ -21,7 +21,7 @@ use Runner::Needs qw(need needs_of);
 our @EXPORT_OK = qw(choose_for_ci covering slices CI_BUDGET);
 
 # Processor seconds.  Two cores have 5400 in CI's 45 minutes, and are not busy all the time.
-use constant { CI_BUDGET => 4400, SLICE_BUDGET => 650 };
+use constant { CI_BUDGET => 4000, SLICE_BUDGET => 650 };
 
 sub cost { my (@tests) = @_; return cost_of_run(one_form_each(@tests)) }
 

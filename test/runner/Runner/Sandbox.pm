@@ -63,7 +63,7 @@ sub copies_initdb
 	return $test->{subject} && !$env->{PGQ_SOAK} && !has_need('real-initdb', $test);
 }
 
-# The private installation; see test/runner/build.
+# The private installation; see test/runner/prepare.
 sub installation_of
 {
 	my ($self, $test, $env) = @_;

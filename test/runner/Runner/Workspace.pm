@@ -61,7 +61,7 @@ sub open_folder
 {
 	my ($self) = @_;
 	local %ENV = $self->environment;
-	($self->{pg_config}) = lines_of(qw(test/runner/build folder));
+	($self->{pg_config}) = lines_of(qw(test/runner/prepare folder));
 	$self->{lock} = IO::File->new("$self->{folder}/lock") // die "could not open the lock: $!\n";
 	if (!flock($self->{lock}, LOCK_EX | LOCK_NB))
 	{
@@ -70,7 +70,7 @@ sub open_folder
 	}
 	my @facts = qw(version bindir pkglibdir sharedir pgxs);
 	@$self{@facts} = lines_of($self->{pg_config}, map { "--$_" } @facts);
-	my ($digest) = lines_of(qw(test/runner/build source));
+	my ($digest) = lines_of(qw(test/runner/prepare source));
 	my @build = map { $ENV{$_} // '' } qw(ASSERT FAULT_POINTS SANITIZE COVERAGE PGQ_INSTALLED);
 	$self->{source} = join(',', $digest, $self->{version}, @build);
 	return;
