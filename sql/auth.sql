@@ -311,13 +311,13 @@ SELECT quorum.user_delete('temp');
 SET ROLE regress_auth_nobody;
 SELECT tried($$SELECT quorum.get('secret')$$);
 RESET ROLE;
-SELECT format('GRANT %I TO regress_auth_nobody', relowner::regrole::text) AS statement
+SELECT format('GRANT %s TO regress_auth_nobody', relowner::regrole::text) AS statement
 FROM pg_class WHERE oid = 'quorum.mvcc'::regclass \gset
 :statement;
 SET ROLE regress_auth_nobody;
 SELECT tried($$SELECT quorum.get('secret')$$);
 RESET ROLE;
-SELECT format('REVOKE %I FROM regress_auth_nobody', relowner::regrole::text) AS statement
+SELECT format('REVOKE %s FROM regress_auth_nobody', relowner::regrole::text) AS statement
 FROM pg_class WHERE oid = 'quorum.mvcc'::regclass \gset
 :statement;
 

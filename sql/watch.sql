@@ -158,7 +158,7 @@ SET ROLE regress_quorum_nobody;
 SELECT quorum.watch('a');
 SELECT * FROM quorum.watches;
 RESET ROLE;
-SELECT role, key FROM quorum.watches;
+SELECT nullif(role, current_user) AS role, key FROM quorum.watches ORDER BY key DESC;
 DISCARD ALL;
 SELECT count(*) FROM quorum.watches;
 DROP ROLE regress_quorum_watcher, regress_quorum_nobody;
