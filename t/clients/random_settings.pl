@@ -5,7 +5,7 @@
 # PGQ_SETTINGS_COMMAND is another file pg_quorum to test.
 #
 # Tier: all
-# Needs: hosts, yaml, etcd-3.5, etcd-3.6, etcd-3.7, etcd
+# Needs: hosts, etcd-3.5, etcd-3.6, etcd-3.7, etcd
 #
 # Copyright (c) 2026, pg_quorum developers
 #

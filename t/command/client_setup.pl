@@ -1,7 +1,7 @@
 # "client" and "auth"; the files that replace a client's; and its connections when the history is replaced.
 #
 # Tier: all
-# Needs: hosts, acl, yaml
+# Needs: hosts, acl
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -22,7 +22,7 @@ my $members = LocalMembers->new;
 like($members->create('n1'), qr/\A0: /, 'a member');
 like($members->join_to(qw(n2 n1 --learner)), qr/\A0: /, 'and a learner');
 
-# The learner starts again, and its leader cannot log in for now.
+# The learner starts again, with a rule that keeps its leader out.
 my $data = $members->home('n2') . '/n2/data';
 my $log = $members->home('n2') . '/log';
 my $rules = "$data/pg_hba.conf";

@@ -4,7 +4,7 @@
 # "scripts/soak crowd" sets PGQ_CROWD_SECONDS, and PGQ_CROWD_SPINNERS, the number of those processes.
 #
 # Tier: all
-# Needs: hosts
+# Needs: hosts, psycopg2
 #
 # Copyright (c) 2026, pg_quorum developers
 #

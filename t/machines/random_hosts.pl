@@ -7,7 +7,7 @@
 # the seed of the first episode, and the next one has the next number.
 #
 # Tier: all
-# Needs: hosts
+# Needs: hosts, rsync
 #
 # Copyright (c) 2026, pg_quorum developers
 #
