@@ -26,6 +26,9 @@ our @EXPORT_OK = qw(eventually happens_within timed_out wait_until);
 # A condition that is not true after so many seconds never will be.
 use constant DEFAULT_LIMIT => 120;
 
+# Once a file has failed, its later waits often fail too, and would only delay the verdict.
+use constant LIMIT_AFTER_FAILURE => 10;
+
 # Some conditions start a process, so the pause between two calls grows during the first seconds.
 use constant { FIRST_PAUSE => 0.002, LAST_PAUSE => 0.25, GROWTH_SECONDS => 3 };
 
@@ -40,6 +43,8 @@ sub callers
 	}
 	return @places;
 }
+
+sub has_failed { return $INC{'Test/More.pm'} && !Test::More->builder->is_passing }
 
 # Add a failed test, and go on, so that the caller can show what it saw.  A program
 # that is no test, such as a benchmark, only gets the message.
@@ -86,7 +91,9 @@ sub happens_within
 sub wait_until
 {
 	my ($what, $condition, $limit, %pace) = @_;
-	my $result = happens_within($limit // DEFAULT_LIMIT, $condition, %pace);
+	$limit //= DEFAULT_LIMIT;
+	$limit = min($limit, LIMIT_AFTER_FAILURE) if has_failed();
+	my $result = happens_within($limit, $condition, %pace);
 	timed_out($what) if !$result;
 	return $result;
 }
