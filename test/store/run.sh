@@ -99,7 +99,9 @@ done
 # One process writes, three read, at the same time.
 sql "SELECT store_test_shared_setup()" >/dev/null
 flag_file=$folder/writing
-shared_read="SELECT store_test_shared_read('$flag_file', rounds => 2500, revisions => 40000)"
+extent='rounds => 2500, revisions => 40000'
+[ -z "${PGQ_SHORT:-}" ] || extent='rounds => 500, revisions => 8000'
+shared_read="SELECT store_test_shared_read('$flag_file', $extent)"
 touch "$flag_file"
 (
 	trap 'rm -f "$flag_file"' EXIT

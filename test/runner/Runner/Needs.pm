@@ -106,6 +106,7 @@ my %NEEDS = (
 	extension => built('extension'),
 	tools => built('tools'),
 	raft => built('raft'),
+	mutants => built('mutants', 'raft'),
 	scenarios => built('scenarios'),
 	modules => { %{ built('modules', 'extension') }, obstacle => \&obstacle_to_modules },
 	simulator => {
