@@ -16,9 +16,10 @@ use List::Util qw(any max);
 use Manual qw(TOP text_of);
 use Runner::Catalog qw(one_form_each read_catalog subjects up_to_tier);
 use Runner::Costs 'cost_of_run';
+use Runner::Covering 'covering';
 use Runner::Files 'read_table';
 use Runner::Needs qw(has_need need needs_of);
-use Runner::Rotation qw(covering slices CI_BUDGET);
+use Runner::Rotation qw(slices CI_BUDGET);
 use Test::More;
 
 # Processor seconds.  Two cores have 1200 in ten minutes, and the packages come first.
@@ -74,10 +75,13 @@ my %signs = (
 	etcd => qr/\bEtcd(?:Members)?->new/,
 	patroni => qr/^use Patroni/m,
 	pgbouncer => qr/^use (?:Pooler|Recipes)/m,
+	psycopg2 => qr{\bimport psycopg2|/etcd/crowd},
+	rsync => qr/\brsync -a/,
 	systemd => qr/^use (?:Hosts::Debian|Hosts::Init|EtcdUnit)/m);
+my @others = grep { $_->{stem} ne 'tiers' } @full;
 for my $need (sort keys %signs)
 {
-	my @users = grep { text_of($_->{path}) =~ $signs{$need} } @full;
+	my @users = grep { text_of($_->{path}) =~ $signs{$need} } @others;
 	is(names(grep { !has_need($need, $_) } @users), '', "each test that uses $need declares it");
 }
 
@@ -87,11 +91,14 @@ is(join(' ', grep { !$is_known{$_} } map { @$_ } values %$covers),
 	'', 'test/covers.txt names tests');
 is(join(' ', grep { !(() = glob("$_*")) } keys %$covers), '', 'for paths that exist');
 is(join(' ', grep { !$covers->{$_} } glob('src/*/')), '', 'and for each folder of src');
-is( names(covering(['console/index.html'], @rest)),
+is( names(covering(['console/index.html'], [], @rest)),
 	't/clients/console_browser.pl',
 	'a folder brings its tests');
-like(names(covering(['t/lib/Hosts/Wire.pm'], @rest)),
+like(names(covering(['t/lib/Hosts/Wire.pm'], [], @rest)),
 	qr/random_hosts/, 'a module those that use it through others');
+my @commits = ([qw(cli/a t/command/bad_days.pl)], [qw(cli/b t/command/control_groups.pl)]);
+my ($likeliest) = covering(['cli/a'], \@commits, @rest);
+is($likeliest->{name}, 't/command/bad_days.pl', 'a test that came with a file is the first for it');
 
 my $readme = text_of('scripts/README.md');
 my @scripts = grep { -f && !/README/ } glob('scripts/*');

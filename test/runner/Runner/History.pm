@@ -14,7 +14,7 @@ use Exporter 'import';
 use List::Util 'uniq';
 use Runner::Files qw(lines_of read_file succeeds);
 
-our @EXPORT_OK = qw(has_history head_commit base_commit changes);
+our @EXPORT_OK = qw(has_history head_commit base_commit all_commits changes);
 
 sub git { my (@words) = @_; return lines_of(qw(git -c core.quotePath=false), @words) }
 sub has_commit { my ($name) = @_; return succeeds(qw(git cat-file -e), "$name^{commit}") }
@@ -33,18 +33,31 @@ sub base_commit
 	return $base;
 }
 
+# For each commit in a range, the latest first, a list of its files under their present names
+sub commits
+{
+	my ($range) = @_;
+	my (@commits, %present_name);
+	for my $line (git(qw(log --find-renames --name-status --format=tformat:/), $range, '--'))
+	{
+		push @commits, [] if $line eq '/';
+		my (undef, @names) = split(/\t/, $line);
+		next if !@names;
+		my $name = $present_name{ $names[-1] } // $names[-1];
+		$present_name{ $names[0] } = $name;
+		push @{ $commits[-1] }, $name;
+	}
+	return @commits;
+}
+
+sub all_commits { return commits('HEAD') }
+
 # Lists of the changed files: those not committed yet, then those of each commit, the latest first.
 sub changes
 {
 	my @modified = git(qw(diff --name-only HEAD --));
 	my @added = git(qw(ls-files --others --exclude-standard));
-	my @changes = [ uniq(@modified, @added) ];
-	for my $line (git(qw(log --name-only --format=tformat:/), base_commit() . '..HEAD', '--'))
-	{
-		if ($line eq '/') { push @changes, [] }
-		elsif ($line ne '') { push @{ $changes[-1] }, $line }
-	}
-	return @changes;
+	return ([ uniq(@modified, @added) ], commits(base_commit() . '..HEAD'));
 }
 
 1;

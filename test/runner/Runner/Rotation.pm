@@ -9,16 +9,15 @@ package Runner::Rotation;
 
 use strict;
 use warnings;
-use feature 'state';
 use Exporter 'import';
-use List::Util qw(any uniq);
+use List::Util 'uniq';
 use Runner::Catalog qw(one_form_each up_to_tier);
-use Runner::Costs qw(cost_of_run processor_of);
-use Runner::Files qw(read_file read_table);
-use Runner::History qw(changes has_history head_commit);
+use Runner::Costs 'cost_of_run';
+use Runner::Covering 'covering';
+use Runner::History qw(all_commits changes has_history head_commit);
 use Runner::Needs qw(need needs_of);
 
-our @EXPORT_OK = qw(choose_for_ci covering slices CI_BUDGET);
+our @EXPORT_OK = qw(choose_for_ci slices CI_BUDGET);
 
 # Processor seconds.  Two cores have 5400 in CI's 45 minutes, and are not busy all the time.
 use constant { CI_BUDGET => 4000, SLICE_BUDGET => 650 };
@@ -48,42 +47,6 @@ sub slices
 	return @slices;
 }
 
-# The modules of t/lib that a file uses, also through others
-sub modules_of
-{
-	my ($path) = @_;
-	state %modules;
-	return @{ $modules{$path} } if $modules{$path};
-	$modules{$path} = [];    # ends a cycle
-	my @names = map { /[\w:]+/g } read_file($path) =~ /^use (parent .*|[\w:]+)/mg;
-	my @direct = grep { -f } map { 't/lib/' . s{::}{/}gr . '.pm' } @names;
-	$modules{$path} = [ uniq(@direct, map { modules_of($_) } @direct) ];
-	return @{ $modules{$path} };
-}
-
-# Those of the tests that cover these files: first the changed ones, then the cheapest.
-sub covering
-{
-	my ($files, @tests) = @_;
-	state $covers = read_table('test/covers.txt');
-	my %is_changed = map { ($_ => 1) } @$files;
-	my %is_named;
-	for my $folder (keys %$covers)
-	{
-		next if !any { index($_, $folder) == 0 } @$files;
-		$is_named{$_} = 1 for @{ $covers->{$folder} };
-	}
-	my @cheapest_first = sort { processor_of($a) <=> processor_of($b) } @tests;
-	my @changed = grep { $is_changed{ $_->{path} } } @cheapest_first;
-	my @named =
-	  grep { $is_named{ $_->{name} } || $is_named{ $_->{subject} // '' } } @cheapest_first;
-	my @users = grep {
-		any { $is_changed{$_} }
-		  modules_of($_->{path})
-	} @cheapest_first;
-	return uniq(@changed, @named, @users);
-}
-
 sub slice_number
 {
 	my ($count) = @_;
@@ -103,10 +66,16 @@ sub choose_for_ci
 	my $number = slice_number(scalar @slices);
 	push @chosen, @{ $slices[ $number - 1 ] } if $number > 0;
 	printf("# slice %d of %d\n", $number, scalar @slices);
+	if (!has_history())
+	{
+		print "# without git's history, no file counts as changed\n";
+		return @chosen;
+	}
 
 	my %is_chosen = map { ($_->{name} => 1) } @chosen;
 	my @rest = grep { $_->{tier} eq 'all' && !$is_chosen{ $_->{name} } } @catalog;
-	my @wanted = has_history() ? uniq(map { covering($_, @rest) } changes()) : ();
+	my @commits = all_commits();
+	my @wanted = uniq(map { covering($_, \@commits, @rest) } changes());
 	my @added;
 	for my $test (@wanted)
 	{
