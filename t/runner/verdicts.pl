@@ -172,10 +172,12 @@ for my $signal (qw(INT KILL))
 	like(run_tests('endless'), qr/\A1: .*time limit/s, 'a test that hangs fails');
 }
 
-like(run_tests('three'), qr/\A1: .*no tier, subject, suite or TAP file "three"/, 'an unknown name');
+like(run_tests('three'), qr/\A1: .*no set, subject, suite or TAP file "three"/, 'an unknown name');
+like(run_tests('good_default.pl'), qr/\A1: .*try $good$/m, 'a name without its folder');
 for my $case (
 	[ '', 'must declare its tier' ],
 	[ "# Tier: fast\n", '"fast"' ],
+	[ "# Tier: ci\n# Need: etcd\n", '"Need"' ],
 	[ "# Tier: ci\n# Needs: tea\n", '"tea"' ])
 {
 	my ($header, $error) = @$case;

@@ -60,19 +60,35 @@ sub check_declarations
 	return;
 }
 
+# The words after each key in the first comment of a file.  Keys are in lower case.
+sub read_declarations
+{
+	my ($path) = @_;
+	my ($header) = read_file($path) =~ /\A(?:\xEF\xBB\xBF)?((?:[ \t\r]*(?:#.*)?\n)*)/;
+	my $declaration = qr/^\h*#\h*(Tier|Needs|Also in|Short tier|Short needs)\h*:(.*)/mi;
+	my @paragraphs = grep { $_ =~ $declaration } split(/^[#\s]*\n/m, $header);
+	my %said;
+	for my $line (map { split(/\n/) } @paragraphs)
+	{
+		if (my ($key, $value) = $line =~ $declaration)
+		{
+			push @{ $said{ lc $key } }, words($value);
+		}
+		elsif ($line =~ /^\h*#\h*([\w-]+(?: \w+)?):/)
+		{
+			die "$path declares \"$1\", which is unknown; see test/runner/README.md\n";
+		}
+	}
+	die "$path must declare its tier in its first comment, for example with \"# Tier: ci\"\n"
+	  if !$said{tier};
+	return %said;
+}
+
 # The forms of the test in a file
 sub read_tests
 {
 	my ($path) = @_;
-	my ($header) = read_file($path) =~ /\A(?:\xEF\xBB\xBF)?((?:[ \t\r]*(?:#.*)?\n)*)/;
-	my %said;
-	while ($header =~ /^#\s*(Tier|Needs|Also in|Short tier|Short needs):(.*)/mgi)
-	{
-		push @{ $said{ lc $1 } }, words($2);
-	}
-	die "$path must declare its tier in its first comment, for example with \"# Tier: ci\"\n"
-	  if !$said{tier};
-
+	my %said = read_declarations($path);
 	my ($subject) = $path =~ m{^t/(.+)/};
 	my @implied = $subject ? qw(extension tools) : ();
 	my $needs = sub {

@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use Cwd 'abs_path';
 use Exporter 'import';
+use File::Basename 'basename';
 use File::Spec;
 use List::Util 'any';
 use Runner::Catalog qw(one_form_each up_to_tier);
@@ -57,6 +58,15 @@ my %SETS = (
 	main => sub { also_in('main', @_) },
 	tap => \&tap);
 
+sub advice_for_unknown
+{
+	my ($word, @catalog) = @_;
+	return 'scripts/soak runs that tier' if $word eq 'soak';
+	my $stem = basename($word =~ s/:short$//r, '.pl');
+	my @similar = map { $_->{name} } grep { $_->{stem} eq $stem } @catalog;
+	return @similar ? 'try ' . join(' or ', @similar) : 'see scripts/test --help';
+}
+
 sub named
 {
 	my ($word, @catalog) = @_;
@@ -67,9 +77,9 @@ sub named
 		  ? ($_->{subject}, "t/$_->{subject}")
 		  : ()
 	} @catalog;
-	die "there is no tier, subject, suite or TAP file \"$word\"; see scripts/test --help\n"
-	  if !@tests;
-	return @tests;
+	return @tests if @tests;
+	my $advice = advice_for_unknown($word, @catalog);
+	die "there is no set, subject, suite or TAP file \"$word\"; $advice\n";
 }
 
 sub choose

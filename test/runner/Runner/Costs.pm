@@ -15,14 +15,17 @@ use List::Util qw(max sum0 uniq);
 use Runner::Files qw(read_file read_table write_file);
 use Runner::Needs 'needs_of';
 
-our @EXPORT_OK = qw(processor_of duration_of cost_of_run longest_first record_costs);
+our @EXPORT_OK = qw(recorded_costs processor_of cost_of_run longest_first record_costs);
 
 use constant FILE => 'test/costs.txt';
 
 sub table { return state $table = read_table(FILE) }
 
+# The processor time and the duration of a test, or undef
+sub recorded_costs { my ($test) = @_; return table()->{ $test->{name} } }
+
 # A new test counts as long, so that it starts early.
-sub costs_of { my ($test) = @_; return table()->{ $test->{name} } // [ 10, 600 ] }
+sub costs_of { my ($test) = @_; return recorded_costs($test) // [ 10, 600 ] }
 
 sub processor_of { my ($test) = @_; return costs_of($test)->[0] }
 sub duration_of { my ($test) = @_; return costs_of($test)->[1] }

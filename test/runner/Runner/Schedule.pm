@@ -39,7 +39,7 @@ sub is_ready
 sub unmet
 {
 	my ($self, $holder) = @_;
-	return grep { $self->{state}{$_}{reason} } needs_of($holder);
+	return grep { $self->{state}{$_} && $self->{state}{$_}{reason} } needs_of($holder);
 }
 
 # The state of the need that keeps a test or a preparation from running, if any
@@ -131,16 +131,19 @@ sub test_ended
 	return $self->conclude($test, { %$result, %times });
 }
 
+sub give_up
+{
+	my ($self, $test) = @_;
+	my $hindrance = $self->hindrance($test);
+	my $why = [ $hindrance->{reason} ];
+	my $fails = $hindrance->{is_fault} || $test->{is_strict};
+	return $self->conclude($test,
+		$fails ? result(failed => 1, details => $why) : result(skipped => 1, reasons => $why));
+}
+
 sub start_test
 {
 	my ($self, $test) = @_;
-	if (my $hindrance = $self->hindrance($test))
-	{
-		my $why = [ $hindrance->{reason} ];
-		my $fails = $hindrance->{is_fault} || $test->{is_strict};
-		return $self->conclude($test,
-			$fails ? result(failed => 1, details => $why) : result(skipped => 1, reasons => $why));
-	}
 	my %job = $self->{sandbox}->job($test);
 	return $self->start($test->{stem}, \%job, sub { $self->test_ended($test, @_) });
 }
@@ -165,7 +168,8 @@ sub run
 		$self->advance_need($_) for @needs;
 		for my $test (splice(@waiting))
 		{
-			if ($self->has_room && $self->is_ready($test)) { $self->start_test($test) }
+			if ($self->hindrance($test)) { $self->give_up($test) }
+			elsif ($self->has_room && $self->is_ready($test)) { $self->start_test($test) }
 			else { push @waiting, $test }
 		}
 		last if !%{ $self->{running} };
