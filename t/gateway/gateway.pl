@@ -262,6 +262,9 @@ subtest 'HTTP/1.1: connections' => sub {
 		ok(defined $all && ($all eq '' || $all =~ /^HTTP\/1\.1 (400|505) /), 'garbage ends the connection');
 	}
 	$client = RawClient->new($endpoint);
+	$client->send("GET /version HTTP/2.0\r\n\r\n");
+	is((response($client))[0], 505, 'a later version that the parser knows');
+	$client = RawClient->new($endpoint);
 	$client->send("GET /version HTTP/1.1\r\n");
 	$client->send('X-' . ('x' x 500) . ': ' . ('y' x 500) . "\r\n") for 1 .. 200;
 	$client->send("\r\n");

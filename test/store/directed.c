@@ -40,6 +40,7 @@ const DirectedTest directed_tests[] = {
 	TEST(deleted_keys_in_txn),
 	TEST(configuration),
 	TEST(increments),
+	TEST(progress),
 	TEST(import_refusals),
 	TEST(import_highest_revision),
 	TEST(import_keeps_revisions),

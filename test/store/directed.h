@@ -60,6 +60,9 @@ extern void test_validation_polls(void);
 extern void test_increments(void);
 extern void test_sequential_keys(void);
 
+/* test_progress.c */
+extern void test_progress(void);
+
 /* test_alarms.c */
 extern void test_alarms(void);
 extern void test_alarm_no_space(void);
