@@ -30,7 +30,7 @@ $cluster->sql(1,
 	local @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGSSLMODE PGGSSENCMODE)} =
 	  ('127.0.0.1', $cluster->port(1), qw(app postgres disable disable));
 	run_program("Python, $_", [ "$built/package/bin/python", "$built/$_.py" ])
-	  for qw(runtimes drivers limits);
+	  for qw(calls runtimes drivers limits);
 }
 
 $cluster->stop;

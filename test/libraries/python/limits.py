@@ -1,7 +1,7 @@
 """Tests of the arguments `lock`, `timeout`, `ttl` and `learn_members`, and of views that the application drops.
 
-t/clients/python_runtimes.pl runs it, with libpq's environment variables set.  It prints TAP.  Each test runs
-with the client for threads and with that for asyncio.
+t/clients/python_runtimes.pl and python_library.pl run it, with libpq's environment variables set.  It prints TAP.
+Each test runs with the client for threads and with that for asyncio.
 """
 
 import asyncio
@@ -20,20 +20,14 @@ from unittest.mock import patch
 
 import asyncpg
 import pg_quorum
-import psycopg
 from pg_quorum import LockLost, LockTimeout, QuorumError, WaitTimeout, aio, op_put
 from pg_quorum._connections import Connection
 from pg_quorum._statement import Row
+from queries import sql
 from tap import eventually, in_event_loop, raises, run_tests
 
 HOUR = timedelta(hours=1)
 MOMENT = timedelta(seconds=0.05)
-admin = psycopg.connect(autocommit=True)
-
-
-def sql(text: str, *args: object) -> Any:
-    """Run a query without the library, and return its first value."""
-    return admin.execute(text, args).fetchone()[0]
 
 
 def revoke(name: str) -> None:
