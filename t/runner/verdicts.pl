@@ -2,7 +2,7 @@
 # It repeats what has failed, resumes, and leaves no process behind.
 #
 # Tier: ci
-# Needs: nothing
+# Needs: git
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -171,6 +171,42 @@ for my $signal (qw(INT KILL))
 	local $ENV{PGQ_TAP_LIMIT} = 1;
 	like(run_tests('endless'), qr/\A1: .*time limit/s, 'a test that hangs fails');
 }
+
+sub git
+{
+	my (@words) = @_;
+	my @settings = qw(-c user.name=test -c user.email=test@localhost);
+	my ($printed) = run_command([ 'git', '-C', $source, @settings, @words ]);
+	return $printed;
+}
+
+sub commit { git(qw(add --all)); git(qw(commit --message change)); return }
+
+sub guards_in
+{
+	my ($run) = @_;
+	local $ENV{PGQ_SLICE} = 0;
+	return join(' ', sort(run_tests('--list', $run) =~ m{^t/guards/(\w+)}mg));
+}
+
+git('init');
+commit();
+put('src/old.c', "mended\n");
+put('t/guards/plain.pl', "# Tier: ci\n");
+put('t/guards/rooted.pl', "# Tier: all\n# Needs: hosts\n");
+commit();
+git(qw(mv src/old.c src/new.c));
+commit();
+put('test/releases', git(qw(rev-parse HEAD)) . " 1.0\n");
+commit();
+git(qw(checkout --track -b work));
+is(guards_in('default'), '', 'without a change, the default is its tier');
+is(guards_in('ci'), 'plain', 'and so is CI');
+put('src/new.c', "broken\n");
+is(guards_in('default'), 'plain', 'a change adds the plain test that came with its file');
+commit();
+is(guards_in('default'), 'plain', 'also when it is committed');
+is(guards_in('ci'), 'plain rooted', 'and CI adds that on hosts');
 
 like(run_tests('three'), qr/\A1: .*no set, subject, suite or TAP file "three"/, 'an unknown name');
 like(run_tests('good_default.pl'), qr/\A1: .*try $good$/m, 'a name without its folder');

@@ -15,7 +15,7 @@ use File::Basename 'basename';
 use File::Spec;
 use List::Util 'any';
 use Runner::Catalog qw(one_form_each up_to_tier);
-use Runner::Rotation 'choose_for_ci';
+use Runner::Rotation qw(choose_for_ci choose_for_default);
 
 our @EXPORT_OK = qw(choose);
 
@@ -51,7 +51,7 @@ sub all_tests
 }
 
 my %SETS = (
-	default => sub { up_to_tier('default', @_) },
+	default => \&choose_for_default,
 	ci => \&choose_for_ci,
 	all => \&all_tests,
 	quick => \&quick,

@@ -11,10 +11,10 @@ use strict;
 use warnings;
 use feature 'state';
 use Exporter 'import';
-use List::Util 'uniq';
+use List::Util qw(first uniq);
 use Runner::Files qw(lines_of read_file succeeds);
 
-our @EXPORT_OK = qw(has_history head_commit base_commit all_commits changes);
+our @EXPORT_OK = qw(has_history head_commit base_commit pushed_commit all_commits changes);
 
 sub git { my (@words) = @_; return lines_of(qw(git -c core.quotePath=false), @words) }
 sub has_commit { my ($name) = @_; return succeeds(qw(git cat-file -e), "$name^{commit}") }
@@ -31,6 +31,13 @@ sub base_commit
 	my $base = $ENV{PGQ_BASE} or return (release_commits())[-1];
 	die "PGQ_BASE is \"$base\", which is no commit\n" if !has_commit($base);
 	return $base;
+}
+
+# The commit after which the contributor's own work begins
+sub pushed_commit
+{
+	return base_commit() if $ENV{PGQ_BASE};
+	return first { has_commit($_) } qw(@{upstream} origin/HEAD HEAD);
 }
 
 # For each commit in a range, the latest first, a list of its files under their present names
@@ -52,12 +59,14 @@ sub commits
 
 sub all_commits { return commits('HEAD') }
 
-# Lists of the changed files: those not committed yet, then those of each commit, the latest first.
+# Lists of the changed files: those not committed yet, then those of each commit after this
+# one, the latest first.
 sub changes
 {
+	my ($base) = @_;
 	my @modified = git(qw(diff --name-only HEAD --));
 	my @added = git(qw(ls-files --others --exclude-standard));
-	return ([ uniq(@modified, @added) ], commits(base_commit() . '..HEAD'));
+	return grep { @$_ } [ uniq(@modified, @added) ], commits("$base..HEAD");
 }
 
 1;

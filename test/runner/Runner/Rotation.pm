@@ -1,4 +1,4 @@
-# Runner::Rotation - what CI adds to its own tier: one slice of the rest, and what covers the changes.
+# Runner::Rotation - what a run adds to its tier: what covers the changes, and in CI a slice of the rest.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -10,17 +10,20 @@ package Runner::Rotation;
 use strict;
 use warnings;
 use Exporter 'import';
-use List::Util 'uniq';
+use List::Util qw(all uniq);
 use Runner::Catalog qw(one_form_each up_to_tier);
 use Runner::Costs 'cost_of_run';
 use Runner::Covering 'covering';
-use Runner::History qw(all_commits changes has_history head_commit);
+use Runner::History qw(all_commits base_commit changes has_history head_commit pushed_commit);
 use Runner::Needs qw(need needs_of);
 
-our @EXPORT_OK = qw(choose_for_ci slices CI_BUDGET);
+our @EXPORT_OK = qw(choose_for_ci choose_for_default slices CI_BUDGET);
 
 # Processor seconds.  Two cores have 5400 in CI's 45 minutes, and are not busy all the time.
 use constant { CI_BUDGET => 4000, SLICE_BUDGET => 650 };
+
+# For what covers a contributor's changes.  A first run spends more than this on its build.
+use constant CHANGES_BUDGET => 120;
 
 sub cost { my (@tests) = @_; return cost_of_run(one_form_each(@tests)) }
 
@@ -57,6 +60,42 @@ sub slice_number
 	return $number;
 }
 
+# Those of the candidates that cover the changes after a commit, and fit beside the chosen tests
+sub covering_within
+{
+	my ($budget, $base, $chosen, @candidates) = @_;
+	my @changes = changes($base) or return;
+	my @commits = all_commits();
+	my %is_chosen = map { ($_->{name} => 1) } @$chosen;
+	my @rest = grep { !$is_chosen{ $_->{name} } } @candidates;
+	my @wanted = uniq(map { covering($_, \@commits, @rest) } @changes);
+	my @added;
+	for my $test (@wanted)
+	{
+		push @added, $test if cost(@$chosen, @added, $test) <= $budget;
+	}
+	printf(
+		"# %d further tests cover the changes; there is time for %d of them\n",
+		scalar @wanted,
+		scalar @added);
+	return @added;
+}
+
+# The tests of the default run.  Those that it adds need nothing more than its tier does.
+sub choose_for_default
+{
+	my (@catalog) = @_;
+	my @chosen = up_to_tier('default', @catalog);
+	return @chosen if !has_history();
+	my %is_provided = map { ($_ => 1) } 'real-initdb', needs_of(@chosen);
+	my @candidates = grep {
+		all { $is_provided{$_} }
+		  needs_of($_)
+	} up_to_tier('ci', @catalog);
+	my $budget = cost(@chosen) + CHANGES_BUDGET;
+	return (@chosen, covering_within($budget, pushed_commit(), \@chosen, @candidates));
+}
+
 # The tests of CI for this commit.  Says what it has chosen.
 sub choose_for_ci
 {
@@ -72,20 +111,8 @@ sub choose_for_ci
 		return @chosen;
 	}
 
-	my %is_chosen = map { ($_->{name} => 1) } @chosen;
-	my @rest = grep { $_->{tier} eq 'all' && !$is_chosen{ $_->{name} } } @catalog;
-	my @commits = all_commits();
-	my @wanted = uniq(map { covering($_, \@commits, @rest) } changes());
-	my @added;
-	for my $test (@wanted)
-	{
-		push @added, $test if cost(@chosen, @added, $test) <= CI_BUDGET;
-	}
-	printf(
-		"# %d further tests cover the changes; there is time for %d of them\n",
-		scalar @wanted,
-		scalar @added);
-	return (@chosen, @added);
+	my @candidates = map { @$_ } @slices;
+	return (@chosen, covering_within(CI_BUDGET, base_commit(), \@chosen, @candidates));
 }
 
 1;
