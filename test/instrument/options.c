@@ -5,8 +5,8 @@
  *
  * Variables of the environment would not do: Debian's tools and the tests on
  * hosts start servers without them.  AddressSanitizer starts with the program
- * postgres, so test/instrument/instrument.sh adds this file to that as a library.
- * UndefinedBehaviorSanitizer finds it in the extension.
+ * postgres, so test/instrument/instrument.sh adds this file to that as a
+ * library.  UndefinedBehaviorSanitizer finds it in the extension.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

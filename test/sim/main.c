@@ -138,7 +138,8 @@ read_traits(const char *options)
 	if (names == NULL)
 		return;
 	names += strlen("--with=");
-	if (!SplitGUCList(pnstrdup(names, strcspn(names, " ")), ',', &wanted_traits))
+	if (!SplitGUCList(pnstrdup(names, strcspn(names, " ")), ',',
+					  &wanted_traits))
 		elog(ERROR, "invalid list of traits");
 }
 

@@ -204,7 +204,8 @@ sim_run(uint64 seed, bool tracing)
 		sim_seed_random(seed);
 		sim.calm = sim_trait("calm", seed % 8 == 4);
 		sim.administered = IS_ADMINISTERED(seed);
-		sim.recovers = sim_trait("recoveries", sim.administered && seed % 8 == 7);
+		sim.recovers = sim_trait("recoveries",
+								 sim.administered && seed % 8 == 7);
 		sim.forks = HAS_FORKS(seed);
 		sim.takeover = HAS_TAKEOVER(seed);
 		sim.damage = HAS_DAMAGE(seed);

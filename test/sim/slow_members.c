@@ -141,7 +141,8 @@ slow_down_disks(void)
 	bool		flickers = sim_one_in(4);
 
 	sim_trait("uneven_flushes", !even && !flickers &&
-			  longest > ELECTION_TIMEOUT * 2 / 3 && longest < 2 * ELECTION_TIMEOUT);
+			  longest > ELECTION_TIMEOUT * 2 / 3 &&
+			  longest < 2 * ELECTION_TIMEOUT);
 	sim_trait("long_flushes", longest > 2 * ELECTION_TIMEOUT && !flickers);
 	if (flickers)
 	{
