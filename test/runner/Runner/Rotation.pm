@@ -10,7 +10,7 @@ package Runner::Rotation;
 use strict;
 use warnings;
 use Exporter 'import';
-use List::Util qw(all uniq);
+use List::Util qw(all min uniq);
 use Runner::Catalog qw(one_form_each up_to_tier);
 use Runner::Costs 'cost_of_run';
 use Runner::Covering 'covering';
@@ -20,10 +20,13 @@ use Runner::Needs qw(need needs_of);
 our @EXPORT_OK = qw(choose_for_ci choose_for_default slices CI_BUDGET);
 
 # Processor seconds.  Two cores have 5400 in CI's 45 minutes, and are not busy all the time.
-use constant { CI_BUDGET => 4000, SLICE_BUDGET => 650 };
+use constant CI_BUDGET => 4100;
 
-# For what covers a contributor's changes.  A first run spends more than this on its build.
-use constant CHANGES_BUDGET => 120;
+# A test that costs more has a slice of its own.
+use constant SLICE_BUDGET => 330;
+
+# For what covers the changes.  A first default run, which has none, spends more on its build.
+use constant { DEFAULT_COVER_BUDGET => 120, CI_COVER_BUDGET => 330 };
 
 sub cost { my (@tests) = @_; return cost_of_run(one_form_each(@tests)) }
 
@@ -92,7 +95,7 @@ sub choose_for_default
 		all { $is_provided{$_} }
 		  needs_of($_)
 	} up_to_tier('ci', @catalog);
-	my $budget = cost(@chosen) + CHANGES_BUDGET;
+	my $budget = cost(@chosen) + DEFAULT_COVER_BUDGET;
 	return (@chosen, covering_within($budget, pushed_commit(), \@chosen, @candidates));
 }
 
@@ -112,7 +115,8 @@ sub choose_for_ci
 	}
 
 	my @candidates = map { @$_ } @slices;
-	return (@chosen, covering_within(CI_BUDGET, base_commit(), \@chosen, @candidates));
+	my $budget = min(CI_BUDGET, cost(@chosen) + CI_COVER_BUDGET);
+	return (@chosen, covering_within($budget, base_commit(), \@chosen, @candidates));
 }
 
 1;
