@@ -214,6 +214,8 @@ for my $case (
 	[ '', 'must declare its tier' ],
 	[ "# Tier: fast\n", '"fast"' ],
 	[ "# Tier: ci\n# Need: etcd\n", '"Need"' ],
+	[ "# Tier: ci\n# Needs: etcd,\n#   hosts\n", 'comma' ],
+	[ "# Tier: ci\n# Short needs: etcd\n", 'no "Short tier"' ],
 	[ "# Tier: ci\n# Needs: tea\n", '"tea"' ])
 {
 	my ($header, $error) = @$case;

@@ -72,6 +72,8 @@ sub read_declarations
 	{
 		if (my ($key, $value) = $line =~ $declaration)
 		{
+			die "$path ends \"$key\" with a comma; a further line must repeat the key\n"
+			  if $value =~ /,\s*$/;
 			push @{ $said{ lc $key } }, words($value);
 		}
 		elsif ($line =~ /^\h*#\h*([\w-]+(?: \w+)?):/)
@@ -81,6 +83,8 @@ sub read_declarations
 	}
 	die "$path must declare its tier in its first comment, for example with \"# Tier: ci\"\n"
 	  if !$said{tier};
+	die "$path has \"Short needs\", but no \"Short tier\"\n"
+	  if $said{'short needs'} && !$said{'short tier'};
 	return %said;
 }
 

@@ -62,6 +62,7 @@ sub advice_for_unknown
 {
 	my ($word, @catalog) = @_;
 	return 'scripts/soak runs that tier' if $word eq 'soak';
+	return 'a test must be t/SUBJECT/NAME.pl or test/suites/NAME' if -f $word;
 	my $stem = basename($word =~ s/:short$//r, '.pl');
 	my @similar = map { $_->{name} } grep { $_->{stem} eq $stem } @catalog;
 	return @similar ? 'try ' . join(' or ', @similar) : 'see scripts/test --help';

@@ -14,14 +14,17 @@ use Exporter 'import';
 use List::Util qw(first uniq);
 use Runner::Files qw(lines_of read_file succeeds);
 
-our @EXPORT_OK = qw(has_history head_commit base_commit pushed_commit all_commits changes);
+our @EXPORT_OK =
+  qw(is_clone has_history head_commit base_commit mainline_commit all_commits changes);
 
 sub git { my (@words) = @_; return lines_of(qw(git -c core.quotePath=false), @words) }
 sub has_commit { my ($name) = @_; return succeeds(qw(git cat-file -e), "$name^{commit}") }
 sub release_commits { return read_file('test/releases') =~ /^([0-9a-f]+) /mg }
 
+sub is_clone { return -e '.git' && has_commit('HEAD') }
+
 # An archive and a shallow clone have none.
-sub has_history { return state $has = -e '.git' && has_commit((release_commits())[0]) }
+sub has_history { return state $has = is_clone() && has_commit((release_commits())[0]) }
 
 sub head_commit { return (git(qw(rev-parse HEAD)))[0] }
 
@@ -34,10 +37,10 @@ sub base_commit
 }
 
 # The commit after which the contributor's own work begins
-sub pushed_commit
+sub mainline_commit
 {
 	return base_commit() if $ENV{PGQ_BASE};
-	return first { has_commit($_) } qw(@{upstream} origin/HEAD HEAD);
+	return first { has_commit($_) } qw(origin/HEAD @{upstream} HEAD);
 }
 
 # For each commit in a range, the latest first, a list of its files under their present names

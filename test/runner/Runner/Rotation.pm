@@ -14,7 +14,8 @@ use List::Util qw(all min uniq);
 use Runner::Catalog qw(one_form_each up_to_tier);
 use Runner::Costs 'cost_of_run';
 use Runner::Covering 'covering';
-use Runner::History qw(all_commits base_commit changes has_history head_commit pushed_commit);
+use Runner::History
+  qw(all_commits base_commit changes has_history head_commit is_clone mainline_commit);
 use Runner::Needs qw(need needs_of);
 
 our @EXPORT_OK = qw(choose_for_ci choose_for_default slices CI_BUDGET);
@@ -78,9 +79,9 @@ sub covering_within
 		push @added, $test if cost(@$chosen, @added, $test) <= $budget;
 	}
 	printf(
-		"# %d further tests cover the changes; there is time for %d of them\n",
+		"# %d further tests cover the changes since %s; there is time for %d of them\n",
 		scalar @wanted,
-		scalar @added);
+		$base, scalar @added);
 	return @added;
 }
 
@@ -89,14 +90,14 @@ sub choose_for_default
 {
 	my (@catalog) = @_;
 	my @chosen = up_to_tier('default', @catalog);
-	return @chosen if !has_history();
+	return @chosen if !is_clone();
 	my %is_provided = map { ($_ => 1) } 'real-initdb', needs_of(@chosen);
 	my @candidates = grep {
 		all { $is_provided{$_} }
 		  needs_of($_)
 	} up_to_tier('ci', @catalog);
 	my $budget = cost(@chosen) + DEFAULT_COVER_BUDGET;
-	return (@chosen, covering_within($budget, pushed_commit(), \@chosen, @candidates));
+	return (@chosen, covering_within($budget, mainline_commit(), \@chosen, @candidates));
 }
 
 # The tests of CI for this commit.  Says what it has chosen.
