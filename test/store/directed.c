@@ -76,6 +76,8 @@ const DirectedTest directed_tests[] = {
 	TEST(overtaken_events),
 	TEST(relation_rows),
 	TEST(compaction_errors),
+	TEST(compaction_as_reader_leaves),
+	TEST(compaction_as_reader_changes),
 	TEST(compaction_within_revision),
 	TEST(compaction_space),
 	TEST(compaction_hot_key),

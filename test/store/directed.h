@@ -110,6 +110,8 @@ extern void test_relation_rows(void);
 
 /* test_crashes.c */
 extern void test_compaction_errors(void);
+extern void test_compaction_as_reader_leaves(void);
+extern void test_compaction_as_reader_changes(void);
 extern void test_compaction_within_revision(void);
 extern void test_compaction_space(void);
 extern void test_compaction_crash_17780(void);

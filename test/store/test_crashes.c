@@ -65,6 +65,57 @@ test_compaction_errors(void)
 	world_destroy(world);
 }
 
+static int64 needed_now;
+static int64 needed_later;
+
+/* StoreHistoryNeeded; readers are other processes, and can end at any moment */
+static int64
+fleeting_need(void)
+{
+	int64		needed = needed_now;
+
+	needed_now = needed_later;
+	return needed;
+}
+
+/* A compaction must end, at its own revision, whatever the next reader needs */
+static void
+compact_as_need_rises(int64 later)
+{
+	World	   *world = world_create("compaction beside readers", TABLE, 0);
+	Mvccpb__KeyValue *kv;
+	StoreRangeInfo info;
+	int			slices = 0;
+
+	for (int revision = 2; revision <= 9; revision++)
+		world_apply(world, put_command("a", "1"));
+	expect_error(world, compact_command(5), STORE_OK);
+	needed_now = 3;
+	needed_later = later;
+	store_on_compaction(world->store, fleeting_need);
+	while (store_compact_slice(world->store, world->tree, 7) != COMPACTION_DONE)
+	{
+		slices++;
+		expect(slices < 1000);
+	}
+	expect(store_get(world->tree, NULL, "a", 1, 5, &kv, &info) == STORE_OK);
+	expect(kv != NULL && kv->mod_revision == 5);
+	expect(store_meta(world->store)->compact_done_revision == 5);
+	world_destroy(world);
+}
+
+void
+test_compaction_as_reader_leaves(void)
+{
+	compact_as_need_rises(PG_INT64_MAX);
+}
+
+void
+test_compaction_as_reader_changes(void)
+{
+	compact_as_need_rises(8);
+}
+
 /*
  * A key that a transaction puts and deletes: compaction removes both versions
  */

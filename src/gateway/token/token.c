@@ -252,7 +252,8 @@ accept_simple(Relation store, const char *token, size_t len,
 		}
 		if (entry == NULL)
 		{
-			TimestampTz used = Max(issued, member_token_last_use(digest));
+			TimestampTz last_use = member_token_last_use(digest);
+			TimestampTz used = Max(issued, last_use);
 
 			/*
 			 * a token from a member whose clock is ahead must not live longer

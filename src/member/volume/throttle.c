@@ -49,7 +49,9 @@ throttle_create(void)
 uint64
 throttle_window(void)
 {
-	return Max(gauge_get(&member_shared->disk_free) / WINDOW_PART, MB);
+	uint64		disk_free = gauge_get(&member_shared->disk_free);
+
+	return Max(disk_free / WINDOW_PART, MB);
 }
 
 static void

@@ -296,7 +296,8 @@ apply_can_go_on(void)
 static bool
 is_behind(void)
 {
-	uint64		limit = Max(throttle_window(), 2 * APPLY_MAX_BYTES);
+	uint64		window = throttle_window();
+	uint64		limit = Max(window, 2 * APPLY_MAX_BYTES);
 
 	if (worker->applied >= worker->apply_to || !phase_takes_part() ||
 		worker->handicap >= HANDICAP_NO_APPLY)

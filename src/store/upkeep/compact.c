@@ -200,9 +200,14 @@ static int64
 next_target(const Store *store)
 {
 	int64		target = store->meta->compacted_revision;
+	int64		needed;
 
-	return store->history_needed == NULL ? target :
-		Min(target, store->history_needed());
+	if (store->history_needed == NULL)
+		return target;
+
+	/* Min() would ask twice, and a reader can end in between */
+	needed = store->history_needed();
+	return Min(target, needed);
 }
 
 static Compaction *
@@ -214,6 +219,7 @@ begin_compaction(Store *store, int64 target)
 	MemoryContext old_context = MemoryContextSwitchTo(context);
 	Compaction *compaction = palloc0(sizeof(Compaction));
 
+	Assert(target <= store->meta->compacted_revision);
 	compaction->context = context;
 	compaction->store = store;
 	compaction->set = store->meta->key_set;
