@@ -149,6 +149,7 @@ unlike(run_tests(qw(--list ci)), qr/:short/, 'which the full one replaces');
 like(run_tests('failed'), qr/^1 passed, 7 failed/m, 'a failure is repeated with its seed');
 run_tests('seeded');
 like(run_tests('failed'), qr/\A0: no failure/, 'and forgotten when the test has passed');
+like(slurp_file("$folder/run/logs/seeded.log.failed"), qr/7 failed/, 'but its log is kept');
 
 put('test/suites/endless', <<"SHELL");
 #!/bin/sh

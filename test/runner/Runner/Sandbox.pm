@@ -57,6 +57,28 @@ sub description
 
 sub folder_of { my ($self, $test) = @_; return "$self->{workspace}{folder}/run/$test->{stem}" }
 
+# Tests leave folders without permissions.
+sub remove
+{
+	my ($path) = @_;
+	succeeds(qw(chmod -R u+rwX), $path);
+	lines_of(qw(rm -rf), $path);
+	return;
+}
+
+# Put the logs of a failure aside.  A rare one does not come again when its test is repeated.
+sub keep_logs
+{
+	my ($self, $test) = @_;
+	for my $path ($self->folder_of($test), "$self->{workspace}{folder}/logs/$test->{stem}.log")
+	{
+		next if !-e $path;
+		remove("$path.failed");
+		rename($path, "$path.failed") or die "could not rename \"$path\": $!\n";
+	}
+	return;
+}
+
 sub copies_initdb
 {
 	my ($test, $env) = @_;
@@ -142,8 +164,7 @@ sub prepare_folder
 	my $folder = $self->folder_of($test);
 	my @as_tester = $self->{workspace}->as('tester');
 	my $owner = "$self->{workspace}{tester}:";
-	succeeds(qw(chmod -R u+rwX), $folder);
-	lines_of(qw(rm -rf), $folder);
+	remove($folder);
 	lines_of(@as_tester, qw(mkdir -p), "$folder/log");
 	if ($self->{is_isolated} || !$self->{in_memory})
 	{

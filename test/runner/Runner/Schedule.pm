@@ -144,6 +144,8 @@ sub give_up
 sub start_test
 {
 	my ($self, $test) = @_;
+	my $latest = $self->{results}->latest($test->{name});
+	$self->{sandbox}->keep_logs($test) if $latest && $latest->{failed};
 	my %job = $self->{sandbox}->job($test);
 	return $self->start($test->{stem}, \%job, sub { $self->test_ended($test, @_) });
 }
