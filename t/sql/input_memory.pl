@@ -2,7 +2,7 @@
 # programs in test/limits generate it from the catalog of functions and from the protobuf descriptors.
 #
 # Tier: ci
-# Needs: nothing
+# Needs: protoc
 #
 # Copyright (c) 2026, pg_quorum developers
 #
