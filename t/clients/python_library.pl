@@ -4,7 +4,6 @@
 # Tier: default
 # Needs: asyncpg
 #
-#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -2,7 +2,6 @@
 #
 # Each file includes that header first, so the compiler's verdicts and code stay the same.
 #
-#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -100,7 +100,8 @@ done
 sql "SELECT store_test_shared_setup()" >/dev/null
 flag_file=$folder/writing
 extent='rounds => 2500, revisions => 40000'
-[ -z "${PGQ_SHORT:-}" ] || extent='rounds => 500, revisions => 8000'
+# The sanitizers run only the short form, so they keep the full extent.
+[[ -z ${PGQ_SHORT:-} || -n ${SANITIZE:-} ]] || extent='rounds => 500, revisions => 8000'
 shared_read="SELECT store_test_shared_read('$flag_file', $extent)"
 touch "$flag_file"
 (

@@ -1,6 +1,5 @@
 # Runner::Covering - the tests that are likely to notice a mistake in some files.
 #
-#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

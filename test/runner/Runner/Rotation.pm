@@ -26,7 +26,7 @@ use constant CI_BUDGET => 4100;
 # A test that costs more has a slice of its own.
 use constant SLICE_BUDGET => 330;
 
-# For what covers the changes.  A first default run, which has none, spends more on its build.
+# For what covers the changes.  A repeated default run saves more than that on its build.
 use constant { DEFAULT_COVER_BUDGET => 120, CI_COVER_BUDGET => 330 };
 
 sub cost { my (@tests) = @_; return cost_of_run(one_form_each(@tests)) }
