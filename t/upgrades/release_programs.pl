@@ -64,6 +64,9 @@ sub installation
 # pg_regress
 # ---------------------------------------------------------------------------
 
+# The expected files of the releases have this name.
+my $superuser = 'postgres';
+
 my @differences = release_differences();
 
 # The differences that are listed for a file of a run
@@ -103,7 +106,7 @@ sub start_regress
 	my ($run) = @_;
 	my ($source, $folder) = ($run->{release}{source}, $run->{folder});
 	my $node = $run->{node} = PostgreSQL::Test::Cluster->new($run->{id});
-	$node->init;
+	$node->init(extra => ["--username=$superuser"]);
 	$node->append_conf('postgresql.conf',
 		"log_statement = none\n" . slurp_file("$source/test/regress.conf"));
 	{
@@ -118,9 +121,9 @@ sub start_regress
 		[
 			$ENV{PG_REGRESS}, "--bindir=$bin",
 			'--host=' . $node->host, '--port=' . $node->port,
-			'--dbname=contrib_regression', '--encoding=UTF8',
-			"--inputdir=$folder", "--outputdir=$folder",
-			@{ $run->{files} }
+			"--user=$superuser", '--dbname=contrib_regression',
+			'--encoding=UTF8', "--inputdir=$folder",
+			"--outputdir=$folder", @{ $run->{files} }
 		],
 		'<',
 		\undef,
@@ -247,7 +250,8 @@ for my $run (@runs)
 	my ($version) = slurp_file($control) =~ /^default_version = '(.*)'/m;
 	is( $run->{node}->safe_psql(
 			'postgres',
-			"SELECT default_version FROM pg_available_extensions WHERE name = 'pg_quorum'"),
+			"SELECT default_version FROM pg_available_extensions WHERE name = 'pg_quorum'",
+			extra_params => ["--username=$superuser"]),
 		$version,
 		"$run->{id}: CREATE EXTENSION gives version $version");
 	$run->{node}->stop;
