@@ -208,6 +208,10 @@ is(guards_in('default'), 'plain', 'a change adds the plain test that came with i
 commit();
 is(guards_in('default'), 'plain', 'also when it is committed');
 is(guards_in('ci'), 'plain rooted', 'and CI adds that on hosts');
+put('t/lib/Hosts.pm', "package Hosts; sub obstacle { 'hosts need root' } 1;\n");
+is(guards_in('default'), 'plain', 'the default does not ask for the rights that hosts need');
+put('t/lib/Hosts.pm', "package Hosts; sub obstacle { return } 1;\n");
+is(guards_in('default'), 'plain rooted', 'but uses hosts where it can make them');
 
 like(run_tests('three'), qr/\A1: .*no set, subject, suite or TAP file "three"/, 'an unknown name');
 like(run_tests('good_default.pl'), qr/\A1: .*try $good$/m, 'a name without its folder');

@@ -25,7 +25,7 @@ use List::Util qw(any uniq);
 use Runner::Files qw(lines_of read_table succeeds);
 use Runner::History 'has_history';
 
-our @EXPORT_OK = qw(need is_need is_package_group needs_of has_need);
+our @EXPORT_OK = qw(need is_need is_package_group needs_of has_need has_hosts);
 
 sub built
 {
@@ -74,6 +74,9 @@ sub obstacle_to_hosts
 {
 	return join(' ', lines_of($^X, qw(-It/lib -MHosts -e), 'print Hosts::obstacle()'));
 }
+
+# Can this process make hosts as it is?  Before the packages are installed, Hosts.pm may not load.
+sub has_hosts { return succeeds($^X, qw(-It/lib -MHosts -e), 'exit(Hosts::obstacle() ? 1 : 0)') }
 
 sub obstacle_to_systemd
 {

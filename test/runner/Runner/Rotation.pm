@@ -16,7 +16,7 @@ use Runner::Costs 'cost_of_run';
 use Runner::Covering 'covering';
 use Runner::History
   qw(all_commits base_commit changes has_history head_commit is_clone mainline_commit);
-use Runner::Needs qw(need needs_of);
+use Runner::Needs qw(has_hosts need needs_of);
 
 our @EXPORT_OK = qw(choose_for_ci choose_for_default slices CI_BUDGET);
 
@@ -85,17 +85,18 @@ sub covering_within
 	return @added;
 }
 
-# The tests of the default run.  Those that it adds need nothing more than its tier does.
+# The tests of the default run.  What it adds must not bring sudo, or another download.
 sub choose_for_default
 {
 	my (@catalog) = @_;
 	my @chosen = up_to_tier('default', @catalog);
 	return @chosen if !is_clone();
-	my %is_provided = map { ($_ => 1) } 'real-initdb', needs_of(@chosen);
+	my @at_hand = ('real-initdb', has_hosts() ? qw(root hosts) : ());
+	my %is_provided = map { ($_ => 1) } @at_hand, needs_of(@chosen);
 	my @candidates = grep {
 		all { $is_provided{$_} }
 		  needs_of($_)
-	} up_to_tier('ci', @catalog);
+	} up_to_tier('all', @catalog);
 	my $budget = cost(@chosen) + DEFAULT_COVER_BUDGET;
 	return (@chosen, covering_within($budget, mainline_commit(), \@chosen, @candidates));
 }
