@@ -19,6 +19,7 @@ use PgQuorum::Commands;
 use PgQuorum::Diagnosis;
 use PgQuorum::Help;
 use PgQuorum::Roles;
+use PgQuorum::Serve;
 use PgQuorum::Unpack;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -125,6 +126,10 @@ like(
 	'so is a missing value');
 like(command(qw(create --name n1 --port), $_), qr/^1: .*$_ is not a port/, "and the port $_")
   for qw(5440x 70000);
+like(
+	command(qw(create --address 127.0.0.1 --name), 'n' x 201),
+	qr/^1: .*cannot be the name of a member.*at most 200/s,
+	'and a name that is too long for the names of files');
 like(
 	command(qw(--yes destroy)),
 	qr/^1: .*the command must come before "--yes"/,
@@ -248,15 +253,27 @@ like(
 	qr/^0: .* will be removed\.\n.* is removed from this machine\.\n\z/,
 	'unless with --yes');
 
-# The worker goes on after the first look.
-for my $seconds (5, 40)
+# Each finding is gone at the second look.
+for my $case (
+	[ 'worker-hangs', 5, 0 ],
+	[ 'worker-hangs', 40, 1 ],
+	[ 'no-quorum', 0, 0 ],
+	[ 'no-quorum', 5, 1 ])
 {
-	my @findings = ({ id => 'worker-hangs', seconds => $seconds });
+	my ($id, $seconds, $reported) = @$case;
+	my @findings = ({ id => $id, seconds => $seconds });
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
 	local *PgQuorum::Diagnosis::ask = sub { return { findings => [ splice(@findings) ] } };
-	is( scalar @{ PgQuorum::Diagnosis::of_server()->{findings} },
-		$seconds > 10 ? 1 : 0,
-		"only a long stall is reported at once: $seconds s");
+	is(scalar @{ PgQuorum::Diagnosis::of_server()->{findings} },
+		$reported, "only what has lasted is reported at once: $id for $seconds s");
+}
+
+my %audiences = (off => qr/^nobody/, on => qr/^whoever reaches it/);
+for my $allowed (sort keys %audiences)
+{
+	my %settings = ('pg_quorum.allow_plain_listen' => $allowed);
+	like(PgQuorum::Serve::audience_of('http://192.0.2.1:2379', \%settings),
+		$audiences{$allowed}, "who gets plain HTTP with allow_plain_listen = $allowed");
 }
 
 done_testing();
