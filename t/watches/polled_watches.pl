@@ -18,12 +18,14 @@ use IdleSession qw(bytes_of);
 use JSON::XS;
 use List::Util qw(any);
 use MIME::Base64;
+use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
 use Test::More;
 use Timeout qw(eventually wait_until);
 
 Psql::keep_all_sessions();
+local $ENV{PGQ_FAULTS} = 1;
 
 my $cluster =
   QuorumCluster->new('polled', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
@@ -153,6 +155,18 @@ sql("SELECT quorum.acquire('l', 'first', ttl => '1h')");
 my $waiter = { lock => bytes_of('l'), holder => bytes_of('second'), ttl_ms => 3_600_000 };
 cmp_ok(interval_after_quiet($flags, $waiter),
 	'<', 500, 'a waiter polls often however long it has waited');
+
+# A new cluster gets its number just after it was founded.
+SKIP:
+{
+	skip('needs a build with FAULT_POINTS=1', 2) if !$ENV{FAULT_POINTS};
+	append_to_file($cluster->node(1)->data_dir . '/fault.hold_identities', '');
+	sql('DROP EXTENSION pg_quorum');
+	sql('CREATE EXTENSION pg_quorum');
+	put('shop/quiet/a') for 1 .. 5;
+	like(watch('other')->{position}, qr/^0\./, 'a cluster has no number yet');
+	is(outcome($watch{quiet}), '72000', 'and still refuses a position in the history of another');
+}
 
 $cluster->stop;
 done_testing();

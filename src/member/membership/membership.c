@@ -54,6 +54,7 @@
 #include "member/state/timeouts.h"
 #include "address/conninfo.h"
 #include "store/read/meta.h"
+#include "util/fault.h"
 #include "util/pbmem.h"
 
 /*
@@ -385,7 +386,8 @@ record_identities(void)
 			instances_pinned(&worker->peers[i]) != 0 &&
 			store_meta(worker->store)->origin != NULL;
 	if (!due || !status.commit_in_term || status.joint ||
-		status.pending_conf > worker->applied)
+		status.pending_conf > worker->applied ||
+		FAULT_WANTED("hold_identities"))
 		return;
 
 	change = reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__UPDATE,
