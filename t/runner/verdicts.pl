@@ -191,6 +191,7 @@ sub guards_in
 }
 
 git('init');
+like(run_tests('--list'), qr/no tests are added/, 'a run says when git cannot tell the changes');
 commit();
 put('src/old.c', "mended\n");
 put('t/guards/plain.pl', "# Tier: ci\n");

@@ -90,7 +90,11 @@ sub choose_for_default
 {
 	my (@catalog) = @_;
 	my @chosen = up_to_tier('default', @catalog);
-	return @chosen if !is_clone();
+	if (!is_clone())
+	{
+		print "# \"git log\" fails here, so no tests are added for your changes\n" if -e '.git';
+		return @chosen;
+	}
 	my @at_hand = ('real-initdb', has_hosts() ? qw(root hosts) : ());
 	my %is_provided = map { ($_ => 1) } @at_hand, needs_of(@chosen);
 	my @candidates = grep {
