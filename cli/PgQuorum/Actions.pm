@@ -34,7 +34,8 @@ use constant TOKEN_MINUTES => 60;
 use constant AWAIT_LEADER_SQL => <<'SQL';
 SET statement_timeout = '10s';
 DO $$ BEGIN
-  FOR attempt IN 1 .. (SELECT least(2 * setting::int, 4000) / 50 FROM pg_settings WHERE name = 'pg_quorum.election_timeout') LOOP
+  FOR attempt IN 1 .. (SELECT least(2 * greatest(e.setting::int, 5 * h.setting::int), 4000) / 50 FROM pg_settings e, pg_settings h
+      WHERE e.name = 'pg_quorum.election_timeout' AND h.name = 'pg_quorum.heartbeat_interval') LOOP
     EXIT WHEN (SELECT leader IS NOT NULL OR role IN ('removed', 'quarantined') FROM quorum.status);
     PERFORM pg_sleep(0.05);
   END LOOP;

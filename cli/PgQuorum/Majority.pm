@@ -23,11 +23,11 @@ use constant ELECTION_SECONDS => 30;
 use constant NEW_LEADER_SECONDS => 5;
 
 # SQL that brings the member up to date.  It waits for twice the election timeout, which is how
-# long a member may take to notice that its leader is gone.
+# long a member may take to notice that its leader is gone.  Five heartbeats are its least value.
 use constant LINEARIZABLE_READ => <<'SQL';
 DO $$ BEGIN
-  PERFORM set_config('pg_quorum.request_timeout', (2 * setting::int)::text, true)
-  FROM pg_settings WHERE name = 'pg_quorum.election_timeout';
+  PERFORM set_config('pg_quorum.request_timeout', (2 * greatest(e.setting::int, 5 * h.setting::int))::text, true)
+  FROM pg_settings e, pg_settings h WHERE e.name = 'pg_quorum.election_timeout' AND h.name = 'pg_quorum.heartbeat_interval';
   PERFORM quorum.revision();
 END $$;
 SQL

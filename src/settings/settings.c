@@ -79,6 +79,7 @@ int			setting_grpc_keepalive_interval;
 int			setting_grpc_keepalive_timeout;
 int			setting_heartbeat_interval;
 int			setting_election_timeout;
+static int	written_election_timeout;
 int			setting_catchup_entries;
 int			setting_lease_checkpoint_interval;
 int			setting_max_request_bytes;
@@ -110,6 +111,29 @@ static void
 assign_read_set(const char *value, void *extra)
 {
 	setting_read_set_is_new = value[0] != '\0';
+}
+
+/* The consensus core counts in heartbeats, and needs some for an election */
+#define MIN_ELECTION_HEARTBEATS 5
+
+static void
+put_timeouts_in_effect(int heartbeat, int election)
+{
+	setting_election_timeout =
+		heartbeat * Max(election / heartbeat, MIN_ELECTION_HEARTBEATS);
+}
+
+static void
+assign_heartbeat_interval(int value, void *extra)
+{
+	put_timeouts_in_effect(value, written_election_timeout);
+}
+
+/* The heartbeat interval is defined first, so it is never 0 here */
+static void
+assign_election_timeout(int value, void *extra)
+{
+	put_timeouts_in_effect(setting_heartbeat_interval, value);
 }
 
 static const struct config_enum_entry commit_modes[] = {
@@ -673,12 +697,14 @@ settings_define(void)
 	DefineCustomIntVariable("pg_quorum.heartbeat_interval",
 							"Sets the time between heartbeats of a leader.",
 							NULL, &setting_heartbeat_interval, 100, 5, 10000,
-							PGC_SIGHUP, GUC_UNIT_MS, NULL, NULL, NULL);
+							PGC_SIGHUP, GUC_UNIT_MS, NULL,
+							assign_heartbeat_interval, NULL);
 	DefineCustomIntVariable("pg_quorum.election_timeout",
 							"Sets the time without a leader after which an election starts.",
 							"The effective value is at least five times pg_quorum.heartbeat_interval.",
-							&setting_election_timeout, 1000, 25, 50000,
-							PGC_SIGHUP, GUC_UNIT_MS, NULL, NULL, NULL);
+							&written_election_timeout, 1000, 25, 50000,
+							PGC_SIGHUP, GUC_UNIT_MS, NULL,
+							assign_election_timeout, NULL);
 	DefineCustomIntVariable("pg_quorum.stall_timeout",
 							"Sets the time without progress after which a worker is replaced.",
 							"0 turns this off.",

@@ -43,7 +43,8 @@ extern bool setting_peer_verify_server;
 extern bool setting_auto_rejoin;
 extern int	setting_max_learners;
 extern int	setting_heartbeat_interval; /* ms */
-extern int	setting_election_timeout;	/* ms */
+extern int	setting_election_timeout;	/* ms, in effect: a multiple of the
+										 * heartbeat interval */
 extern int	setting_catchup_entries;
 
 typedef enum StallRestart

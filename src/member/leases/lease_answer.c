@@ -52,8 +52,7 @@ find_lease(const Question *question, int i, bool *wait)
 bool
 lessor_is_confirmed(void)
 {
-	int64		moment = Min(2 * setting_heartbeat_interval,
-							 setting_election_timeout / 2);
+	int64		moment = 2 * setting_heartbeat_interval;
 
 	return member_staleness() <= moment * 1000;
 }

@@ -55,8 +55,7 @@ standing_by_answers(Peer *peer)
 {
 	struct raft_peer_status progress;
 	bool		reached = reach_is_reached(peer) && peer->last_heard != 0;
-	uint32		limit = Max(5, setting_election_timeout /
-							setting_heartbeat_interval);
+	uint32		limit = setting_election_timeout / setting_heartbeat_interval;
 
 	if (worker->role != MEMBER_LEADER || worker->raft == NULL ||
 		grade(peer) == STANDING_LOST || !peers_progress(peer->id, &progress))

@@ -39,8 +39,7 @@ member_turn_overdue(void)
 	ClockTime	seen = (ClockTime) gauge_get(&member_shared->worker_seen);
 	ClockTime	now = clock_now();
 
-	return clock_exceeds(seen, now, Max(ELECTION_OVER_MS,
-										2 * setting_heartbeat_interval)) ?
+	return clock_exceeds(seen, now, ELECTION_OVER_MS) ?
 		clock_ms_between(seen, now) : 0;
 }
 

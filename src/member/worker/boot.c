@@ -89,7 +89,7 @@ configure(struct raft_config *cfg)
 	cfg->id = worker->meta.member_id;
 	cfg->seed = worker->nonce;
 	cfg->heartbeat_tick = 1;
-	cfg->election_tick = Max(5, setting_election_timeout / tick_ms);
+	cfg->election_tick = setting_election_timeout / tick_ms;
 	cfg->snapshot_tick = Max(FOLLOWER_WAIT_MS / tick_ms,
 							 10 * (int) cfg->election_tick);
 	cfg->forward_proposals = false;
