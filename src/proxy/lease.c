@@ -29,7 +29,7 @@ void
 proxy_lease_expected(int64 ttl)
 {
 	if (!watched)
-		client_watch_lease(ttl);
+		client_watch_lease(ttl, NULL);
 	watched = true;
 }
 
@@ -56,7 +56,7 @@ proxy_lease_lost(void)
 void
 proxy_lease_ended(void)
 {
-	client_watch_lease(0);
+	client_watch_lease(0, NULL);
 	watched = used = error_due = warning_due = false;
 }
 

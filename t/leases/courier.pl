@@ -1,5 +1,5 @@
 # Leases stay while the raft worker of their member hangs, as it does on a stalled disk.  If no member
-# can renew them, the clients are told.
+# can renew them, the clients are told.  The lease of a client that waits for that member ends.
 #
 # Tier: default
 # Needs: nothing
@@ -114,6 +114,42 @@ sub hang_one
 
 hang_one('follower', ($cluster->followers)[0]);
 hang_one('leader', $cluster->leader);
+
+# Waiters could not be told of their turn, and a backend that stands still may have lost its client.
+sub hang_with_waiters
+{
+	my ($member) = @_;
+	my ($other) = grep { $_ != $member } $cluster->members;
+	my $places = sub { $cluster->sql($other, "SELECT quorum.count('$_[0]/', prefix => true)") };
+	$cluster->sql($other, "SELECT quorum.acquire('awaited', 'first', '1000h')");
+	my %session = map { ($_ => $cluster->session($member)) } qw(awaited stopped);
+	my $short = "SELECT 'pid=' || pg_backend_pid() FROM quorum.session_lease('5s');";
+	$cluster->send_to($session{$_}, "$short SELECT quorum.lock('$_');") for keys %session;
+	$cluster->wait_until('the places', sub { $places->('awaited') + $places->('stopped') == 3 });
+	$cluster->hear($session{stopped}, qr/pid=\d+\n\d+/) or die "no lock\n";
+	my ($backend) = $session{stopped}{out} =~ /pid=(\d+)/;
+	my $client = Grpc->new($cluster->endpoint($member));
+	$client->send_call('Watch/Watch', [ { create_request => Grpc::key_of('quiet') } ]);
+
+	$cluster->stop_asleep($member, $backend);
+	freeze($member);
+	is($client->answer->{code}, 14, 'a watch ends when the others go on without the member');
+	is($client->call('Lease/LeaseKeepAlive', [ { ID => $lease } ])->{code},
+		14, '... and its client gets no renewal there');
+	is(renew_by_grpc($member, 1), 1, '... but another client does');
+	ok($cluster->wait_until('one place', sub { $places->('awaited') == 1 }),
+		'a session that waits loses its place');
+	ok($cluster->wait_until('no place', sub { $places->('stopped') == 0 }),
+		'a session that stands still loses its lock');
+
+	kill('CONT', $backend);
+	thaw($member);
+	ok($cluster->hear($session{awaited}, qr/has been lost/), 'the waiter is told afterwards');
+	$cluster->close_session($_) for values %session;
+	return;
+}
+
+hang_with_waiters(($cluster->followers)[0]);
 
 # All hang, twice: nobody confirms a lease, and the couriers do not multiply.
 for my $round (1, 2)

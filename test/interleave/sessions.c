@@ -22,6 +22,7 @@
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_lease.h"
+#include "member/reports/staleness.h"
 #include "member/requests/questions.h"
 #include "member/state/worker_state.h"
 
@@ -161,9 +162,19 @@ timers_add(Timers *timers, Timer *timer, ClockTime at, void (*fire) (Timer *))
 }
 
 void
-client_watch_lease(int64 ttl)
+client_watch_lease(int64 ttl, Gauge *seen_alive)
 {
+	/* these sessions never hang */
+	if (seen_alive != NULL)
+		gauge_set(seen_alive, PG_INT64_MAX);
 }
+
+int64
+member_staleness(void)
+{
+	return 0;
+}
+
 int64
 member_min_lease_ttl(void)
 {

@@ -53,8 +53,8 @@ renew_all(void *arg)
 {
 	Call	   *call = arg;
 
-	member_lease_keepalive_many(call->words, call->count,
-								call->words + call->count);
+	member_lease_renew_only(call->words, call->count,
+							call->words + call->count);
 	call->renewed = true;
 }
 

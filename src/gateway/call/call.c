@@ -106,6 +106,12 @@ call_connection(const Call *call)
 	return server_call_of(call)->stream.conn;
 }
 
+ClockTime
+call_connection_failed_at(const Call *call)
+{
+	return stream_last_failure(&server_call_of(call)->stream);
+}
+
 const void *
 call_client(const Call *call)
 {

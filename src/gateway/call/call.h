@@ -209,6 +209,9 @@ extern void call_hold_shared(Call *call, size_t size);
  */
 extern const void *call_connection(const Call *call);
 
+/* When a call on it last failed that was no renewal of leases; 0: never */
+extern ClockTime call_connection_failed_at(const Call *call);
+
 /* The same for the address of the client, which may have other connections */
 extern const void *call_client(const Call *call);
 

@@ -13,7 +13,10 @@
  * new call waits for the leader until the same time has passed (run.c).
  *
  * Renewals of leases reach a leader also while the raft worker hangs, through
- * the courier (src/member/courier/).  Their streams stay while that works.
+ * the courier (src/member/courier/).  Their streams stay while that works.  But
+ * then the cluster goes on without this member, and a client that waits here
+ * for a lock would get it without being told.  So all calls that wait for
+ * changes end, and a client whose calls fail gets no more renewals here.
  *
  * A member that is quarantined or was removed will not find a leader again.  It
  * ends all calls that wait for changes, also without "hasleader".  An etcd that
@@ -85,6 +88,16 @@ leader_is_out_of_reach(ClockTime unanswered_since)
 		return true;
 	return clock_exceeds(unanswered_since, gateway_now, limit_ms) &&
 		member_staleness() / 1000 >= limit_ms;
+}
+
+bool
+leader_check_renewal(Call *call)
+{
+	if (!courier_works() ||
+		!courier_is_needed_since(call_connection_failed_at(call)))
+		return true;
+	errors_finish_with(call, &error_timeout);
+	return false;
 }
 
 bool
@@ -162,6 +175,8 @@ look(Timer *timer)
 				error = &error_no_leader;
 			else if (quarantine != NULL && needs_changes(call))
 				error = quarantine;
+			else if (lost && courier_works() && needs_changes(call))
+				error = &error_timeout;
 			else
 				continue;
 			leader_need_end(need);

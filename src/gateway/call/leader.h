@@ -27,6 +27,12 @@ extern bool leader_is_known(void);
 extern bool leader_is_out_of_reach(ClockTime unanswered_since);
 
 /*
+ * If the courier would renew a lease for a client that this member has failed
+ * meanwhile, end the call and return false.  Called for each renewal.
+ */
+extern bool leader_check_renewal(Call *call);
+
+/*
  * Does a call require a leader, and may one still be found?  Then its first
  * message waits.
  */
@@ -41,8 +47,8 @@ extern bool leader_check(Call *call);
 /*
  * From the beginning of a call to its end.  A streaming call that requires a
  * leader ends when none has been known for three election timeouts.  A call
- * that waits for changes ends when the member is quarantined.  The struct is
- * zeroed at first.
+ * that waits for changes ends then too if the courier reaches a leader, and when
+ * the member is quarantined.  The struct is zeroed at first.
  */
 typedef struct LeaderNeed
 {

@@ -91,6 +91,16 @@ server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 		leader_need_begin(&sc->leader_need, call);
 }
 
+/* For call_connection_failed_at() */
+static void
+note_failure(ServerCall *sc)
+{
+	const Method *method = sc->call.method;
+
+	if (sc->code != GRPC_OK && method != NULL && !method->renews_leases)
+		stream_note_failure(&sc->stream);
+}
+
 void
 server_call_end(ServerCall *sc, GrpcCode code)
 {
@@ -104,6 +114,7 @@ server_call_end(ServerCall *sc, GrpcCode code)
 		return;
 	timer_clear(&sc->deadline);
 	leader_need_end(&sc->leader_need);
+	note_failure(sc);
 	server_call_add_over(sc);
 }
 

@@ -296,6 +296,8 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 		dlist_init(&stream->unasked);
 		dlist_push_tail(&streams, &stream->stream_node);
 	}
+	if (!leader_check_renewal(call))
+		return;
 	error = caller_of_call(call, &caller);
 	if (error == STORE_OK)
 		error = store_check_lease(call_store(), &caller, STORE_WRITE,

@@ -95,6 +95,7 @@ struct Conn
 	uint32		lingered;		/* bytes discarded in CONN_LINGER */
 	ClockTime	accepted_at;
 	ClockTime	last_read;
+	ClockTime	failed_at;		/* see stream_note_failure() */
 	ClockTime	progress_at;	/* when the socket last accepted bytes, or when
 								 * bytes first had to wait */
 	Timer		timer;			/* belongs to the protocol once that is known */

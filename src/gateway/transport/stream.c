@@ -165,6 +165,19 @@ stream_client(const Stream *stream)
 	return stream->conn == NULL ? NULL : stream->conn->address;
 }
 
+void
+stream_note_failure(Stream *stream)
+{
+	if (stream->conn != NULL)
+		stream->conn->failed_at = gateway_now;
+}
+
+ClockTime
+stream_last_failure(const Stream *stream)
+{
+	return stream->conn == NULL ? 0 : stream->conn->failed_at;
+}
+
 /* ---------- the request ---------- */
 
 HttpMethod

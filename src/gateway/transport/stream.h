@@ -289,6 +289,10 @@ extern const char *stream_peer_user(const Stream *stream);
  */
 extern const void *stream_client(const Stream *stream);
 
+/* The connection remembers when this was last called for one of its streams */
+extern void stream_note_failure(Stream *stream);
+extern ClockTime stream_last_failure(const Stream *stream);
+
 /* ---- schedule.c: the order in which streams are served ---- */
 
 /*

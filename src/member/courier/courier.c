@@ -32,6 +32,7 @@
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
 #include "member/process/workers.h"
+#include "member/reports/staleness.h"
 #include "member/requests/borrow.h"
 #include "member/requests/slots.h"
 #include "member/shmem/shared.h"
@@ -98,6 +99,13 @@ courier_has_leader(int64 ms)
 	return !clock_exceeds(answered, clock_now(), ms);
 }
 
+bool
+courier_is_needed_since(ClockTime time)
+{
+	return courier_is_needed() &&
+		(ClockTime) gauge_get(&member_shared->worker_seen) < time;
+}
+
 /* ---------- the courier ---------- */
 
 static void
@@ -124,6 +132,7 @@ static void
 collect_sessions(Errand *errand)
 {
 	SessionLeases *table = member_shared->session_leases;
+	int64		staleness = member_staleness();
 
 	for (int i = 0; i < table->size; i++)
 	{
@@ -132,7 +141,8 @@ collect_sessions(Errand *errand)
 
 		SpinLockAcquire(&lease->mutex);
 		if (lease->state == SESSION_LEASE_HELD &&
-			lease->next_try <= errand->sent_ms)
+			lease->next_try <= errand->sent_ms &&
+			session_lease_is_wanted(lease, errand->sent_ms, staleness))
 			id = lease->id;
 		SpinLockRelease(&lease->mutex);
 		if (id != 0)

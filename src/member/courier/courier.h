@@ -14,9 +14,13 @@
 #define PGQ_MEMBER_COURIER_H
 
 #include "member/courier/detour.h"
+#include "util/clock.h"
 
 /* Does this member take part, but its raft worker has stopped for a while? */
 extern bool courier_is_needed(void);
+
+/* The same, if the raft worker has stopped before this time */
+extern bool courier_is_needed_since(ClockTime time);
 
 /*
  * For the watchdog: start the courier if it is needed and does not run.

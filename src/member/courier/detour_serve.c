@@ -64,7 +64,7 @@ append_ttls(StringInfo answer, const char *words, int count)
 
 	for (int i = 0; i < count; i++)
 		ids[i] = lease_get_word(words, i);
-	member_lease_keepalive_many(ids, count, ttls);
+	member_lease_renew_only(ids, count, ttls);
 	for (int i = 0; i < count; i++)
 		pq_sendint64(answer, ttls[i]);
 }

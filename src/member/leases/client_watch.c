@@ -11,6 +11,9 @@
  * So the kernel is made to ask often, and a timer looks at the answers.  It is
  * not one of PostgreSQL's timeouts, because each ERROR disables all of them.
  *
+ * A backend that waits for a stalled disk cannot end.  So the timer also tells
+ * those who renew the lease whether the session still has a client.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -22,6 +25,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -33,6 +37,7 @@
 #include "storage/latch.h"
 
 #include "member/leases/client_watch.h"
+#include "util/clock.h"
 
 /* Since Linux 6.15; the headers may be older than the kernel */
 #ifndef TCP_RTO_MAX_MS
@@ -75,7 +80,14 @@ static bool waiting;
 static bool has_rows;
 static volatile sig_atomic_t limit; /* in s; 0: the handler does nothing */
 static volatile sig_atomic_t ended; /* the handler has ended the session */
+static Gauge *volatile lease_seen_alive;
 static timer_t timer;
+
+static bool
+client_uses_tcp(void)
+{
+	return MyProcPort != NULL && MyProcPort->laddr.addr.ss_family != AF_UNIX;
+}
 
 /* 0 if the kernel does not know the option */
 static int
@@ -139,7 +151,7 @@ ask_often(void)
 }
 
 static bool
-client_is_gone(void)
+tcp_client_is_gone(void)
 {
 	struct tcp_info info;
 	socklen_t	size = sizeof(info);
@@ -157,6 +169,28 @@ client_is_gone(void)
 		 info.tcpi_probes + info.tcpi_retransmits >= UNANSWERED);
 }
 
+/* A client on this machine cannot vanish without closing its socket */
+static bool
+local_client_is_gone(void)
+{
+	static int	looks_since_close = 0;
+	struct pollfd client = {.fd = MyProcPort->sock};
+
+	if (poll(&client, 1, 0) == 1 && (client.revents & POLLHUP) != 0)
+		looks_since_close++;
+	return looks_since_close >= limit;
+}
+
+/* A background worker has no client to lose */
+static bool
+client_is_gone(void)
+{
+	if (!client_uses_tcp())
+		return MyProcPort != NULL && local_client_is_gone();
+	ask_often();
+	return tcp_client_is_gone();
+}
+
 /* Signal handler, once a second */
 static void
 look_at_client(SIGNAL_ARGS)
@@ -165,7 +199,6 @@ look_at_client(SIGNAL_ARGS)
 
 	if (limit != 0 && !proc_exit_inprogress && !ended)
 	{
-		ask_often();
 		if (client_is_gone())
 		{
 			/* a wait for the socket or for a standby ignores the first flag */
@@ -176,6 +209,8 @@ look_at_client(SIGNAL_ARGS)
 			ended = true;
 			SetLatch(MyLatch);
 		}
+		if (lease_seen_alive != NULL)
+			gauge_set(lease_seen_alive, ended ? 0 : clock_now_ms());
 	}
 	errno = saved_errno;
 }
@@ -218,9 +253,9 @@ update_limit(void)
 		wanted = ROWS_LIMIT;
 	if (waiting && (wanted == 0 || wanted > WAIT_LIMIT))
 		wanted = WAIT_LIMIT;
-	/* a client on this machine cannot vanish without closing its socket */
-	if (wanted == limit || MyProcPort == NULL || proc_exit_inprogress ||
-		MyProcPort->laddr.addr.ss_family == AF_UNIX)
+	if (!client_uses_tcp())
+		wanted = lease_limit;
+	if (wanted == limit || proc_exit_inprogress)
 		return;
 	create_timer();
 	limit = 0;
@@ -233,8 +268,13 @@ update_limit(void)
 }
 
 void
-client_watch_lease(int64 ttl)
+client_watch_lease(int64 ttl, Gauge *seen_alive)
 {
+	/* the handler must not interrupt a change of the same gauge */
+	lease_seen_alive = NULL;
+	if (seen_alive != NULL)
+		gauge_set(seen_alive, clock_now_ms());
+	lease_seen_alive = seen_alive;
 	lease_limit = ttl == 0 ? 0 : (int) Min(ttl + BEYOND_TTL, MAX_LIMIT);
 	update_limit();
 }

@@ -13,11 +13,17 @@
 #ifndef PGQ_MEMBER_CLIENT_WATCH_H
 #define PGQ_MEMBER_CLIENT_WATCH_H
 
+#include "lockfree/gauge.h"
+
 /*
  * The session has a lease with this TTL in s; 0: it has none any more.  It ends
  * when its client has been silent for a few seconds longer than the TTL.
+ *
+ * Once a second, the gauge is set to clock_now_ms(), or to 0 if the client is
+ * gone.  A process that hangs in the kernel, as on a stalled disk, sets
+ * nothing.  The gauge may be NULL.
  */
-extern void client_watch_lease(int64 ttl);
+extern void client_watch_lease(int64 ttl, Gauge *seen_alive);
 
 /*
  * The session begins or ends to wait in a queue with a lease that outlasts it.

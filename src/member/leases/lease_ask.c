@@ -14,6 +14,7 @@
 
 #include "member/leases/lease_ask.h"
 #include "member/leases/lease_wire.h"
+#include "member/shmem/status.h"
 #include "settings/settings.h"
 
 /*
@@ -40,7 +41,7 @@ ask_about(QuestionKind kind, const int64 *ids, int n, int words)
 }
 
 bool
-member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls)
+member_lease_renew_only(const int64 *ids, int n, int64 *ttls)
 {
 	bool		was_barrier = false;
 
@@ -61,6 +62,14 @@ member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls)
 		was_barrier = member_answer_was_barrier();
 	}
 	return was_barrier;
+}
+
+bool
+member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls)
+{
+	if (member_worker_hangs() > 0)
+		member_read_barrier(-1);
+	return member_lease_renew_only(ids, n, ttls);
 }
 
 int64

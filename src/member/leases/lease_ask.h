@@ -29,8 +29,14 @@ extern int64 member_lease_keepalive(int64 id);
 /*
  * Renew n leases, with one question for several thousand; ttls[i] is for
  * ids[i].  Returns whether that has served as a read barrier too.
+ *
+ * Both wait for a raft worker that hangs.  Their callers could not tell their
+ * clients what the leases hold, so the courier must not keep these alive.
  */
 extern bool member_lease_keepalive_many(const int64 *ids, int n, int64 *ttls);
+
+/* The same for a client that wants only the TTLs.  The courier may answer. */
+extern bool member_lease_renew_only(const int64 *ids, int n, int64 *ttls);
 
 typedef struct MemberLeaseTime
 {

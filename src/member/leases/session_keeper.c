@@ -25,6 +25,7 @@
 
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
+#include "member/reports/staleness.h"
 #include "member/requests/questions.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
@@ -39,6 +40,21 @@ typedef struct Batch
 	int64		ids[LEASES_PER_QUESTION];
 	SessionLease *leases[LEASES_PER_QUESTION];
 } Batch;
+
+/*
+ * session_lease_is_wanted() -- has the session lately shown that it lives, and
+ * knows what it holds?  A session in doubt can know only what this member knew
+ * "staleness" microseconds ago.  The caller holds the mutex.
+ */
+bool
+session_lease_is_wanted(SessionLease *lease, int64 now, int64 staleness)
+{
+	int64		patience = Max(lease->ttl * 1000, SESSION_STALL_MS);
+
+	if (lease->in_doubt && staleness / 1000 > patience)
+		return false;
+	return now - (int64) gauge_get(&lease->seen_alive) <= patience;
+}
 
 /*
  * session_lease_renewed() -- note the answer to a renewal that was sent at that
@@ -180,6 +196,7 @@ sessions_run(void)
 	Batch	   *renew = NULL;
 	Batch	   *end = NULL;
 	int64		now;
+	int64		staleness;
 	bool		changed;
 	bool		due;
 
@@ -190,6 +207,7 @@ sessions_run(void)
 	if (timer_is_set(&worker->sessions_due) && !changed)
 		return;
 	now = clock_now_ms();
+	staleness = member_staleness();
 	due = first_try(true) <= now;
 	for (int i = 0; i < table->size; i++)
 	{
@@ -210,6 +228,7 @@ sessions_run(void)
 			id = lease->id;
 			lease->next_try = now + RETRY_MS;
 		}
+		renews = renews && session_lease_is_wanted(lease, now, staleness);
 		SpinLockRelease(&lease->mutex);
 
 		if (renews)

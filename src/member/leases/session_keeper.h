@@ -27,6 +27,8 @@
 
 #include "storage/spin.h"
 
+#include "lockfree/gauge.h"
+
 typedef enum SessionLeaseState
 {
 	SESSION_LEASE_FREE,
@@ -40,8 +42,8 @@ typedef enum SessionLeaseState
 
 /*
  * In state CLAIMED the other fields belong to the session, and only then do id,
- * ttl and procno change.  All else needs the mutex.  Times are in ms of the
- * monotonic clock, which is the same for all processes.
+ * ttl and procno change.  All else needs the mutex, except the gauge.  Times
+ * are in ms of the monotonic clock, which is the same for all processes.
  */
 typedef struct SessionLease
 {
@@ -53,6 +55,8 @@ typedef struct SessionLease
 	/* the lease does not expire before this time */
 	int64		known_until;
 	int64		next_try;		/* when the worker next renews or revokes it */
+	Gauge		seen_alive;		/* see client_watch_lease() */
+	bool		in_doubt;		/* see member_session_in_doubt() */
 } SessionLease;
 
 typedef struct SessionLeases
@@ -67,6 +71,8 @@ extern Size session_leases_shmem_size(void);
 extern void session_leases_shmem_init(void);
 
 extern void sessions_run(void); /* the raft worker, in a turn */
+extern bool session_lease_is_wanted(SessionLease *lease, int64 now,
+									int64 staleness);
 extern void session_lease_renewed(SessionLease *lease, int64 id, int64 sent,
 								  int64 ttl);
 

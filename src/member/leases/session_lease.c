@@ -77,7 +77,10 @@ session_leases_shmem_init(void)
 	SpinLockInit(&table->mutex);
 	table->size = table_size();
 	for (int i = 0; i < table->size; i++)
+	{
 		SpinLockInit(&table->entries[i].mutex);
+		gauge_init(&table->entries[i].seen_alive, 0);
+	}
 }
 
 static void
@@ -118,7 +121,7 @@ give_up(void)
 	if (lease == NULL)
 		return;
 	own_lease = NULL;
-	client_watch_lease(0);
+	client_watch_lease(0, NULL);
 	SpinLockAcquire(&lease->mutex);
 	lease->next_try = 0;
 	lease->state = SESSION_LEASE_ENDING;
@@ -237,7 +240,8 @@ grant(int64 ttl)
 
 	if (!again)
 		lease->ttl = Max(ttl, member_min_lease_ttl());
-	client_watch_lease(lease->ttl);
+	lease->in_doubt = false;
+	client_watch_lease(lease->ttl, &lease->seen_alive);
 	for (;;)
 	{
 		Quorum__Command command = QUORUM__COMMAND__INIT;
@@ -330,6 +334,16 @@ member_session_lease(int64 ttl_seconds)
 		claim_entry();
 	grant(ttl_seconds);
 	return own_lease->id;
+}
+
+void
+member_session_in_doubt(bool in_doubt)
+{
+	if (own_lease == NULL)
+		return;
+	SpinLockAcquire(&own_lease->mutex);
+	own_lease->in_doubt = in_doubt;
+	SpinLockRelease(&own_lease->mutex);
 }
 
 int64

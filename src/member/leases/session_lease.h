@@ -29,6 +29,13 @@
  */
 extern int64 member_session_lease(int64 ttl_seconds);
 
+/*
+ * The session begins to take or release a lock, or has learned the outcome.
+ * In between, and so also after an error, it may hold a lock without knowing
+ * it.  Its lease is then renewed only while this member follows the cluster.
+ */
+extern void member_session_in_doubt(bool in_doubt);
+
 /* The id of the session's lease; 0 if there is none, or it may have expired */
 extern int64 member_session_lease_id(void);
 

@@ -124,6 +124,12 @@
 #define REVOKE_EVERY_MS			90
 
 /*
+ * The lease of a session that shows no life is renewed for another TTL, and at
+ * least for the longest flush that the cluster is meant to bear.
+ */
+#define SESSION_STALL_MS		Max(setting_election_timeout * 5, 5000)
+
+/*
  * The courier starts when the raft worker is late by COURIER_AFTER_MS, for
  * which the watchdog looks every COURIER_LOOK_MS.  It waits COURIER_STEP_MS for
  * each answer of another member, which may have to elect a leader first.

@@ -57,7 +57,7 @@ SQL_FUNCTION(quorum_lease_keepalive_many)
 	for (i = 0; i < n && prefix_is_set(); i++)
 		ids[i] = prefix_hides_lease(ids[i]) ? 0 : ids[i];
 	sql_require_leases(ids, n);
-	member_lease_keepalive_many(ids, n, ttls);
+	member_lease_renew_only(ids, n, ttls);
 	for (i = 0; i < n; i++)
 	{
 		values[i] = Int64GetDatum(ttls[i]);

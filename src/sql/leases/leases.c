@@ -151,13 +151,14 @@ SQL_FUNCTION(quorum_lease_grant_text)
 SQL_FUNCTION(quorum_lease_keepalive)
 {
 	int64		id;
-	int64		ttl;
+	int64		ttl = 0;
 
 	sql_require_writable("lease_keepalive");
 	id = lease_arg(fcinfo, 0);
 	sql_require_contents();
 	sql_require_leases(&id, 1);
-	ttl = prefix_hides_lease(id) ? 0 : member_lease_keepalive(id);
+	if (!prefix_hides_lease(id))
+		member_lease_renew_only(&id, 1, &ttl);
 	if (ttl <= 0)
 		sql_raise(STORE_LEASE_NOT_FOUND, 0, 0);
 	return seconds_datum(ttl);

@@ -256,6 +256,8 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 	driver.checked = place->ttl != 0 ? place->renewed : clock_now();
 	quorum__command__init(&driver.space.outer.command);
 	running = &driver;
+	if (place->ttl == 0)
+		member_session_in_doubt(true);
 	PG_TRY();
 	{
 		step = drive(&driver);
@@ -270,6 +272,8 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 	}
 	PG_END_TRY();
 	stop(&driver);
+	if (place->ttl == 0)
+		member_session_in_doubt(false);
 	return step;
 }
 

@@ -17,6 +17,9 @@ use Cwd 'abs_path';
 use File::Basename 'dirname';
 use Hosts::System;
 
+# FIFREEZE and FITHAW of linux/fs.h
+use constant { FREEZE => 0xC0045877, THAW => 0xC0045878 };
+
 my $diskgate = dirname(abs_path(__FILE__)) . '/../../../test/build/diskgate';
 
 # ---------------------------------------------------------------------------
@@ -99,5 +102,21 @@ sub stall_disk
 }
 
 sub resume_disk { my ($self) = @_; return $self->set_gate(stalled => 0) }
+
+# Calls a function while the file system is frozen.  This needs no "slow_disks".  A process that
+# writes then takes no signal, not even KILL, so the disk must thaw however the function ends.
+sub with_frozen_disk
+{
+	my ($self, $function) = @_;
+	local @SIG{qw(HUP INT TERM)} = (sub { croak 'interrupted' }) x 3;
+	open(my $disk, '<', $self->path('/srv')) or croak "could not open the disk: $!";
+	ioctl($disk, FREEZE, 0) or croak "could not freeze the disk: $!";
+	my $has_returned = eval { $function->(); 1 };
+	my $error = $@;
+	ioctl($disk, THAW, 0) or croak "could not thaw the disk: $!";
+	close($disk);
+	croak $error if !$has_returned;
+	return;
+}
 
 1;
