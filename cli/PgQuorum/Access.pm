@@ -13,6 +13,8 @@
 #   unmanaged   the role there does not follow the cluster
 #   anonymous   the member serves etcd's API without any authentication
 #
+# The other words, those of %OWN_CHANGE, name what a statement has done to a role on that member.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -30,7 +32,17 @@ use PgQuorum::Files;
 use PgQuorum::Peers;
 
 # Warnings about a role, by problem.  %s is the name of the member.
+my %OWN_CHANGE = (
+	locked => 'cannot log in on member "%s", where it has NOLOGIN; '
+	  . 'ALTER ROLE with LOGIN there ends that',
+	missing => 'was dropped or renamed with SQL on member "%s", and is not made there again; '
+	  . 'to have it back, drop it with "pg_quorum role" and make it anew',
+	other_password => 'has its own password or way to log in on member "%s"; '
+	  . 'undo that there, or give all members one password with "pg_quorum role" and --password',
+	restricted => 'has lower privileges on member "%s", where they were revoked; '
+	  . 'GRANT there gives them back');
 my %ROLE_WARNING = (
+	%OWN_CHANGE,
 	remains => 'cannot log in, but stays on member "%s", where it has objects or privileges; '
 	  . 'run DROP OWNED there',
 	unmanaged => 'does not follow the cluster on member "%s", where roles were made by hand; '
@@ -117,6 +129,58 @@ sub has_problem
 	return any { $_->{problem} eq $word } @$problems;
 }
 
+# Warn of those problems of a member for which %$format_of has a text.
+sub warn_of_roles
+{
+	my ($member_name, $format_of, @problems) = @_;
+	for my $problem (@problems)
+	{
+		my $format = $format_of->{ $problem->{problem} };
+		next if !defined $format;
+		warning("role \"$problem->{name}\" " . sprintf($format, $member_name));
+	}
+	return;
+}
+
+# The problems of this member; none if it has no leader, or its extension cannot tell
+sub own_problems
+{
+	my ($member) = @_;
+	my $can_ask = $member->try_sql(<<'SQL');
+SELECT true FROM quorum.status WHERE leader IS NOT NULL AND to_regprocedure('quorum.login_problems()') IS NOT NULL
+SQL
+	my $json = $can_ask && $member->try_sql('SELECT json_agg(p) FROM quorum.login_problems() p');
+	return $json ? @{ JSON::PP->new->decode($json) } : ();
+}
+
+# Warn of what statements have done to the cluster's roles on this member.
+sub warn_of_own_changes
+{
+	my ($member) = @_;
+	warn_of_roles($member->{name}, \%OWN_CHANGE, own_problems($member));
+	return;
+}
+
+# The same for the first of @peers that answers.  A member that joins does not get those changes.
+sub warn_of_changes_not_copied
+{
+	my ($member, @peers) = @_;
+	my $cluster_id = $member->try_sql('SELECT cluster_id FROM quorum.status') // return;
+	for my $peer (grep { $_->{name} ne $member->{name} } @peers)
+	{
+		my $json = $peer->call('login_problems', $cluster_id) // next;
+		my @changes =
+		  grep { $OWN_CHANGE{ $_->{problem} } }
+		  problems_of_role(JSON::PP->new->decode($json), undef);
+		warn_of_roles($peer->{name}, \%OWN_CHANGE, @changes);
+		warning('this member admits such a role as the cluster has it; '
+			  . '"pg_quorum role NAME --drop" shuts it out on all members')
+		  if @changes;
+		last;
+	}
+	return;
+}
+
 # Wait until all members have applied what the cluster stores for a role, or for all roles if it
 # is undef, and warn about those that have not.  Returns the names of the members that serve
 # etcd's API without authentication.  A member that does not answer is no failure.
@@ -141,12 +205,7 @@ sub verify_members
 				  . "and admits clients as before until it has it: $cause");
 		}
 
-		for my $problem (@problems)
-		{
-			my $format = $ROLE_WARNING{ $problem->{problem} };
-			next if !defined $format;
-			warning("role \"$problem->{name}\" " . sprintf($format, $member_name));
-		}
+		warn_of_roles($member_name, \%ROLE_WARNING, @problems);
 		push(@unprotected, $member_name) if has_problem(\@problems, 'anonymous');
 	}
 	return @unprotected;

@@ -14,6 +14,7 @@ package PgQuorum::Actions;
 use strict;
 use warnings;
 use PgQuorum::Address;
+use PgQuorum::Access;
 use PgQuorum::Common;
 use PgQuorum::DefaultCluster;
 use PgQuorum::Discard;
@@ -205,6 +206,7 @@ sub restart
 		warning("the member may not have all roles of the cluster yet: $cause");
 	}
 	PgQuorum::Peers::install_extension($member);
+	PgQuorum::Access::warn_of_own_changes($member);
 	return;
 }
 

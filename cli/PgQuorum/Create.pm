@@ -19,6 +19,7 @@ use warnings;
 use IO::Select;
 use List::Util qw(any first);
 use POSIX qw(isatty STDIN_FILENO);
+use PgQuorum::Access;
 use PgQuorum::Actions;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -491,6 +492,7 @@ sub join_cluster
 	my $stays_learner = $was_begun ? check_learner_option($member, $option) : $option->{learner};
 	PgQuorum::Repeat::note_success($member, $option);
 	report_joined($member, $stays_learner);
+	PgQuorum::Access::warn_of_changes_not_copied($member, initial_peers($member)) if !$was_made;
 	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::Doctor::show_members($member);
 	return;

@@ -108,7 +108,9 @@ sub restart
 	in_turn($member, { %$option, needs_turn => 1 }, sub {
 			$member->stop;
 			$member->start;
+			my $was_locked = $member->try_sql(q{SELECT true FROM pg_roles WHERE rolname = 'quorum_peer' AND NOT rolcanlogin});
 			$member->settle;
+			warning('role "quorum_peer" had NOLOGIN, and can log in again; "pg_quorum revoke --member NAME" shuts a machine out') if $was_locked;
 			# others may stop only when this one has what they have
 			wait_for(60, sub { defined $member->try_sql('SELECT quorum.revision()') })
 			  or fail('the member has not caught up within a minute', 'Do not restart another one before "pg_quorum doctor" finds nothing.');

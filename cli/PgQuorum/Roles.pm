@@ -409,6 +409,7 @@ sub list_roles
 	}
 	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
 	show_prefixes($member, keys %logins);
+	PgQuorum::Access::warn_of_own_changes($member);
 	PgQuorum::Auth::warn_of_roles_without_user($member);
 	return;
 }
@@ -433,6 +434,10 @@ sub has_password
 {
 	my ($member, $name, $password) = @_;
 	apply_logins($member, $name);
+
+	# A password that a statement has set here tells nothing of the cluster's.
+	my @problems = grep { ($_->{name} // '') eq $name } PgQuorum::Access::own_problems($member);
+	return 0 if PgQuorum::Access::has_problem(\@problems, 'other_password');
 	my $verifier = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname = '$name'");
 	my ($salt) = $verifier =~ /:(.*?)\$/;
 	return defined $salt && PgQuorum::Trust::verifier($password, decode_base64($salt)) eq $verifier;

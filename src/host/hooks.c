@@ -32,6 +32,7 @@
 #include "require_leader.h"
 #include "settings/set_command.h"
 #include "sql/utility/grants.h"
+#include "sql/utility/role_statements.h"
 #include "sql/keys/keys.h"
 #include "sql/planner/read_once.h"
 #include "sql/planner/system_columns.h"
@@ -186,6 +187,19 @@ run_checked(UTILITY_PARAMETERS)
 		sql_note_publication();
 }
 
+/* Any statement that may change a role or its access */
+static pg_noinline void
+run_on_roles(UTILITY_PARAMETERS)
+{
+	RoleStatement roles = role_statement_read(pstmt->utilityStmt);
+
+	if (IsA(pstmt->utilityStmt, GrantStmt))
+		run_grant(UTILITY_ARGUMENTS);
+	else
+		run_checked(UTILITY_ARGUMENTS);
+	role_statement_warn(&roles);
+}
+
 /* Each case is one tail call, so that no statement pays for a stack frame */
 static void
 process_utility(UTILITY_PARAMETERS)
@@ -200,8 +214,14 @@ process_utility(UTILITY_PARAMETERS)
 		case T_VariableSetStmt:
 			run_set(UTILITY_ARGUMENTS);
 			break;
+		case T_AlterRoleStmt:
+		case T_CommentStmt:
+		case T_CreateRoleStmt:
+		case T_DropRoleStmt:
+		case T_GrantRoleStmt:
 		case T_GrantStmt:
-			run_grant(UTILITY_ARGUMENTS);
+		case T_RenameStmt:
+			run_on_roles(UTILITY_ARGUMENTS);
 			break;
 		case T_ListenStmt:
 			run_listen(UTILITY_ARGUMENTS);

@@ -49,12 +49,18 @@ sub port
 
 sub command
 {
-	my ($self, $name, @words) = @_;
+	my ($self, @words) = @_;
+	return $self->command_with_input('', @words);
+}
+
+sub command_with_input
+{
+	my ($self, $input, $name, @words) = @_;
 	my $release = $self->{release_of}{$name};
 	my $tree = $release ? $release->{source} : dirname(__FILE__) . '/../..';
 	local $ENV{PG_QUORUM_HOME} = $self->home($name);
 	IPC::Run::run([ "$tree/cli/pg_quorum", @words ],
-		'<', \undef, '>&', \my $output, IPC::Run::timeout(600));
+		'<', \$input, '>&', \my $output, IPC::Run::timeout(600));
 	return ($? >> 8) . ": $output";
 }
 

@@ -29,6 +29,7 @@ typedef struct LoginsState
 	uint32		rechecks;		/* how often sessions have asked for a run */
 	uint32		done;			/* the last run that has succeeded */
 	bool		given_up;
+	uint64		index_at_start; /* the store's logins_index at the start */
 } LoginsState;
 
 #define TOKEN_KEY_BYTES			32

@@ -17,52 +17,44 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/relation.h"
-#include "access/xact.h"
-#include "catalog/dependency.h"
-#include "catalog/pg_auth_members.h"
 #include "catalog/pg_authid.h"
-#include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
-#include "commands/user.h"
-#include "executor/spi.h"
 #include "miscadmin.h"
-#include "nodes/makefuncs.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/catcache.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "member/requests/client.h"
 #include "member/shmem/open_store.h"
 #include "member/upkeep/logins.h"
 #include "member/upkeep/logins_file.h"
+#include "member/upkeep/logins_role.h"
 #include "member/upkeep/logins_sessions.h"
+#include "member/upkeep/logins_worker.h"
 #include "settings/prefix_catalog.h"
 #include "store/read/meta.h"
 #include "util/reason.h"
 #include "util/subxact.h"
 
-/* pg_hba.conf asks the members of this role for a certificate */
-#define CERTIFICATE_ROLE	"quorum_certificate"
-
-#define PENDING				"pending"
-
-typedef void (*LoginStep) (const Quorum__Login *login);
+typedef void (*LoginStep) (const Quorum__Login *login,
+						   const AppliedLogin *last);
 
 typedef struct Attempt
 {
 	LoginStep	step;
 	const Quorum__Login *login;
+	const AppliedLogin *last;
 } Attempt;
 
 /* What this instance has to follow */
 typedef struct Wanted
 {
+	bool		is_known;		/* see logins_are_known() */
 	List	   *logins;			/* with a dropped one for each forgotten role */
+	List	   *applied;		/* of AppliedLogin * */
 	LoginsFile	file;
 } Wanted;
 
@@ -72,25 +64,6 @@ logins_privileges_name(Quorum__Login__Privileges privileges)
 	static const char *const names[] = {NULL, "reader", "writer", "admin"};
 
 	return names[privileges];
-}
-
-/* A list search must leave a key out, and PostgreSQL 15's cache has only two */
-static bool
-is_direct_member(Oid role, const char *group)
-{
-	Oid			group_id = get_role_oid(group, true);
-	CatCList   *grants = SearchSysCacheList1(AUTHMEMMEMROLE,
-											 ObjectIdGetDatum(role));
-	bool		found = false;
-
-	for (int i = 0; i < grants->n_members && !found; i++)
-	{
-		HeapTuple	grant = &grants->members[i]->tuple;
-
-		found = ((Form_pg_auth_members) GETSTRUCT(grant))->roleid == group_id;
-	}
-	ReleaseSysCacheList(grants);
-	return found;
 }
 
 bool
@@ -103,7 +76,7 @@ bool
 logins_manage(Oid role)
 {
 	return OidIsValid(role) && !superuser_arg(role) && logins_are_followed() &&
-		is_direct_member(role, MANAGED_ROLE);
+		logins_role_is_in(role, MANAGED_ROLE);
 }
 
 int
@@ -114,8 +87,8 @@ logins_privileges_of(const char *name)
 		QUORUM__LOGIN__PRIVILEGES__ADMIN : 0;
 
 	while (level > 0 &&
-		   !is_direct_member(role, psprintf("quorum_%s",
-											logins_privileges_name(level))))
+		   !logins_role_is_in(role, psprintf("quorum_%s",
+											 logins_privileges_name(level))))
 		level--;
 	return level;
 }
@@ -149,7 +122,7 @@ logins_require_role(const char *name)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("role \"%s\" is a superuser", name)));
-	if (OidIsValid(role) && !is_direct_member(role, MANAGED_ROLE))
+	if (OidIsValid(role) && !logins_role_is_in(role, MANAGED_ROLE))
 		ereport(ERROR,
 				(errcode(ERRCODE_DUPLICATE_OBJECT),
 				 errreason("role_exists"),
@@ -159,126 +132,18 @@ logins_require_role(const char *name)
 }
 
 static void
-execute(const char *sql)
-{
-	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(sql, false, 0) < 0)
-		elog(ERROR, "could not change a role");
-	SPI_finish();
-}
-
-static void
-set_member(const char *name, const char *group, bool wanted)
-{
-	if (is_direct_member(get_role_oid(name, false), group) != wanted)
-		execute(psprintf("%s %s %s %s", wanted ? "GRANT" : "REVOKE", group,
-						 wanted ? "TO" : "FROM", quote_identifier(name)));
-}
-
-/* Would set_password() leave the role as it is? */
-static bool
-has_password(const Quorum__Login *login)
-{
-	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(login->name));
-	Datum		password;
-	bool		isnull;
-	bool		same;
-
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	password = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolpassword,
-							   &isnull);
-	same = ((Form_pg_authid) GETSTRUCT(tuple))->rolcanlogin ==
-		(login->privileges != LOGIN_DROPPED) &&
-		strcmp(isnull ? "" : TextDatumGetCString(password),
-			   login->verifier) == 0;
-	ReleaseSysCache(tuple);
-	return same;
-}
-
-/* Not as SQL, whose text logs and statistics could keep */
-static void
-set_password(const Quorum__Login *login)
-{
-	AlterRoleStmt *statement = makeNode(AlterRoleStmt);
-	bool		can_login = login->privileges !=
-		QUORUM__LOGIN__PRIVILEGES__DROPPED;
-	Node	   *password = login->verifier[0] == '\0' ? NULL :
-		(Node *) makeString(login->verifier);
-
-	statement->role = makeNode(RoleSpec);
-	statement->role->roletype = ROLESPEC_CSTRING;
-	statement->role->rolename = login->name;
-	statement->role->location = -1;
-	statement->action = 1;
-	statement->options =
-		list_make2(makeDefElem("password", password, -1),
-				   makeDefElem("canlogin", (Node *) makeBoolean(can_login), -1));
-	(void) AlterRole(NULL, statement);
-	CommandCounterIncrement();
-}
-
-static void
-set_prefix(const Quorum__RolePrefix *prefix)
-{
-	Oid			role = get_role_oid(prefix->role, false);
-	Oid			database = get_database_oid(prefix->database, true);
-	char	   *wanted = prefix->origin == PREFIX_RESET ? NULL : prefix->prefix;
-	char	   *here;
-
-	if (prefix->database[0] != '\0' && !OidIsValid(database))
-		return;
-	here = prefix_catalog_get(role, database);
-	/* if two members had different ones, only the operator can choose */
-	if (prefix_catalog_same(here, wanted) ||
-		(prefix->origin == PREFIX_FOUND && here != NULL))
-		return;
-	if (OidIsValid(database))
-		shdepLockAndCheckObject(DatabaseRelationId, database);
-	prefix_catalog_set(role, database, wanted);
-}
-
-/* For a dropped login this shuts the role out, in case it cannot be dropped. */
-static void
-set_role(const Quorum__Login *login)
-{
-	logins_require_role(login->name);
-	if (!OidIsValid(get_role_oid(login->name, true)))
-		execute(psprintf("CREATE ROLE %s IN ROLE " MANAGED_ROLE,
-						 quote_identifier(login->name)));
-	/* a role that has locked its row must not hold up the changes of others */
-	if (!has_password(login))
-		set_password(login);
-	for (int level = QUORUM__LOGIN__PRIVILEGES__READER;
-		 level <= QUORUM__LOGIN__PRIVILEGES__ADMIN; level++)
-		set_member(login->name,
-				   psprintf("quorum_%s", logins_privileges_name(level)),
-				   level == (int) login->privileges);
-	set_member(login->name, CERTIFICATE_ROLE, login->verifier[0] == '\0');
-	for (size_t i = 0; i < login->n_prefixes; i++)
-		set_prefix(login->prefixes[i]);
-}
-
-static void
-drop_role(const Quorum__Login *login)
-{
-	execute(psprintf("SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE usename OPERATOR(pg_catalog.=) %s",
-					 quote_literal_cstr(login->name)));
-	execute(psprintf("DROP ROLE %s", quote_identifier(login->name)));
-}
-
-static void
 take_step(void *arg)
 {
 	const Attempt *what = arg;
 
-	what->step(what->login);
+	what->step(what->login, what->last);
 }
 
 /* Take a step in a subtransaction; false if it has failed */
 static bool
-attempt(LoginStep step, const Quorum__Login *login)
+attempt(LoginStep step, const Quorum__Login *login, const AppliedLogin *last)
 {
-	Attempt		what = {step, login};
+	Attempt		what = {step, login, last};
 	ErrorData  *error = subxact_try(take_step, &what, NULL);
 
 	if (error == NULL)
@@ -293,40 +158,109 @@ attempt(LoginStep step, const Quorum__Login *login)
 	return false;
 }
 
+/* Returns whether the role follows, and notes that in *applied */
 static bool
-apply_login(const Quorum__Login *login)
+apply_login(const Quorum__Login *login, List **applied)
 {
 	Oid			role = get_role_oid(login->name, true);
+	bool		dropped = login->privileges == LOGIN_DROPPED;
 
-	if (login->privileges != QUORUM__LOGIN__PRIVILEGES__DROPPED)
-		return attempt(set_role, login);
-	/* the name is free again for a role that is made by hand */
-	if (!OidIsValid(role) || !is_direct_member(role, MANAGED_ROLE))
-		return true;
-	return attempt(set_role, login) && attempt(drop_role, login);
+	/* the name of a dropped one is free again for a role that is made by hand */
+	if (!dropped || (OidIsValid(role) && logins_role_is_in(role, MANAGED_ROLE)))
+	{
+		if (!attempt(logins_role_set, login,
+					 logins_applied_find(*applied, login->name)))
+			return false;
+		*applied = logins_applied_set(*applied, login->name,
+									  (int) login->privileges,
+									  logins_salt_of(login->verifier));
+		if (!dropped)
+			return true;
+		if (!attempt(logins_role_drop, login, NULL))
+			return false;
+	}
+	*applied = list_delete_ptr(*applied,
+							   logins_applied_find(*applied, login->name));
+	return true;
+}
+
+/*
+ * Without notes, as after an upgrade from 1.3.0, only the file tells which roles
+ * have followed a login.  If the logins are as this member had them when it
+ * started, every difference was made here.  Otherwise the member may have missed
+ * a new password, and must not keep the old one.
+ */
+static List *
+assume_applied(const Wanted *wanted, const Quorum__StoreMeta *meta)
+{
+	bool		is_unchanged = logins_unchanged_since_start(meta);
+	bool		lacks_a_role = false;
+	List	   *applied = NIL;
+	ListCell   *cell;
+
+	foreach(cell, wanted->file.roles)
+	{
+		const char *name = GetUserNameFromId(lfirst_oid(cell), true);
+		const Quorum__Login *login = name == NULL ? NULL :
+			policy_find_login(wanted->logins, name);
+
+		lacks_a_role |= login == NULL;
+		if (!logins_manage(lfirst_oid(cell)))
+			continue;
+		if (login != NULL && is_unchanged)
+			applied = logins_applied_set(applied, name, (int) login->privileges,
+										 logins_salt_of(login->verifier));
+		else
+			applied = logins_applied_set(applied, name,
+										 Max(logins_privileges_of(name),
+											 QUORUM__LOGIN__PRIVILEGES__READER),
+										 logins_salt_of(logins_role_password(name)));
+	}
+	if (!lacks_a_role || !is_unchanged)
+		return applied;
+	foreach(cell, wanted->logins)
+	{
+		const Quorum__Login *login = lfirst(cell);
+
+		if (!OidIsValid(get_role_oid(login->name, true)))
+			applied = logins_applied_set(applied, login->name,
+										 (int) login->privileges,
+										 logins_salt_of(login->verifier));
+	}
+	return applied;
 }
 
 /*
  * A role is forgotten if it has followed a login which the store does not know:
  * the member has been in another cluster, or a recovery has lost the login.
+ * The file tells which roles have, since the notes may be from another's dump.
+ * Returns the OIDs that the file should have.
  */
-static void
+static List *
 drop_forgotten(Wanted *wanted)
 {
+	List	   *followers = NIL;
 	ListCell   *cell;
 
-	foreach(cell, wanted->file.roles)
+	foreach(cell, wanted->applied)
 	{
-		Quorum__Login *login = palloc(sizeof(*login));
+		char	   *name = ((AppliedLogin *) lfirst(cell))->name;
+		Oid			role = get_role_oid(name, true);
 
-		quorum__login__init(login);
-		login->name = GetUserNameFromId(lfirst_oid(cell), true);
-		if (login->name == NULL || !logins_manage(lfirst_oid(cell)))
-			wanted->file.roles = foreach_delete_current(wanted->file.roles,
-														cell);
-		else if (policy_find_login(wanted->logins, login->name) == NULL)
+		if (policy_find_login(wanted->logins, name) == NULL)
+		{
+			Quorum__Login *login = palloc(sizeof(*login));
+
+			if (logins_manage(role) && !list_member_oid(wanted->file.roles, role))
+				continue;
+			quorum__login__init(login);
+			login->name = name;
 			wanted->logins = lappend(wanted->logins, login);
+		}
+		if (logins_manage(role))
+			followers = lappend_oid(followers, role);
 	}
+	return followers;
 }
 
 static Wanted
@@ -335,11 +269,21 @@ read_wanted(void)
 	Relation	store = member_open_store();
 	Wanted		wanted = {.file = logins_file_read()};
 
-	if (logins_are_known(store_read_meta(store)))
+	wanted.is_known = logins_are_known(store_read_meta(store));
+	if (wanted.is_known)
 	{
+		bool		has_notes;
+		List	   *followers;
+
 		wanted.logins = policy_read_logins(store);
 		wanted.file.revocations = policy_read_revocations(store);
-		drop_forgotten(&wanted);
+		has_notes = logins_applied_read(&wanted.applied);
+		if (!has_notes)
+			wanted.applied = assume_applied(&wanted, store_read_meta(store));
+		followers = drop_forgotten(&wanted);
+		/* until notes are committed, the old list has to stand in for them */
+		if (has_notes)
+			wanted.file.roles = followers;
 	}
 	relation_close(store, AccessShareLock);
 	return wanted;
@@ -395,16 +339,9 @@ logins_apply(void)
 	if (!logins_are_followed())
 		return false;
 	foreach(cell, wanted.logins)
-	{
-		const Quorum__Login *login = lfirst(cell);
-		Oid			role;
-
-		complete &= apply_login(login);
-		role = get_role_oid(login->name, true);
-		if (logins_manage(role))
-			wanted.file.roles = list_append_unique_oid(wanted.file.roles, role);
-	}
-	logins_file_write(&wanted.file);
+		complete &= apply_login(lfirst(cell), &wanted.applied);
+	if (wanted.is_known)
+		logins_applied_write(wanted.applied);
 	return complete;
 }
 
@@ -421,30 +358,11 @@ logins_check_session(void)
 	relation_close(store, AccessShareLock);
 }
 
-static const char *
-problem_of(const Quorum__Login *login)
-{
-	Oid			role = get_role_oid(login->name, true);
-	bool		dropped = login->privileges == LOGIN_DROPPED;
-
-	if (!OidIsValid(role) && dropped)
-		return NULL;
-	if (OidIsValid(role) ? !logins_manage(role) : !logins_are_followed())
-		return "unmanaged";
-	if (!has_password(login) ||
-		logins_privileges_of(login->name) != (int) login->privileges)
-		return PENDING;
-	return dropped ? "remains" : NULL;
-}
-
 static List *
 add_problem(List *problems, const char *name, const char *problem)
 {
-	LoginProblem *item;
+	LoginProblem *item = palloc(sizeof(*item));
 
-	if (problem == NULL)
-		return problems;
-	item = palloc(sizeof(*item));
 	*item = (LoginProblem) {name, problem};
 	return lappend(problems, item);
 }
@@ -456,21 +374,27 @@ logins_problems(bool *pending)
 	List	   *problems = NIL;
 	ListCell   *cell;
 
+	/* just after a commit, cached roles could be older than the notes */
+	ResetCatalogCaches();
 	wanted.file.roles = logins_file_read().roles;
 	if (!logins_file_is(&wanted.file))
-		problems = add_problem(problems, NULL, PENDING);
+		problems = add_problem(problems, NULL, LOGIN_PENDING);
 	foreach(cell, wanted.logins)
 	{
 		const Quorum__Login *login = lfirst(cell);
+		const AppliedLogin *last = logins_applied_find(wanted.applied,
+													   login->name);
+		ListCell   *word;
 
-		problems = add_problem(problems, login->name, problem_of(login));
+		foreach(word, logins_role_problems(login, last))
+			problems = add_problem(problems, login->name, lfirst(word));
 	}
 	if (logins_sessions_remain(wanted.logins, wanted.file.revocations))
-		problems = add_problem(problems, NULL, PENDING);
+		problems = add_problem(problems, NULL, LOGIN_PENDING);
 	*pending = false;
 	foreach(cell, problems)
 		*pending |= strcmp(((LoginProblem *) lfirst(cell))->problem,
-						   PENDING) == 0;
+						   LOGIN_PENDING) == 0;
 	return problems;
 }
 

@@ -61,6 +61,20 @@ get_state(void)
 }
 
 void
+logins_note_start(const Quorum__StoreMeta *meta)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	member_shared->logins.index_at_start = meta->logins_index;
+	SpinLockRelease(&member_shared->mutex);
+}
+
+bool
+logins_unchanged_since_start(const Quorum__StoreMeta *meta)
+{
+	return get_state().index_at_start == meta->logins_index;
+}
+
+void
 logins_recheck(void)
 {
 	SpinLockAcquire(&member_shared->mutex);

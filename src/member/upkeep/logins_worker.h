@@ -13,6 +13,14 @@
 #ifndef PGQ_MEMBER_LOGINS_WORKER_H
 #define PGQ_MEMBER_LOGINS_WORKER_H
 
+#include "store/store.h"
+
+/* When the raft worker has opened the store, before it applies anything */
+extern void logins_note_start(const Quorum__StoreMeta *meta);
+
+/* In any process: are the logins of this store still those of that time? */
+extern bool logins_unchanged_since_start(const Quorum__StoreMeta *meta);
+
 /* Start the worker if there is a reason.  In a turn. */
 extern void logins_tick(void);
 PGDLLEXPORT extern void member_logins_main(Datum arg);

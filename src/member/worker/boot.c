@@ -23,6 +23,7 @@
 #include "member/requests/slots.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
+#include "member/upkeep/logins_worker.h"
 #include "store/read/meta.h"
 #include "util/progress.h"
 #include "settings/settings.h"
@@ -193,6 +194,7 @@ boot_core(void)
 	MemoryContextSwitchTo(old);
 	tree_discard_incoming(worker->tree_rel);
 	meta = store_meta(worker->store);
+	logins_note_start(meta);
 
 	/* the damage may be in entries that this member does not need any more */
 	if (worker->handicap != HANDICAP_NONE && damage_get().in_log)
