@@ -197,7 +197,7 @@ run_on_roles(UTILITY_PARAMETERS)
 		run_grant(UTILITY_ARGUMENTS);
 	else
 		run_checked(UTILITY_ARGUMENTS);
-	role_statement_warn(&roles);
+	role_statement_finish(&roles);
 }
 
 /* Each case is one tail call, so that no statement pays for a stack frame */

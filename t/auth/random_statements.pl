@@ -538,6 +538,8 @@ my ($dump) = run_command(
 	]);
 set_login('ann', password => new_password('ann'));
 check('a new password');
+sql('n1', q{SELECT quorum.login_set('late', certificate => true); SELECT quorum.apply_logins()});
+sql('n1', 'ALTER ROLE late NOLOGIN');
 append_to_file($members->home('dump'), $dump);
 my (undef, $replay) = run_command(
 	[
@@ -547,6 +549,9 @@ my (undef, $replay) = run_command(
 	]);
 like($replay, $HERE, 'the replay of a dump warns');
 sql('n1', 'SELECT quorum.apply_logins()');
+is(sql('n1', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'late'}),
+	'f', 'a role that the dump lacks stays locked');
+sql('n1', q{SELECT quorum.login_drop('late')});
 check('the replay of a dump');
 
 # A password of one member is not taken for the cluster's.
@@ -566,17 +571,10 @@ like((sql('n1', 'CREATE ROLE early IN ROLE quorum_managed; ALTER ROLE early NOLO
 is((sql('n1', 'CREATE ROLE own LOGIN; ALTER ROLE own NOLOGIN; DROP ROLE own'))[1],
 	'', 'no word of other roles');
 
-# Without its notes, a member still gives nothing back.
-run_statement('n2', 'bob', $statements[0]);
-like(
-	(sql('n2', q{COMMENT ON ROLE quorum_managed IS 'ours'}))[1],
-	qr/WARNING: .*notes/,
-	'a comment in place of the notes');
-is( sql('n2',
-		q{SELECT FROM quorum.apply_logins(); SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'}
-	),
-	'f',
-	'a role stays locked');
+# A comment does not displace the member's notes.
+run_statement('n2', 'bob', $_) for grep { $_->[0] =~ /^DROP ROLE/ } @statements;
+sql('n2', q{COMMENT ON ROLE quorum_managed IS 'ours'; SELECT quorum.apply_logins()});
+is(sql('n2', q{SELECT to_regrole('bob')}), '', 'a role stays dropped');
 like(sql('n2', q{SELECT shobj_description('quorum_managed'::regrole, 'pg_authid')}),
 	qr/\Aours\n/, 'and the comment stays');
 

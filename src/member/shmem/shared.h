@@ -29,7 +29,6 @@ typedef struct LoginsState
 	uint32		rechecks;		/* how often sessions have asked for a run */
 	uint32		done;			/* the last run that has succeeded */
 	bool		given_up;
-	uint64		index_at_start; /* the store's logins_index at the start */
 } LoginsState;
 
 #define TOKEN_KEY_BYTES			32
@@ -172,6 +171,8 @@ typedef struct MemberShared
 	Gauge		shrink_put_off;
 
 	Gauge		next_number;	/* unique, even after a restart */
+	uint64		first_logins_index; /* the store's at the raft worker's start;
+									 * under the mutex */
 	uint64		run_id;			/* random; the origin of commands that are
 								 * proposed during this run of the server */
 

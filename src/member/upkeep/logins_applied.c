@@ -148,6 +148,24 @@ logins_applied_write(List *applied)
 	CommandCounterIncrement();
 }
 
+void
+logins_applied_merge(List *earlier)
+{
+	List	   *applied;
+	ListCell   *cell;
+
+	CommandCounterIncrement();
+	(void) logins_applied_read(&applied);
+	foreach(cell, earlier)
+	{
+		AppliedLogin *login = lfirst(cell);
+
+		if (logins_applied_find(applied, login->name) == NULL)
+			applied = lappend(applied, login);
+	}
+	logins_applied_write(applied);
+}
+
 AppliedLogin *
 logins_applied_find(List *applied, const char *name)
 {

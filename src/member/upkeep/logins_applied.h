@@ -37,6 +37,12 @@ extern bool logins_applied_read(List **applied);
 /* Replace it in this transaction.  The caller holds logins_lock(). */
 extern void logins_applied_write(List *applied);
 
+/*
+ * After COMMENT has replaced the list "earlier": add those of its entries whose
+ * names the new comment lacks.  That of a dump describes the dump's roles.
+ */
+extern void logins_applied_merge(List *earlier);
+
 /* The entry of this name, or NULL */
 extern AppliedLogin *logins_applied_find(List *applied, const char *name);
 

@@ -64,14 +64,19 @@ void
 logins_note_start(const Quorum__StoreMeta *meta)
 {
 	SpinLockAcquire(&member_shared->mutex);
-	member_shared->logins.index_at_start = meta->logins_index;
+	member_shared->first_logins_index = meta->logins_index;
 	SpinLockRelease(&member_shared->mutex);
 }
 
 bool
 logins_unchanged_since_start(const Quorum__StoreMeta *meta)
 {
-	return get_state().index_at_start == meta->logins_index;
+	uint64		first;
+
+	SpinLockAcquire(&member_shared->mutex);
+	first = member_shared->first_logins_index;
+	SpinLockRelease(&member_shared->mutex);
+	return first == meta->logins_index;
 }
 
 void

@@ -109,8 +109,9 @@ role_statement_read(const Node *statement)
 	{
 		const CommentStmt *comment = (const CommentStmt *) statement;
 
-		result.replaces_notes = comment->objtype == OBJECT_ROLE &&
-			strcmp(strVal(comment->object), MANAGED_ROLE) == 0;
+		if (comment->objtype == OBJECT_ROLE &&
+			strcmp(strVal(comment->object), MANAGED_ROLE) == 0)
+			(void) logins_applied_read(&result.notes);
 	}
 	return result;
 }
@@ -204,26 +205,22 @@ warn_of_name(const char *name, List *applied, const char *old_name)
 }
 
 void
-role_statement_warn(const RoleStatement *statement)
+role_statement_finish(const RoleStatement *statement)
 {
 	List	   *applied;
-	bool		has_notes;
 	ListCell   *cell;
 
-	if (statement->changed == NIL && statement->new_name == NULL &&
-		!statement->replaces_notes)
+	if (statement->notes != NIL)
+		logins_applied_merge(statement->notes);
+	if (statement->changed == NIL && statement->new_name == NULL)
 		return;
 	if (IsBinaryUpgrade || logins_role_is_changing() || !logins_are_followed())
 		return;
-	has_notes = logins_applied_read(&applied);
+	(void) logins_applied_read(&applied);
 	foreach(cell, statement->changed)
 		warn_of_change(lfirst(cell), logins_applied_find(applied, lfirst(cell)));
 	if (statement->new_name != NULL)
 		warn_of_name(statement->new_name, applied,
 					 statement->changed != NIL ?
 					 linitial(statement->changed) : NULL);
-	if (statement->replaces_notes && !has_notes)
-		warn("this member keeps its notes on the cluster's roles in that comment",
-			 "Without them it may make a role again that was dropped here, and replace a password that was set here.",
-			 "Repeat such changes with \"pg_quorum role\".");
 }

@@ -20,13 +20,14 @@ typedef struct RoleStatement
 {
 	List	   *changed;		/* of char * */
 	char	   *new_name;		/* of one that is made or renamed, or NULL */
-	bool		replaces_notes; /* see member/upkeep/logins_applied.c */
+	List	   *notes;			/* in a comment that it replaces; see
+								 * member/upkeep/logins_applied.c */
 } RoleStatement;
 
 /* Before the statement runs, since it may free its tree */
 extern RoleStatement role_statement_read(const Node *statement);
 
-/* After it has succeeded.  Needs neither the store nor a leader. */
-extern void role_statement_warn(const RoleStatement *statement);
+/* After it has succeeded: warn, and keep the notes.  Needs neither the store nor a leader. */
+extern void role_statement_finish(const RoleStatement *statement);
 
 #endif							/* PGQ_SQL_ROLE_STATEMENTS_H */
