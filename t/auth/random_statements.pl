@@ -254,6 +254,9 @@ sub sets
 }
 sub sets_password { my ($role, $password) = @_; return $role->{password} = $password }
 
+# PostgreSQL 18 would warn of MD5 itself, and quote the statement.
+my $USE_MD5 = q{SET password_encryption = md5; DO $md5$ BEGIN }
+  . q{PERFORM set_config(name, 'off', false) FROM pg_settings WHERE name = 'md5_password_warnings'; END $md5$};
 my $ALL = 'quorum_reader, quorum_writer, quorum_admin';
 my @statements = (
 	[ 'ALTER ROLE ROLE_NAME NOLOGIN', sets(can_login => 0), $HERE ],
@@ -261,7 +264,7 @@ my @statements = (
 	[ "ALTER ROLE ROLE_NAME PASSWORD 'SECRET'", \&sets_password, $HERE ],
 	[ "ALTER USER ROLE_NAME PASSWORD 'VERIFIER'", \&sets_password, $HERE ],
 	[
-		"SET password_encryption = md5; ALTER ROLE ROLE_NAME PASSWORD 'SECRET' VALID UNTIL '2000-01-01' CONNECTION LIMIT -1",
+		"$USE_MD5; ALTER ROLE ROLE_NAME PASSWORD 'SECRET' VALID UNTIL '2000-01-01' CONNECTION LIMIT -1",
 		sub { sets_password(@_); $_[0]{is_barred} = 1 },
 		$HERE
 	],
@@ -491,9 +494,13 @@ sub restore
 
 sub rejoin
 {
-	my $member = $dice->one_of(running());
-	command($member, qw(rejoin --yes --force));
+	my ($member, $other) = $dice->shuffled(running());
+	my $id = sql($member, 'SELECT member_id FROM quorum.status');
+	command($other, 'remove', $member, qw(--yes --force));
+	wait_until('the removal', sub { sql($member, 'SELECT role FROM quorum.status') eq 'removed' });
+	command($member, qw(rejoin --yes));
 	await_voters();
+	isnt(scalar(sql($member, 'SELECT member_id FROM quorum.status')), $id, "$member has rejoined");
 	return check('a rejoin');
 }
 
@@ -518,7 +525,7 @@ my @due = $dice->shuffled(@events);
 for my $statement ($dice->shuffled(@statements))
 {
 	statement($statement);
-	change_login() if $dice->chance(0.5);
+	change_login() if $dice->chance(0.25);
 	shift(@due)->() if @due && $dice->chance(0.25);
 }
 $_->() for @due;
