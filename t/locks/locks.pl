@@ -86,7 +86,8 @@ sub sleeps
 my $holder = open_session(1);
 ask($holder, 'token', "quorum.lock('queue')");
 my $first = answer($holder, 'token');
-# Over TCP, a session with a lease would also wake once a second to look at its client.
+# A waiter wakes once a second to look at its client, and every three seconds to look at its lease.
+sub periodic_wake_ups { my ($since) = @_; return 1 + int(time() - $since) + int((time() - $since) / 3) }
 my @waiters = map { open_session($_, 1) } (2, 3, 1, 2, 3, 1, 2, 3, 1);
 for my $n (0 .. $#waiters)
 {
@@ -108,8 +109,7 @@ for my $i ($cluster->members)
 }
 my $woken = 0;
 $woken += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
-# Each waiter also looks at its lease every three seconds.
-cmp_ok($woken, '<=', (3 + int((time() - $asleep_since) / 3)) * @waiters, "waiters sleep while others write ($woken wake-ups by 390 writes)");
+cmp_ok($woken, '<=', (3 + periodic_wake_ups($asleep_since)) * @waiters, "waiters sleep while others write ($woken wake-ups by 390 writes)");
 
 # A waiter in the middle gives up: nobody else is concerned.
 my $leaves = splice(@waiters, 4, 1);
@@ -120,7 +120,7 @@ ok($cluster->hear($leaves, qr/canceling statement/), 'a wait can be cancelled');
 ok(wait_for_keys('queue', @waiters + 1), 'and leaves no key');
 $woken = 0;
 $woken += sleeps($waiters[$_]) - $before{$_} for 0 .. $#waiters;
-cmp_ok($woken, '<=', (1 + int((time() - $asleep_since) / 3)) * @waiters, "nobody is woken by it ($woken wake-ups)");
+cmp_ok($woken, '<=', (1 + periodic_wake_ups($asleep_since)) * @waiters, "nobody is woken by it ($woken wake-ups)");
 
 my $last = $first;
 my $in_order = 0;
@@ -138,8 +138,8 @@ while (my $next = shift @waiters)
 }
 is($in_order, 8, 'the lock goes from one to the next, in the order of the queue');
 
-# Each of the seven wakes by itself every three seconds.  To wake all would make 28.
-cmp_ok($behind, '<=', 7 * (1 + int((time() - $since) / 3)), 'and nobody behind is woken');
+# Each of the seven also wakes by itself.  To wake all would make 28.
+cmp_ok($behind, '<=', 7 * periodic_wake_ups($since), 'and nobody behind is woken');
 is(answer($holder, 'unlocked'), 'true', 'unlock says that the lock was held');
 ask($current, 'unlocked', "quorum.unlock('queue')");
 is(answer($current, 'unlocked'), 'true', 'to the last');

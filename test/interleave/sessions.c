@@ -25,10 +25,13 @@
 #include "member/reports/staleness.h"
 #include "member/requests/questions.h"
 #include "member/state/worker_state.h"
+#include "settings/settings.h"
 
 #define SESSIONS				2
 #define LEASES					30
 #define TTL						60
+
+int			setting_election_timeout = 1000;
 
 typedef struct Granted
 {
