@@ -317,6 +317,7 @@ await_grant(Claim *claim, bool for_proxy)
 
 		if (is_granted(claim, Min(period, left)))
 			return;
+		elog(DEBUG1, "still waiting for a row of quorum.keys");
 		look_around(claim, for_proxy);
 	} while (clock_now() < deadline);
 	ereport(ERROR,
