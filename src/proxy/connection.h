@@ -82,6 +82,9 @@ extern void proxy_check_reads(void);
 /* Lock a row of quorum.keys for the transaction; see row_locks_acquire() */
 extern bool proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait);
 
+/* End the lock that proxy_lock_row() has just taken */
+extern void proxy_unlock_last_row(void);
+
 /* The next call may lock rows until the member's transaction ends */
 extern void proxy_expect_row_locks(void);
 

@@ -34,6 +34,9 @@ static uint64 locked_on = 0;
 /* This transaction has called lock_row(), if only to be interrupted */
 static bool asked_for_rows = false;
 
+/* The claim of the last lock_row(), or 0 */
+static int64 last_claim = 0;
+
 /* An older extension lacks the function, and an older role its privilege */
 static bool
 member_locks_rows(void)
@@ -90,6 +93,7 @@ proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait)
 		locked_on = proxy_connection_number();
 		row_locks_mark(claim);
 	}
+	last_claim = Max(claim, 0);
 	return claim >= 0;
 }
 
@@ -172,6 +176,13 @@ unlock_from(int64 claim)
 			 claim);
 	if (!proxy_execute_quietly(sql))
 		proxy_disconnect();
+}
+
+void
+proxy_unlock_last_row(void)
+{
+	if (last_claim != 0 && locked_on == proxy_connection_number())
+		unlock_from(last_claim);
 }
 
 void

@@ -149,8 +149,8 @@ refuse_unknown_revision(const Quorum__Command *command)
 				 errhint("Use put() or put_if_absent(), or compare the value with txn().")));
 }
 
-Quorum__Result *
-pending_execute(Quorum__Command *command)
+static Quorum__Result *
+try_out(Quorum__Command *command)
 {
 	Quorum__Result *result;
 	StoreError	error;
@@ -179,9 +179,24 @@ pending_execute(Quorum__Command *command)
 	if (result->error != STORE_OK)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);
-	/* a loop that reads quorum.keys until cas() succeeds must end */
+	return result;
+}
+
+/* A loop that reads quorum.keys until cas() succeeds must end */
+static void
+renew_snapshot_after_failure(const Quorum__Command *command,
+							 const Quorum__Result *result)
+{
 	if (command->op_case == QUORUM__COMMAND__OP_TXN && !result->txn->succeeded)
 		reads_release_snapshot();
+}
+
+Quorum__Result *
+pending_execute(Quorum__Command *command)
+{
+	Quorum__Result *result = try_out(command);
+
+	renew_snapshot_after_failure(command, result);
 	return result;
 }
 
@@ -202,7 +217,7 @@ check_operations(size_t tolerated)
 static Quorum__Result *
 write_at_commit(Quorum__Command *command)
 {
-	Quorum__Result *result = pending_execute(command);
+	Quorum__Result *result = try_out(command);
 	bool		declined = command->op_case == QUORUM__COMMAND__OP_TXN &&
 		!result->txn->succeeded && command->txn->n_failure == 0;
 
@@ -242,7 +257,11 @@ unless_refused(Quorum__Result *result)
 Quorum__Result *
 sql_write(Quorum__Command *command)
 {
-	return unless_refused(write_in_mode(command));
+	Quorum__Result *result = unless_refused(write_in_mode(command));
+
+	if (unlikely(setting_commit_mode == COMMIT_ON_COMMIT))
+		renew_snapshot_after_failure(command, result);
+	return result;
 }
 
 Quorum__Result *

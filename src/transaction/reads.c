@@ -384,6 +384,29 @@ reads_is_own(int64 revision)
 				compare_revisions) != NULL;
 }
 
+bool
+reads_has_written_after(int64 revision)
+{
+	return read_set.nown > 0 && read_set.own[read_set.nown - 1] > revision;
+}
+
+bool
+reads_miss_change(ProtobufCBinaryData key, int64 mod_revision)
+{
+	/* a read that is older than the snapshot is left to the guard */
+	if (mod_revision <= read_set.snapshot || reads_is_own(mod_revision))
+		return false;
+	CHECK_FOR_INTERRUPTS();
+	for (int i = 0; i < list_length(read_set.reads); i++)
+	{
+		const Read *read = list_nth(read_set.reads, i);
+
+		if (read->revision < mod_revision && span_contains(&read->span, key))
+			return true;
+	}
+	return false;
+}
+
 /* Note an immediate write that depended on reads; warn at the second one */
 static void
 note_immediate_write(void)

@@ -114,6 +114,10 @@ extern void reads_note_write(void);
 /* This transaction has made a revision, with which no read conflicts */
 extern void reads_note_own(int64 revision);
 extern bool reads_is_own(int64 revision);
+extern bool reads_has_written_after(int64 revision);
+
+/* Has the transaction read this key before another changed it at this revision? */
+extern bool reads_miss_change(ProtobufCBinaryData key, int64 mod_revision);
 
 /* A write has shown that all reads still held at this revision */
 extern void reads_held_until(int64 revision);

@@ -13,6 +13,22 @@ package RowLocker;
 use strict;
 use warnings;
 use Carp;
+use PostgreSQL::Test::Cluster;
+
+# Start a proxy for one member.  The options are those of a node, and can name another release.
+sub start_proxy
+{
+	my ($cluster, $name, $member, @options) = @_;
+	my $proxy = PostgreSQL::Test::Cluster->new($name, @options);
+	$proxy->init;
+	$proxy->append_conf('postgresql.conf',
+			"shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '"
+		  . $cluster->conninfo($member)
+		  . "'");
+	$proxy->start;
+	$proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
+	return $proxy;
+}
 
 sub new
 {

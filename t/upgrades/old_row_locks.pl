@@ -25,21 +25,9 @@ $cluster->node(1)->stop;
 use_release($cluster->node(1), $release);
 $cluster->start_member(1);
 
-sub proxy_for
-{
-	my ($name, $member, @options) = @_;
-	my $proxy = PostgreSQL::Test::Cluster->new($name, @options);
-	$proxy->init;
-	$proxy->append_conf('postgresql.conf',
-			"shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '"
-		  . $cluster->conninfo($member)
-		  . "'");
-	$proxy->start;
-	$proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
-	return $proxy;
-}
-
-my @proxies = (proxy_for('old', 2, install_path => $release->{postgres}), proxy_for('new', 1));
+my @proxies = (
+	RowLocker::start_proxy($cluster, 'old', 2, install_path => $release->{postgres}),
+	RowLocker::start_proxy($cluster, 'new', 1));
 my %conninfo = (
 	'the old member' => $cluster->conninfo(1),
 	'a new member' => $cluster->conninfo(3),

@@ -17,6 +17,7 @@ from pathlib import Path
 from stage import LEVELS, WAITS, Keys, Outcomes, Play, Table
 
 SESSIONS = 4
+REFUSALS = {"refused": "HINT:", "refused by the parser": "cannot execute MERGE"}
 CHOICE = re.compile(r"<<(.*?)>>", re.DOTALL)
 SEPARATOR = re.compile(r"(?<!\|)\|(?!\|)")
 
@@ -112,9 +113,9 @@ class Run:
                 return False
         return bool(committed) and any(map(self.is_explained_by, itertools.permutations(committed)))
 
-    def is_refused(self, outcomes: Outcomes) -> bool:
+    def is_refused(self, outcomes: Outcomes, words: str) -> bool:
         sessions = self.play.keys.sessions
-        return any(got == "0A000" and "HINT:" in sessions[n].message for n, got in outcomes.items())
+        return any(got == "0A000" and words in sessions[n].message for n, got in outcomes.items())
 
 
 def verdict(situation: Situation, play: Play, level: str, steps: list[Step]) -> str:
@@ -122,7 +123,7 @@ def verdict(situation: Situation, play: Play, level: str, steps: list[Step]) -> 
     difference = run.first_difference()
     if difference is None:
         return "equal"
-    if "refused" in situation.options and run.is_refused(difference):
+    if any(run.is_refused(difference, REFUSALS[o]) for o in situation.options if o in REFUSALS):
         return "refused"
     if situation.may_differ(level) and run.ends_as_serial():
         return "serial"

@@ -52,6 +52,7 @@ typedef struct Claim
 {
 	char	   *question;		/* a QUESTION_HOLD_ROWS */
 	uint32		len;
+	int			nkeys;
 	int64		number;
 	bool		lasting;
 	ClockTime	began;
@@ -169,13 +170,34 @@ put_claim_word(Claim *claim, int i, int64 word)
 	lease_put_word(claim->question, HOLD_CLAIM + i, word);
 }
 
-static Claim
-make_claim(int64 number, const ProtobufCBinaryData *keys, int nkeys,
-		   int options)
+static void
+put_locks(Claim *claim, const RowLock *locks)
 {
-	int64	   *hashes = palloc(nkeys * sizeof(int64));
+	char	   *modes = claim->question +
+		ROW_LOCK_WORDS(HOLD_CLAIM + CLAIM_KEYS + claim->nkeys);
+	bool		shared = true;
+
+	for (int i = 0; i < mode_words(claim->nkeys); i++)
+		lease_put_word(modes, i, session);
+	for (int i = 0; i < claim->nkeys; i++)
+	{
+		ProtobufCBinaryData key = locks[i].key;
+
+		put_claim_word(claim, CLAIM_KEYS + i,
+					   (int64) hash_bytes_extended(key.data, (int) key.len, 0));
+		put_mode(modes, i, locks[i].mode);
+		shared &= locks[i].mode <= ROW_SHARE;
+	}
+	put_claim_word(claim, CLAIM_SHARED, shared);
+}
+
+static Claim
+make_claim(int64 number, const RowLock *locks, int nlocks, int options)
+{
 	Claim		claim = {
-		.len = ROW_LOCK_WORDS(HOLD_CLAIM + CLAIM_KEYS + nkeys),
+		.len = ROW_LOCK_WORDS(HOLD_CLAIM + CLAIM_KEYS + nlocks +
+							  mode_words(nlocks)),
+		.nkeys = nlocks,
 		.number = number,
 		.lasting = (options & ROW_LOCK_LASTING) != 0,
 		.began = clock_now()
@@ -189,22 +211,15 @@ make_claim(int64 number, const ProtobufCBinaryData *keys, int nkeys,
 	lease_put_word(claim.question, HOLD_TTL_MS, ROW_LOCK_TTL_MS);
 	put_claim_word(&claim, CLAIM_SESSION, session);
 	put_claim_word(&claim, CLAIM_NUMBER, number);
-	put_claim_word(&claim, CLAIM_SHARED, (options & ROW_LOCK_SHARED) != 0);
 	put_claim_word(&claim, CLAIM_TTL_MS, DeadlockTimeout);
-	for (int i = 0; i < nkeys; i++)
-		hashes[i] = (int64) hash_bytes_extended(keys[i].data, (int) keys[i].len,
-												0);
-	qsort(hashes, nkeys, sizeof(int64), compare_hashes);
-	for (int i = 0; i < nkeys; i++)
-		put_claim_word(&claim, CLAIM_KEYS + i, hashes[i]);
-	pfree(hashes);
+	put_locks(&claim, locks);
 	return claim;
 }
 
 static int64
 flags_of(const Claim *claim)
 {
-	int64		flags = claim->lasting ? HOLD_LASTING : 0;
+	int64		flags = HOLD_HAS_MODES | (claim->lasting ? HOLD_LASTING : 0);
 
 	if (clock_exceeds(claim->began, clock_now(), DeadlockTimeout))
 		flags |= HOLD_IS_LATE;
@@ -213,18 +228,32 @@ flags_of(const Claim *claim)
 	return flags;
 }
 
-/* Ask with QUESTION_LOCK_ROWS, which a leader of release 1.2 knows too */
+static int
+compare_hashes(const void *left, const void *right)
+{
+	int64		a = lease_get_word(left, 0);
+	int64		b = lease_get_word(right, 0);
+
+	return (a > b) - (a < b);
+}
+
+/* Ask a leader of release 1.2, which knows only QUESTION_LOCK_ROWS */
 static bool
 is_granted_briefly(const Claim *claim)
 {
-	uint32		skipped = ROW_LOCK_WORDS(HOLD_CLAIM);
+	uint32		bytes = ROW_LOCK_WORDS(CLAIM_KEYS + claim->nkeys);
 	ClockTime	sent = clock_now();
+	char	   *question;
 	uint32		len;
 
 	if (nheld > 0)
 		row_locks_raise_lost();
-	pfree(member_ask_leader(QUESTION_LOCK_ROWS, claim->question + skipped,
-							claim->len - skipped, -1, &len));
+	question = palloc(bytes);
+	memcpy(question, claim->question + ROW_LOCK_WORDS(HOLD_CLAIM), bytes);
+	qsort(question + ROW_LOCK_WORDS(CLAIM_KEYS), claim->nkeys, sizeof(int64),
+		  compare_hashes);
+	pfree(member_ask_leader(QUESTION_LOCK_ROWS, question, bytes, -1, &len));
+	pfree(question);
 	if (len > 0 && claim->lasting && unkept == 0)
 	{
 		unkept = claim->number;
@@ -237,13 +266,8 @@ is_granted_briefly(const Claim *claim)
 static bool
 is_granted(Claim *claim, long wait_ms)
 {
-	int64		flags = flags_of(claim);
-
-	lease_put_word(claim->question, HOLD_FLAGS, flags);
+	lease_put_word(claim->question, HOLD_FLAGS, flags_of(claim));
 	put_claim_word(claim, CLAIM_WAIT_MS, wait_ms);
-	/* a session that holds nothing can lose nothing, and is in no deadlock */
-	if (nheld == 0 && (flags & ~HOLD_IS_LATE) == 0)
-		return is_granted_briefly(claim);
 	for (;;)
 	{
 		ClockTime	sent = clock_now();
@@ -335,10 +359,9 @@ row_claim_begin_session(void)
 }
 
 bool
-row_claim_make(int64 number, const ProtobufCBinaryData *keys, int nkeys,
-			   int options)
+row_claim_make(int64 number, const RowLock *locks, int nlocks, int options)
 {
-	Claim		claim = make_claim(number, keys, nkeys, options);
+	Claim		claim = make_claim(number, locks, nlocks, options);
 
 	if ((options & ROW_LOCK_NOWAIT) != 0)
 		return is_granted(&claim, 0);

@@ -85,6 +85,13 @@ parse(QuestionKind kind, const char *bytes, uint32 len, Asked *asked)
 	asked->claim.lasting = (asked->flags & HOLD_LASTING) != 0;
 	asked->claim.nkeys = nwords - CLAIM_KEYS;
 	asked->claim.keys = bytes + ROW_LOCK_WORDS(CLAIM_KEYS);
+	if ((asked->flags & HOLD_HAS_MODES) != 0)
+	{
+		int			nkeys = keys_in_words(asked->claim.nkeys);
+
+		asked->claim.nkeys = nkeys;
+		asked->claim.modes = asked->claim.keys + ROW_LOCK_WORDS(nkeys);
+	}
 	asked->ttl_ms = (int32) lease_get_word(bytes, CLAIM_TTL_MS);
 	asked->wait_ms = (int32) lease_get_word(bytes, CLAIM_WAIT_MS);
 	return true;
@@ -336,15 +343,16 @@ begin_claim(RowLockTable *table, const Question *question, const Asked *asked)
 static HoldOutcome
 look_for_deadlock(RowLockTable *table, RowClaim *claim, const Asked *asked)
 {
-	List	   *blockers = row_table_blockers(table, claim);
+	List	   *blockers;
 
-	if (list_member_ptr(blockers, claim->holder))
+	if (row_table_is_deadlocked(table, claim))
 	{
 		row_table_drop(table, claim);
 		return HOLD_DEADLOCK;
 	}
 	if ((asked->flags & HOLD_HAS_LEASE) == 0)
 		return HOLD_BLOCKED;
+	blockers = row_table_blockers(table, claim);
 	for (int i = 0; i < list_length(blockers); i++)
 	{
 		RowHolder  *blocker = list_nth(blockers, i);
@@ -362,7 +370,7 @@ try_claim(RowLockTable *table, const Asked *asked, bool is_new)
 
 	if (claim == NULL || claim->serial != asked->claim.serial)
 		return HOLD_BLOCKED;	/* if the session still waits, it asks again */
-	if (row_table_try_grant(claim))
+	if (row_table_try_grant(table, claim, asked->wait_ms > 0))
 	{
 		claim->expires = from_now(asked->ttl_ms);
 		return HOLD_GRANTED;
@@ -507,7 +515,7 @@ reclaim(RowLockTable *table, const char *hold, uint32 len)
 		return;
 	claim = row_table_add(table, &asked.claim);
 	renew(claim->holder, asked.hold_ms);
-	if (!row_table_try_grant(claim))
+	if (!row_table_try_grant(table, claim, false))
 		row_table_drop(table, claim);
 }
 

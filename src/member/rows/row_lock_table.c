@@ -3,8 +3,11 @@
  * row_lock_table.c
  *	  The leader's table of row locks.
  *
- * A claim asks for all keys of a change at once, so single changes cannot
- * deadlock.  Claims that conflict are granted in the order of their arrival.
+ * A claim has all keys of a change.  As a statement on a table does, it takes
+ * their rows one after the other, and has no effect on those that it has not
+ * reached.  It is granted when it has all.  Until then nothing depends on its
+ * rows, so it gives them up to a session that it waits for.  Therefore single
+ * changes cannot deadlock.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -110,16 +113,63 @@ enter_holder(RowLockTable *table, int64 session)
 	return holder;
 }
 
-static void
-take_place(RowLockTable *table, RowClaim *claim, RowPlace *place, int64 hash)
+static RowPlace *
+place_at(dlist_node *node)
 {
+	return dlist_container(RowPlace, node, node);
+}
+
+static RowMode
+mode_of(const RowClaimRequest *request, int i)
+{
+	if (request->modes != NULL)
+		return get_mode(request->modes, request->session, i);
+	return request->shared ? ROW_SHARE : ROW_WRITE;
+}
+
+static void
+enter_place(RowLockTable *table, RowClaim *claim,
+			const RowClaimRequest *request, int i)
+{
+	RowPlace   *place = &claim->places[i];
+	int64		hash = lease_get_word(request->keys, i);
 	bool		found;
 
 	place->claim = claim;
+	place->mode = mode_of(request, i);
 	place->row = hash_search(table->rows, &hash, HASH_ENTER, &found);
 	if (!found)
 		dlist_init(&place->row->places);
 	dlist_push_tail(&place->row->places, &place->node);
+}
+
+static void
+skip_taken(RowClaim *claim)
+{
+	while (claim->next < claim->nkeys && claim->places[claim->next].taken)
+		claim->next++;
+}
+
+/* The claim keeps the rows and the turn of the one that it replaces */
+static void
+inherit(RowClaim *claim, const RowClaim *replaced)
+{
+	dlist_iter	iter;
+
+	for (int i = 0; i < claim->nkeys; i++)
+	{
+		RowPlace   *place = &claim->places[i];
+
+		dlist_foreach(iter, &place->row->places)
+		{
+			const RowPlace *old = place_at(iter.cur);
+
+			if (old->claim == replaced && old->taken && old->mode >= place->mode)
+				place->taken = true;
+		}
+	}
+	skip_taken(claim);
+	claim->arrival = replaced->arrival;
 }
 
 static void
@@ -140,7 +190,6 @@ remove_claim(RowLockTable *table, RowClaim *claim)
 	dlist_delete(&claim->node);
 	if (!claim->lasting)
 		dlist_delete(&claim->brief_node);
-	holder->ngranted -= claim->granted;
 	holder->nlasting -= claim->lasting;
 	table->bytes -= claim_bytes(claim->nkeys);
 	pfree(claim);
@@ -164,12 +213,10 @@ row_table_add(RowLockTable *table, const RowClaimRequest *request)
 	claim->number = request->number;
 	claim->serial = request->serial;
 	claim->arrival = ++table->arrivals;
-	claim->shared = request->shared;
 	claim->lasting = request->lasting;
 	claim->nkeys = request->nkeys;
 	for (int i = 0; i < claim->nkeys; i++)
-		take_place(table, claim, &claim->places[i],
-				   lease_get_word(request->keys, i));
+		enter_place(table, claim, request, i);
 	dlist_insert_after(before != NULL ? &before->node : &holder->claims.head,
 					   &claim->node);
 	if (!claim->lasting)
@@ -180,7 +227,7 @@ row_table_add(RowLockTable *table, const RowClaimRequest *request)
 
 	if (before != NULL && before->number == claim->number)
 	{
-		claim->arrival = before->arrival;
+		inherit(claim, before);
 		table->departures += before->granted;
 		remove_claim(table, before);
 	}
@@ -243,85 +290,177 @@ row_table_drop_lasting(RowLockTable *table, int64 session, int64 number,
 
 /* ---------- conflicts ---------- */
 
-/* The claim at this node of a row, if it conflicts with the given one */
-static const RowClaim *
-rival_at(dlist_node *node, const RowClaim *claim)
+/* Would the other place keep this one waiting, once it is taken? */
+static bool
+conflicts(const RowPlace *place, const RowPlace *other)
 {
-	const RowClaim *other = (dlist_container(RowPlace, node, node))->claim;
-
-	if (other->holder == claim->holder || (other->shared && claim->shared))
-		return NULL;
-	return other;
+	if (other->claim->holder == place->claim->holder)
+		return false;
+	if (place->mode == ROW_AWAIT)
+		return other->mode == ROW_WRITE;
+	if (place->mode == ROW_SHARE)
+		return other->mode > ROW_SHARE;
+	return other->mode != ROW_AWAIT;
 }
 
-/* A session that has locks passes those that wait, who may be waiting for it */
 static bool
-is_blocked(const RowClaim *claim)
+is_kept_out_by(const RowPlace *place, const RowPlace *other)
 {
-	bool		passes = claim->holder->ngranted > 0;
+	return other->taken && conflicts(place, other);
+}
+
+static bool
+is_free(const RowPlace *place)
+{
 	dlist_iter	iter;
 
-	for (int i = 0; i < claim->nkeys; i++)
+	dlist_foreach(iter, &place->row->places)
 	{
-		dlist_foreach(iter, &claim->places[i].row->places)
-		{
-			const RowClaim *rival = rival_at(iter.cur, claim);
-
-			if (rival == NULL)
-				continue;
-			if (rival->granted || (!passes && rival->arrival < claim->arrival))
-				return true;
-		}
+		if (is_kept_out_by(place, place_at(iter.cur)))
+			return false;
 	}
-	return false;
+	return true;
 }
 
-bool
-row_table_try_grant(RowClaim *claim)
+/* The place at which the claim waits, or NULL */
+static const RowPlace *
+next_place(const RowClaim *claim)
 {
-	if (!claim->granted && !is_blocked(claim))
+	return claim->next < claim->nkeys ? &claim->places[claim->next] : NULL;
+}
+
+/* As on a table, an earlier claim that must go on waiting holds nobody up */
+static bool
+has_its_turn(const RowPlace *place)
+{
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &place->row->places)
 	{
-		claim->granted = true;
-		claim->holder->ngranted++;
+		const RowPlace *other = place_at(iter.cur);
+
+		if (other == next_place(other->claim) &&
+			other->claim->arrival < place->claim->arrival &&
+			conflicts(place, other) && is_free(other))
+			return false;
 	}
-	return claim->granted;
+	return true;
 }
 
 /* Append the holders that block the claim, unless this search has met them */
 static List *
-add_blockers(List *blockers, const RowClaim *claim, uint64 search)
+add_blockers(List *blockers, const RowClaim *claim, bool only_granted,
+			 uint64 search)
 {
+	const RowPlace *place = next_place(claim);
 	dlist_iter	iter;
 
-	for (int i = 0; i < claim->nkeys; i++)
+	if (place == NULL)
+		return blockers;
+	dlist_foreach(iter, &place->row->places)
 	{
-		dlist_foreach(iter, &claim->places[i].row->places)
-		{
-			const RowClaim *rival = rival_at(iter.cur, claim);
+		const RowPlace *other = place_at(iter.cur);
+		const RowClaim *rival = other->claim;
 
-			if (rival == NULL || !rival->granted || !rival->lasting ||
-				rival->holder->search == search)
-				continue;
-			rival->holder->search = search;
-			blockers = lappend(blockers, rival->holder);
-		}
+		if (!is_kept_out_by(place, other) || rival->holder->search == search ||
+			(only_granted && !(rival->granted && rival->lasting)))
+			continue;
+		rival->holder->search = search;
+		blockers = lappend(blockers, rival->holder);
 	}
 	return blockers;
 }
 
-List *
-row_table_blockers(RowLockTable *table, const RowClaim *claim)
+static List *
+find_blockers(RowLockTable *table, const RowClaim *claim, bool only_granted)
 {
 	uint64		search = ++table->searches;
-	List	   *blockers = add_blockers(NIL, claim, search);
+	List	   *blockers = add_blockers(NIL, claim, only_granted, search);
 
 	for (int i = 0; i < list_length(blockers); i++)
 	{
 		RowHolder  *holder = list_nth(blockers, i);
 		RowClaim   *last = dlist_tail_element(RowClaim, node, &holder->claims);
 
-		if (!last->granted)
-			blockers = add_blockers(blockers, last, search);
+		blockers = add_blockers(blockers, last, only_granted, search);
 	}
 	return blockers;
+}
+
+static bool
+waits_for(RowLockTable *table, const RowClaim *claim, const RowHolder *holder,
+		  bool only_granted)
+{
+	List	   *blockers = find_blockers(table, claim, only_granted);
+	bool		waits = list_member_ptr(blockers, holder);
+
+	list_free(blockers);
+	return waits;
+}
+
+List *
+row_table_blockers(RowLockTable *table, const RowClaim *claim)
+{
+	return find_blockers(table, claim, false);
+}
+
+bool
+row_table_is_deadlocked(RowLockTable *table, const RowClaim *claim)
+{
+	return waits_for(table, claim, claim->holder, true);
+}
+
+/*
+ * Free the row if all claims that have it wait for the holder of this place.  A
+ * granted claim waits for nobody, so it never loses a row.
+ */
+static bool
+make_waiters_give_way(RowLockTable *table, const RowPlace *place)
+{
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &place->row->places)
+	{
+		const RowPlace *other = place_at(iter.cur);
+
+		if (is_kept_out_by(place, other) &&
+			!waits_for(table, other->claim, place->claim->holder, false))
+			return false;
+	}
+	dlist_foreach(iter, &place->row->places)
+	{
+		RowPlace   *other = place_at(iter.cur);
+		RowClaim   *waiter = other->claim;
+
+		if (!is_kept_out_by(place, other))
+			continue;
+		other->taken = false;
+		waiter->next = Min(waiter->next, (int) (other - waiter->places));
+	}
+	return true;
+}
+
+static bool
+may_take(RowLockTable *table, const RowPlace *place, bool would_wait)
+{
+	if (is_free(place))
+		return has_its_turn(place);
+	return would_wait && make_waiters_give_way(table, place);
+}
+
+bool
+row_table_try_grant(RowLockTable *table, RowClaim *claim, bool would_wait)
+{
+	while (claim->next < claim->nkeys)
+	{
+		RowPlace   *place = &claim->places[claim->next];
+
+		if (!may_take(table, place, would_wait))
+			return false;
+		place->taken = true;
+		skip_taken(claim);
+		claim->arrival = ++table->arrivals;
+	}
+	claim->granted = true;
+	return true;
 }

@@ -17,6 +17,7 @@
 #include "nodes/pg_list.h"
 #include "utils/hsearch.h"
 
+#include "member/rows/row_mode.h"
 #include "util/clock.h"
 
 /* A session that has claims.  It ends with the last of them. */
@@ -25,7 +26,6 @@ typedef struct RowHolder
 	int64		session;		/* the key of the hash table */
 	dlist_node	node;			/* in RowLockTable.all_holders */
 	dlist_head	claims;			/* by their numbers */
-	int			ngranted;
 	int			nlasting;
 	int64		serial;			/* the highest HOLD_SERIAL of its claims */
 	int			ttl_ms;			/* of its lasting claims, */
@@ -44,6 +44,7 @@ typedef struct RowClaimRequest
 	bool		lasting;
 	int			nkeys;
 	const char *keys;			/* as in the question */
+	const char *modes;			/* the same; NULL if "shared" decides */
 } RowClaimRequest;
 
 /* The place of a claim among those for one key */
@@ -52,6 +53,8 @@ typedef struct RowPlace
 	dlist_node	node;
 	struct Row *row;
 	struct RowClaim *claim;
+	RowMode		mode;
+	bool		taken;
 } RowPlace;
 
 typedef struct RowClaim
@@ -61,11 +64,12 @@ typedef struct RowClaim
 	RowHolder  *holder;
 	int64		number;
 	int64		serial;
-	uint64		arrival;		/* the lower one is served first */
+	uint64		arrival;		/* at its next row; the lower one is served
+								 * first */
 	ClockTime	expires;		/* unless it lasts */
-	bool		shared;
 	bool		lasting;
 	bool		granted;
+	int			next;			/* the first place that is not taken */
 	int			nkeys;
 	RowPlace	places[FLEXIBLE_ARRAY_MEMBER];
 } RowClaim;
@@ -90,7 +94,7 @@ extern RowHolder *row_table_find_holder(RowLockTable *table, int64 session);
 extern RowClaim *row_table_find_claim(RowLockTable *table, int64 session,
 									  int64 number);
 
-/* The claim is not granted.  It takes the place of one with its number. */
+/* The claim is not granted.  It replaces one with its number, and keeps its rows. */
 extern RowClaim *row_table_add(RowLockTable *table,
 							   const RowClaimRequest *request);
 extern void row_table_drop(RowLockTable *table, RowClaim *claim);
@@ -103,13 +107,17 @@ extern void row_table_drop_from(RowLockTable *table, int64 session,
 extern void row_table_drop_lasting(RowLockTable *table, int64 session,
 								   int64 number, int64 serial);
 
-/* Grant the claim, unless it must wait.  Returns whether it is granted. */
-extern bool row_table_try_grant(RowClaim *claim);
-
 /*
- * The holders whose lasting claims this one waits for, directly or through
- * their waits.  In a deadlock its own holder is among them.
+ * Let the claim take rows until it must wait.  Returns whether it is granted.
+ * "would_wait" is false for NOWAIT and SKIP LOCKED.
  */
+extern bool row_table_try_grant(RowLockTable *table, RowClaim *claim,
+								bool would_wait);
+
+/* The holders that a claim waits for, directly or through their waits */
 extern List *row_table_blockers(RowLockTable *table, const RowClaim *claim);
+
+/* Does the claim wait for its own holder, through granted claims alone? */
+extern bool row_table_is_deadlocked(RowLockTable *table, const RowClaim *claim);
 
 #endif							/* PGQ_MEMBER_ROW_LOCK_TABLE_H */

@@ -16,6 +16,7 @@
 #define PGQ_MEMBER_ROW_LOCK_WIRE_H
 
 #include "member/leases/lease_wire.h"
+#include "member/rows/row_mode.h"
 
 #define ROW_LOCK_WORDS(n)	((uint32) ((n) * sizeof(int64)))
 
@@ -31,7 +32,7 @@ enum
 	CLAIM_SHARED,
 	CLAIM_TTL_MS,				/* unless it lasts */
 	CLAIM_WAIT_MS,				/* for the answer */
-	CLAIM_KEYS					/* their hashes follow, in ascending order */
+	CLAIM_KEYS					/* their hashes follow; for release 1.2 sorted */
 };
 
 /*
@@ -50,8 +51,49 @@ enum
 #define HOLD_LASTING		0x01
 #define HOLD_IS_LATE		0x02	/* it has waited for deadlock_timeout */
 #define HOLD_HAS_LEASE		0x04	/* so others may wait for it in a queue */
+#define HOLD_HAS_MODES		0x08	/* else CLAIM_SHARED decides for all keys */
 
-/* The answer to it */
+/*
+ * The RowMode of each key follows the hashes, in two bits.  A leader of release
+ * 1.3 takes these words for further keys.  They are XORed with CLAIM_SESSION, so
+ * that no other session claims the same.
+ */
+#define MODE_BITS			2
+#define MODES_PER_WORD		32
+
+static inline int
+mode_words(int nkeys)
+{
+	return (nkeys + MODES_PER_WORD - 1) / MODES_PER_WORD;
+}
+
+/* The number of keys whose hashes and modes have so many words */
+static inline int
+keys_in_words(int nwords)
+{
+	return nwords - (nwords + MODES_PER_WORD) / (MODES_PER_WORD + 1);
+}
+
+static inline RowMode
+get_mode(const char *modes, int64 session, int i)
+{
+	uint64		word = lease_get_word(modes, i / MODES_PER_WORD) ^ session;
+
+	word >>= i % MODES_PER_WORD * MODE_BITS;
+	return (RowMode) (word % (1 << MODE_BITS));
+}
+
+/* Each word must have begun as CLAIM_SESSION */
+static inline void
+put_mode(char *modes, int i, RowMode mode)
+{
+	uint64		word = lease_get_word(modes, i / MODES_PER_WORD);
+
+	word ^= (uint64) mode << (i % MODES_PER_WORD * MODE_BITS);
+	lease_put_word(modes, i / MODES_PER_WORD, (int64) word);
+}
+
+/* The answer to QUESTION_HOLD_ROWS */
 enum
 {
 	HELD_OUTCOME,
@@ -97,14 +139,5 @@ enum
 	RECLAIM_BYTES,
 	RECLAIM_HOLD
 };
-
-static inline int
-compare_hashes(const void *left, const void *right)
-{
-	int64		a = *(const int64 *) left;
-	int64		b = *(const int64 *) right;
-
-	return (a > b) - (a < b);
-}
 
 #endif							/* PGQ_MEMBER_ROW_LOCK_WIRE_H */

@@ -14,6 +14,7 @@
 #define PGQ_MEMBER_ROW_LOCKS_H
 
 #include "etcdserverpb.pb-c.h"
+#include "member/rows/row_mode.h"
 
 /* From this cluster version on, every leader has a queue of row locks */
 #define CLUSTER_VERSION_ROW_LOCKS	((uint32) 3)
@@ -21,19 +22,23 @@
 /* A ParameterStatus for a proxy: the ms for which its statement has waited */
 #define ROW_LOCK_WAIT_PARAMETER		"pg_quorum.row_lock_wait"
 
+typedef struct RowLock
+{
+	ProtobufCBinaryData key;
+	RowMode		mode;
+} RowLock;
+
 /* Options of a claim */
-#define ROW_LOCK_SHARED		0x01
-#define ROW_LOCK_NOWAIT		0x02
-#define ROW_LOCK_LASTING	0x04	/* else it ends after deadlock_timeout */
-#define ROW_LOCK_FOR_PROXY	0x08	/* the client is a proxy */
+#define ROW_LOCK_NOWAIT		0x01
+#define ROW_LOCK_LASTING	0x02	/* else it ends after deadlock_timeout */
+#define ROW_LOCK_FOR_PROXY	0x04	/* the client is a proxy */
 
 /*
- * Claim keys for a statement.  Returns false if that needs a wait which is not
- * wanted.  Raises 55P03 after lock_timeout, 40P01 in a deadlock, 40001 if
- * earlier claims were lost, and the errors of member_ask_leader().
+ * Claim rows for a statement, in this order.  Returns false if that needs a wait
+ * which is not wanted.  Raises 55P03 after lock_timeout, 40P01 in a deadlock,
+ * 40001 if earlier claims were lost, and the errors of member_ask_leader().
  */
-extern bool row_locks_acquire(const ProtobufCBinaryData *keys, int nkeys,
-							  int options);
+extern bool row_locks_acquire(const RowLock *locks, int nlocks, int options);
 
 /* ERROR 40001 unless the session has held its lasting claims until now */
 extern void row_locks_check(void);

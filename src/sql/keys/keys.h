@@ -15,6 +15,7 @@
 
 #include "foreign/fdwapi.h"
 
+#include "member/rows/row_locks.h"
 #include "store/store.h"
 
 /* The columns of quorum.keys, by attribute number */
@@ -121,7 +122,7 @@ extern void keys_prepare_repeat(PlannedStmt *statement);
 extern void keys_plan_locks(PlannerInfo *root, Index relid);
 extern void keys_refetch(EState *estate, ExecRowMark *mark, Datum copy,
 						 TupleTableSlot *row, bool *updated);
-extern bool keys_claim(const ProtobufCBinaryData *keys, int nkeys, int options);
+extern bool keys_claim(const RowLock *locks, int nlocks, int options);
 
 /*
  * keys_ctid.c

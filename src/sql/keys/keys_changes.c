@@ -69,7 +69,7 @@ keys_begin_attempt(KeysModify *modify)
 	modify->by_key = hash_create("quorum.keys changes", 16, &control,
 								 HASH_ELEM | HASH_FUNCTION | HASH_COMPARE |
 								 HASH_CONTEXT);
-	modify->changes = modify->rows = NIL;
+	modify->changes = modify->rows = modify->unchanged = NIL;
 	modify->bytes = 0;
 	if (modify->origins != NULL)
 		tuplestore_clear(modify->origins);
@@ -334,10 +334,41 @@ keys_take_row(KeysModify *modify, CmdType command, TupleTableSlot *slot,
 	return slot;
 }
 
+void
+keys_lock_unchanged(KeysModify *modify, TupleTableSlot *row)
+{
+	Quorum__UnchangedRow *unchanged;
+	ProtobufCBinaryData key;
+	MemoryContext old;
+
+	if (list_length(modify->unchanged) == MAX_LOCKED_ROWS)
+		return;
+	slot_getallattrs(row);
+	key = bytes_of_datum(row->tts_values[KEYS_KEY_BYTES - 1]);
+	old = MemoryContextSwitchTo(modify->context);
+	unchanged = palloc(sizeof(*unchanged));
+	quorum__unchanged_row__init(unchanged);
+	unchanged->key = bytes_copy(key.data, key.len);
+	unchanged->mod_revision =
+		DatumGetInt64(row->tts_values[KEYS_MOD_REVISION - 1]);
+	modify->unchanged = lappend(modify->unchanged, unchanged);
+	MemoryContextSwitchTo(old);
+}
+
 /* ----------------------------------------------------------------
  *	Sending
  * ----------------------------------------------------------------
  */
+
+/* The write or the commit would fail anyway, but a table fails at once */
+void
+keys_check_row_was_seen(const KeysModify *modify, ProtobufCBinaryData key,
+						int64 mod_revision)
+{
+	if (IsolationUsesXactSnapshot() && modify->follows_reads &&
+		reads_miss_change(prefix_add(modify->prefix, key), mod_revision))
+		keys_raise_changed();
+}
 
 /* A key that this transaction has written has no revision yet, but a version */
 static Etcdserverpb__Compare *
@@ -416,8 +447,26 @@ find_duplicate(const KeysModify *modify,
 	return NULL;
 }
 
+/* Others can delete a skipped key before the commit, which SERIALIZABLE notices */
+static void
+note_outcome(const KeysModify *modify, KeysChange *change,
+			 const Etcdserverpb__TxnResponse *response)
+{
+	int64		since = response->header != NULL ? response->header->revision : 0;
+
+	change->skipped = !response->succeeded;
+	if (!change->skipped || since == 0 ||
+		setting_commit_mode != COMMIT_ON_COMMIT)
+		return;
+	keys_check_row_was_seen(modify, change->kv.key, since);
+	if (IsolationIsSerializable())
+		reads_note(prefix_add(modify->prefix, change->kv.key), bytes_of("", 0),
+				   since);
+}
+
 bool
-keys_send_changes(KeysModify *modify, bool may_be_blind, KeysConflict *conflict)
+keys_send_changes(KeysModify *modify, bool may_be_blind, bool recheck_unchanged,
+				  KeysConflict *conflict)
 {
 	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
 	bool		skip_existing = modify->on_conflict == ONCONFLICT_NOTHING;
@@ -433,11 +482,22 @@ keys_send_changes(KeysModify *modify, bool may_be_blind, KeysConflict *conflict)
 	{
 		KeysChange *change = list_nth(modify->changes, i);
 
+		keys_check_row_was_seen(modify, change->kv.key,
+								change->old_mod_revision);
 		change->blind &= may_be_blind;
 		txn.compare[i] = condition_for(change);
 		txn.success[i] = operation_for(modify, change);
 	}
-	result = keys_write(modify->target->ri_RelationDesc, &txn, skip_existing);
+	for (int i = 0; i < list_length(modify->unchanged); i++)
+	{
+		Quorum__UnchangedRow *row = list_nth(modify->unchanged, i);
+
+		keys_check_row_was_seen(modify, row->key, row->mod_revision);
+		if (!recheck_unchanged)
+			row->mod_revision = 0;
+	}
+	result = keys_write(modify->target->ri_RelationDesc, &txn,
+						modify->unchanged, skip_existing);
 	MemoryContextSwitchTo(old);
 	if (result == NULL || !result->txn->succeeded)
 	{
@@ -448,10 +508,7 @@ keys_send_changes(KeysModify *modify, bool may_be_blind, KeysConflict *conflict)
 	}
 	modify->revision = result->revision;
 	for (int i = 0; i < n && skip_existing; i++)
-	{
-		KeysChange *change = list_nth(modify->changes, i);
-
-		change->skipped = !result->txn->responses[i]->response_txn->succeeded;
-	}
+		note_outcome(modify, list_nth(modify->changes, i),
+					 result->txn->responses[i]->response_txn);
 	return true;
 }

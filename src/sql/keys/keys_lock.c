@@ -4,8 +4,9 @@
  *	  FOR UPDATE and its like on quorum.keys.
  *
  * As on a table, the LockRows node locks each row that the query is about to
- * return, and rechecks it if it has changed meanwhile.  The row also becomes a
- * condition of the transaction's writes, since not all writers obey row locks.
+ * return.  If the row has changed meanwhile, it is rechecked, or above READ
+ * COMMITTED the query fails.  The row also becomes a condition of the
+ * transaction's writes, since not all writers obey row locks.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -21,21 +22,15 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "member/rows/row_locks.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
 #include "store/read/meta.h"
-
-/*
- * A scan's further rows are only conditions.  Each lock takes two round trips,
- * and the leader's memory.
- */
-#define MAX_LOCKED_ROWS		1000
+#include "util/reason.h"
 
 bool
-keys_claim(const ProtobufCBinaryData *keys, int nkeys, int options)
+keys_claim(const RowLock *locks, int nlocks, int options)
 {
 	Relation	store = sql_begin_read(true);
 	uint32		version = store_read_meta(store)->format;
@@ -51,13 +46,15 @@ keys_claim(const ProtobufCBinaryData *keys, int nkeys, int options)
 	if (proxy_is_client() && setting_proxy_lock_timeout < 0)
 		options &= ~ROW_LOCK_LASTING;
 	return version < CLUSTER_VERSION_ROW_LOCKS ||
-		row_locks_acquire(keys, nkeys, options);
+		row_locks_acquire(locks, nlocks, options);
 }
 
-static int
-claim_options(bool shared, bool wait)
+static bool
+claim_row(ProtobufCBinaryData key, bool shared, bool wait, int options)
 {
-	return (shared ? ROW_LOCK_SHARED : 0) | (wait ? 0 : ROW_LOCK_NOWAIT);
+	RowLock		lock = {key, shared ? ROW_SHARE : ROW_LOCK};
+
+	return keys_claim(&lock, 1, options | (wait ? 0 : ROW_LOCK_NOWAIT));
 }
 
 /*
@@ -125,30 +122,45 @@ takes_locks(KeysScan *scan, const ExecRowMark *mark)
 	return true;
 }
 
-/* Returns false if the row is to be skipped */
-static bool
-lock_row(KeysScan *scan, const ExecRowMark *mark, ProtobufCBinaryData key)
+/* A row that FOR UPDATE is about to return */
+typedef struct Candidate
 {
-	bool		shared = mark->markType == ROW_MARK_SHARE;
-	bool		wait = mark->waitPolicy == LockWaitBlock;
-	bool		locked;
+	KeysScan   *scan;
+	const ExecRowMark *mark;
+	TupleTableSlot *row;		/* empty if it is skipped */
+	ProtobufCBinaryData key;
+	int64		seen;			/* its mod_revision in the scan */
+	bool		updated;		/* "row" is a later version */
+	int64		revision;		/* of the store, at which "row" was read */
+} Candidate;
+
+/* If it returns true, keep_lock() or drop_lock() must follow */
+static bool
+try_lock(const Candidate *candidate, bool wait)
+{
+	bool		shared = candidate->mark->markType == ROW_MARK_SHARE;
 
 	if (proxy_is_on())
-		locked = proxy_lock_row(key, shared, wait);
-	else
-	{
-		key = prefix_add(scan->prefix, key);
-		locked = keys_claim(&key, 1,
-							claim_options(shared, wait) | ROW_LOCK_LASTING);
+		return proxy_lock_row(candidate->key, shared, wait);
+	return claim_row(prefix_add(candidate->scan->prefix, candidate->key),
+					 shared, wait, ROW_LOCK_LASTING);
+}
+
+static void
+keep_lock(KeysScan *scan)
+{
+	if (!proxy_is_on())
 		row_locks_hold();
-	}
-	if (!locked && mark->waitPolicy == LockWaitError)
-		ereport(ERROR,
-				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				 errmsg("could not obtain lock on row in relation \"%s\"",
-						RelationGetRelationName(mark->relation))));
-	scan->rows_locked += locked;
-	return locked;
+	scan->rows_locked++;
+}
+
+static void
+drop_lock(void)
+{
+	if (proxy_is_on())
+		proxy_unlock_last_row();
+	else
+		row_locks_release();
 }
 
 static Datum
@@ -159,23 +171,95 @@ column_of(TupleTableSlot *row, KeysColumn column)
 	return slot_getattr(row, (int) column, &isnull);
 }
 
-/* Replace the row with its newest version.  Returns the store's revision. */
-static int64
-read_newest(const KeysScan *scan, ProtobufCBinaryData key, TupleTableSlot *row,
-			bool *updated)
+HeapTuple
+keys_newest_row(const KeysSnapshot *snapshot, TupleDesc desc,
+				ProtobufCBinaryData key, int64 *revision)
 {
-	KeysSnapshot newest = {.writes = scan->snapshot->writes, .locks = true};
-	int64		before = DatumGetInt64(column_of(row, KEYS_MOD_REVISION));
-	List	   *found = keys_look_up(&newest, scan->desc, &key, 1);
+	KeysSnapshot newest = {.writes = snapshot->writes, .locks = true};
+	List	   *found = keys_look_up(&newest, desc, &key, 1);
+
+	*revision = newest.revision;
+	return found != NIL ? linitial(found) : NULL;
+}
+
+void
+keys_raise_changed(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("keys_changed"),
+			 errmsg("could not serialize access due to concurrent update"),
+			 errdetail("A row of quorum.keys has changed since the transaction read it."),
+			 errhint("Run the transaction again.")));
+}
+
+/* A deletion has left no revision, so any later write of the transaction counts */
+static bool
+is_own_change(const Candidate *candidate)
+{
+	if (TTS_EMPTY(candidate->row))
+		return reads_has_written_after(candidate->scan->snapshot->revision);
+	return reads_is_own(DatumGetInt64(column_of(candidate->row,
+												KEYS_MOD_REVISION)));
+}
+
+/* Replace the row with its newest version */
+static void
+recheck(Candidate *candidate)
+{
+	const KeysScan *scan = candidate->scan;
+	TupleTableSlot *row = candidate->row;
+	HeapTuple	newest = keys_newest_row(scan->snapshot, scan->desc,
+										 candidate->key, &candidate->revision);
 
 	ExecClearTuple(row);
-	if (found != NIL)
+	if (newest != NULL)
 	{
-		ExecForceStoreHeapTuple(linitial(found), row, false);
+		ExecForceStoreHeapTuple(newest, row, false);
 		ExecMaterializeSlot(row);
-		*updated = DatumGetInt64(column_of(row, KEYS_MOD_REVISION)) != before;
+		candidate->updated = candidate->seen !=
+			DatumGetInt64(column_of(row, KEYS_MOD_REVISION));
 	}
-	return newest.revision;
+	if (IsolationUsesXactSnapshot() && (newest == NULL || candidate->updated) &&
+		!is_own_change(candidate))
+		keys_raise_changed();
+}
+
+/* Above READ COMMITTED, a row that has changed fails at once, whoever has it */
+static bool
+obtain_lock(Candidate *candidate)
+{
+	bool		wait = candidate->mark->waitPolicy == LockWaitBlock;
+
+	if (!IsolationUsesXactSnapshot())
+		return try_lock(candidate, wait);
+	if (try_lock(candidate, false))
+		return true;
+	recheck(candidate);
+	return wait && try_lock(candidate, true);
+}
+
+/* The lock of a row that is gone would hold up the next insertion of its key */
+static void
+lock_row(Candidate *candidate)
+{
+	const ExecRowMark *mark = candidate->mark;
+
+	if (obtain_lock(candidate))
+	{
+		recheck(candidate);
+		if (TTS_EMPTY(candidate->row))
+			drop_lock();
+		else
+			keep_lock(candidate->scan);
+		return;
+	}
+	if (mark->waitPolicy == LockWaitError)
+		ereport(ERROR,
+				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				 errmsg("could not obtain lock on row in relation \"%s\"",
+						RelationGetRelationName(mark->relation))));
+	ExecClearTuple(candidate->row);
 }
 
 /* RefetchForeignRow */
@@ -184,25 +268,23 @@ keys_refetch(EState *estate, ExecRowMark *mark, Datum copy, TupleTableSlot *row,
 			 bool *updated)
 {
 	KeysScan   *scan = mark->ermExtra;
-	int64		revision = scan->snapshot->revision;
+	Candidate	candidate = {.scan = scan, .mark = mark, .row = row};
 	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
 												  "quorum.keys lock",
 												  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	ProtobufCBinaryData key;
 
 	ExecStoreHeapTupleDatum(copy, row);
-	key = bytes_of_datum(column_of(row, KEYS_KEY_BYTES));
+	candidate.key = bytes_of_datum(column_of(row, KEYS_KEY_BYTES));
+	candidate.seen = DatumGetInt64(column_of(row, KEYS_MOD_REVISION));
+	candidate.revision = scan->snapshot->revision;
 	ExecMaterializeSlot(row);
 	if (takes_locks(scan, mark))
-	{
-		if (!lock_row(scan, mark, key))
-			ExecClearTuple(row);
-		else if (!IsolationUsesXactSnapshot())
-			revision = read_newest(scan, key, row, updated);
-	}
+		lock_row(&candidate);
 	if (!TTS_EMPTY(row))
-		reads_note_locked(prefix_add(scan->prefix, key), revision);
+		reads_note_locked(prefix_add(scan->prefix, candidate.key),
+						  candidate.revision);
+	*updated = candidate.updated;
 	row->tts_tableOid = mark->relid;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(context);
@@ -217,13 +299,11 @@ Datum
 quorum_lock_row(PG_FUNCTION_ARGS)
 {
 	ProtobufCBinaryData key = sql_arg_key(fcinfo, 0);
-	int			options = claim_options(sql_arg_bool(fcinfo, 1),
-										sql_arg_bool(fcinfo, 2));
+	bool		shared = sql_arg_bool(fcinfo, 1);
+	bool		wait = sql_arg_bool(fcinfo, 2);
 
 	/* no transaction ends this claim, so only a proxy gets one that lasts */
-	if (proxy_is_client())
-		options |= ROW_LOCK_LASTING;
-	if (!keys_claim(&key, 1, options))
+	if (!claim_row(key, shared, wait, proxy_is_client() ? ROW_LOCK_LASTING : 0))
 		PG_RETURN_INT64(-1);
 	PG_RETURN_INT64(row_locks_keep());
 }

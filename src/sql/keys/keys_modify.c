@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -86,15 +87,37 @@ finish_reading(KeysModify *modify, KeysSnapshot *snapshot)
 	}
 }
 
+/* A transaction that has found a key missing must be told to run again */
 static void
-raise_conflict(const KeysModify *modify, const KeysConflict *conflict)
+check_duplicate_was_seen(KeysModify *modify, ProtobufCBinaryData key)
+{
+	TupleDesc	desc = modify->old_slot->tts_tupleDescriptor;
+	HeapTuple	row;
+	int64		revision;
+	bool		isnull;
+
+	if (!IsolationIsSerializable() || !modify->follows_reads)
+		return;
+	row = keys_newest_row(keys_snapshot_of(modify->node->ps.state), desc, key,
+						  &revision);
+	if (row != NULL)
+		revision = DatumGetInt64(heap_getattr(row, KEYS_MOD_REVISION, desc,
+											  &isnull));
+	keys_check_row_was_seen(modify, key, revision);
+}
+
+static void
+raise_conflict(KeysModify *modify, const KeysConflict *conflict)
 {
 	Etcdserverpb__TxnRequest nothing = ETCDSERVERPB__TXN_REQUEST__INIT;
 
 	/* a proxy's member does not see the abort, and would keep the row locks */
-	(void) keys_write(modify->target->ri_RelationDesc, &nothing, false);
+	(void) keys_write(modify->target->ri_RelationDesc, &nothing, NIL, false);
 	if (conflict->duplicate != NULL)
+	{
+		check_duplicate_was_seen(modify, conflict->duplicate->kv.key);
 		keys_raise_duplicate(modify, conflict->duplicate);
+	}
 	if (conflict->with_reads)
 		sql_raise(STORE_GUARD_FAILED, 0, 0);
 	ereport(ERROR,
@@ -132,22 +155,27 @@ has_other_reads(const KeysModify *modify, const KeysSnapshot *snapshot)
 		list_length(snapshot->scans) > (modify->node->operation != CMD_INSERT);
 }
 
-/* Send the collected changes.  After a conflict, collect them again. */
+/*
+ * Send the collected changes.  After a conflict, collect them again.  By then
+ * the unchanged rows are locked, and only clients that ignore row locks can have
+ * changed them.  These must not make a statement fail that writes other rows.
+ */
 static void
 write_changes(KeysModify *modify, KeysSnapshot *snapshot, KeysRepeat *repeat)
 {
 	ProtobufCBinaryData taken = bytes_of("", 0);
 	int64		left_us = (int64) setting_request_timeout * 1000;
 
-	for (;;)
+	for (bool is_first = true;; is_first = false)
 	{
 		bool		repeatable = keys_repeat_is_possible(repeat);
+		bool		may_fail = repeatable || IsolationUsesXactSnapshot();
 		KeysConflict conflict;
 		ClockTime	began;
 
 		if (keys_send_changes(modify,
 							  repeatable && !has_other_reads(modify, snapshot),
-							  &conflict))
+							  is_first && may_fail, &conflict))
 			return;
 		if (!repeatable || left_us <= 0 || is_final(modify, &conflict, &taken))
 			raise_conflict(modify, &conflict);
@@ -168,7 +196,7 @@ write_guarded(KeysModify *modify, KeysRepeat *repeat)
 	bool		pending;
 
 	finish_reading(modify, snapshot);
-	if (modify->changes != NIL)
+	if (modify->changes != NIL || modify->unchanged != NIL)
 		write_changes(modify, snapshot, repeat);
 	pending = modify->changes != NIL && setting_commit_mode == COMMIT_ON_COMMIT;
 	reads_end_statement(pending);

@@ -19,6 +19,7 @@
 
 #include "access/sysattr.h"
 
+#include "keys.pb-c.h"
 #include "sql/keys/keys_scan.h"
 
 /* What the statement does to one key */
@@ -62,6 +63,7 @@ typedef struct KeysModify
 	List	   *changes;
 	Size		bytes;			/* of keys and values */
 	List	   *rows;			/* the change that each row has made */
+	List	   *unchanged;		/* Quorum__UnchangedRow */
 	List	   *proposed;		/* keys_upsert.c */
 	MemoryContext proposed_context;
 
@@ -136,12 +138,21 @@ extern TupleTableSlot *keys_take_row(KeysModify *modify, CmdType command,
 									 TupleTableSlot *slot,
 									 TupleTableSlot *origin);
 
+/* Let the attempt lock a row that it does not change */
+extern void keys_lock_unchanged(KeysModify *modify, TupleTableSlot *row);
+
+/* Above READ COMMITTED: ERROR 40001 if the transaction has read an older row */
+extern void keys_check_row_was_seen(const KeysModify *modify,
+									ProtobufCBinaryData key,
+									int64 mod_revision);
+
 /*
  * Write the changes of the attempt, and set modify->revision.  After a
- * conflict, fills *conflict and returns false.
+ * conflict, fills *conflict and returns false.  With recheck_unchanged, it is
+ * one too if a row that is only locked has changed.
  */
 extern bool keys_send_changes(KeysModify *modify, bool may_be_blind,
-							  KeysConflict *conflict);
+							  bool recheck_unchanged, KeysConflict *conflict);
 
 /* ERROR 23505 for a new key that exists */
 extern void keys_raise_duplicate(const KeysModify *modify,
@@ -190,16 +201,41 @@ extern void keys_from_columns(const KeysAssignment *assignment,
  * the same order.  A new key has a condition on its create revision.
  *
  * keys_write() executes it, here or on a member.  With skip_existing, the
- * result has a nested transaction for each key.  Otherwise it has, if it did
- * not succeed, the count of each new key.  It is NULL if a read does not hold.
- * After a conflict, the rows stay locked until the next call, whose request may
- * be empty.
+ * result has a nested transaction for each key.  If that key is skipped and not
+ * locked, the revision in its header is one since which it has not changed.
+ * Otherwise the result has, if it did not succeed, the count of each new key.
+ * It is NULL if a read does not hold.  After a conflict, the rows stay locked
+ * until the next call, whose request may be empty.  "unchanged" is as in
+ * KeysModify.
  *
  * keys_check_count() raises an ERROR if one statement may not change so many.
  */
 extern void keys_check_count(size_t nkeys);
 extern Quorum__Result *keys_write(Relation table,
 								  const Etcdserverpb__TxnRequest *request,
-								  bool skip_existing);
+								  const List *unchanged, bool skip_existing);
+
+static inline bool
+keys_is_insertion(const Etcdserverpb__Compare *condition)
+{
+	return condition->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE;
+}
+
+/* What was found in the place of a new key */
+typedef struct KeysFound
+{
+	bool		exists;
+	int64		mod_revision;
+} KeysFound;
+
+/*
+ * keys_claim.c: lock the rows of such a request on a member.  "locks" is NULL
+ * from an older proxy.  "found" has a zeroed element for each key; a key that it
+ * then says to exist need not be locked.  Returns false if one of the unchanged
+ * rows has changed.
+ */
+extern bool keys_claim_change(const Etcdserverpb__TxnRequest *txn,
+							  const Quorum__KeysLocks *locks,
+							  bool skip_existing, KeysFound *found);
 
 #endif							/* PGQ_SQL_KEYS_MODIFY_H */

@@ -27,6 +27,12 @@
 #define BATCH					500
 #define BATCH_BYTES				(1024 * 1024)
 
+/*
+ * The rows that a scan or a change locks without writing them.  Each lock of a
+ * scan takes two round trips, and all take the leader's memory.
+ */
+#define MAX_LOCKED_ROWS			1000
+
 typedef struct KeysRow
 {
 	Datum		values[KEYS_COLUMNS];
@@ -152,6 +158,13 @@ extern void keys_guard_begin(KeysScan *scan, ScanState *node);
 extern void keys_guard_start(KeysScan *scan);
 extern void keys_guard_note(KeysScan *scan);
 extern void keys_guard_stop(KeysScan *scan);
+
+/* keys_lock.c: the newest version of a row, or NULL; sets *revision of the store */
+extern HeapTuple keys_newest_row(const KeysSnapshot *snapshot, TupleDesc desc,
+								 ProtobufCBinaryData key, int64 *revision);
+
+/* keys_lock.c: ERROR 40001, for a row that has changed since it was read */
+extern void keys_raise_changed(void);
 
 /* keys_lock.c: WARNING, once a scan, that FOR UPDATE leaves a row unlocked */
 extern void keys_warn_of_unlocked(KeysScan *scan, const char *hint);

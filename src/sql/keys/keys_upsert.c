@@ -127,7 +127,10 @@ insert_or_update(KeysModify *modify, const KeysChange *proposed,
 	econtext->ecxt_innertuple = excluded;
 	econtext->ecxt_outertuple = NULL;
 	if (!ExecQual(modify->target->ri_onConflict->oc_WhereClause, econtext))
+	{
+		keys_lock_unchanged(modify, existing);
 		return NULL;
+	}
 	updated = ExecProject(modify->target->ri_onConflict->oc_ProjInfo);
 	return keys_take_row(modify, CMD_UPDATE, updated, existing);
 }

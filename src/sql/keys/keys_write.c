@@ -4,8 +4,9 @@
  *	  The transaction of the store that a statement on quorum.keys makes.
  *
  * It always passes through the SQL function write_keys().  So a proxy sends it
- * on as it does any other write.  That function locks the rows first.  After a
- * conflict they stay locked, for the statement's next attempt.
+ * on as it does any other write.  That function locks the rows first
+ * (keys_claim.c).  After a conflict they stay locked, for the statement's next
+ * attempt.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -22,7 +23,6 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "member/rows/row_locks.h"
 #include "util/bytes.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
@@ -51,14 +51,41 @@ keys_check_count(size_t nkeys)
 				 errhint("Use several statements.  quorum.delete() deletes a range of any size.")));
 }
 
+/* An unchanged row takes at most so many bytes more than its key */
+#define UNCHANGED_ROW_BYTES	32
+
+/* Unchanged rows stay unlocked rather than make the request too large */
+static ProtobufCBinaryData
+pack_request(const Etcdserverpb__TxnRequest *txn, const List *unchanged)
+{
+	Quorum__KeysRequest request = QUORUM__KEYS_REQUEST__INIT;
+	Quorum__KeysLocks locks = QUORUM__KEYS_LOCKS__INIT;
+	size_t		len;
+	const char *packed = pb_pack(&txn->base, &len);
+	ProtobufCBinaryData first = bytes_of(packed, len);
+
+	locks.unchanged = palloc(list_length(unchanged) * sizeof(void *));
+	for (int i = 0; i < list_length(unchanged); i++)
+	{
+		Quorum__UnchangedRow *row = list_nth(unchanged, i);
+
+		len += row->key.len + UNCHANGED_ROW_BYTES;
+		if (len > (size_t) setting_max_request_bytes)
+			break;
+		locks.unchanged[locks.n_unchanged++] = row;
+	}
+	request.locks = &locks;
+	packed = pb_pack(&request.base, &len);
+	return bytes_concat(first, packed, len);
+}
+
 Quorum__Result *
 keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
-		   bool skip_existing)
+		   const List *unchanged, bool skip_existing)
 {
 	Oid			types[] = {BYTEAOID, BOOLOID};
 	Oid			function;
-	size_t		len;
-	const char *packed = pb_pack(&request->base, &len);
+	ProtobufCBinaryData packed = pack_request(request, unchanged);
 	ProtobufCBinaryData answer;
 	Quorum__Result *result;
 
@@ -74,7 +101,8 @@ keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
 				 errhint("Run ALTER EXTENSION pg_quorum UPDATE.")));
 	if (proxy_is_on() && setting_commit_mode == COMMIT_ON_COMMIT)
 		proxy_expect_row_locks();
-	answer = bytes_of_datum(OidFunctionCall2(function, bytes_datum(packed, len),
+	answer = bytes_of_datum(OidFunctionCall2(function,
+											 bytes_datum(packed.data, packed.len),
 											 BoolGetDatum(skip_existing)));
 	result = (Quorum__Result *) pb_unpack(&quorum__result__descriptor,
 										  answer.data, answer.len);
@@ -113,9 +141,12 @@ is_about_single_keys(const Etcdserverpb__TxnRequest *txn)
 	return true;
 }
 
-/* Let each condition decide only about its own operation */
+/*
+ * Let each condition decide only about its own operation.  A key that was found
+ * is not locked, so it must neither be written nor be a condition of the commit.
+ */
 static void
-separate_keys(Etcdserverpb__TxnRequest *txn)
+separate_keys(Etcdserverpb__TxnRequest *txn, const KeysFound *found)
 {
 	Etcdserverpb__RequestOp **ops = palloc(txn->n_success * sizeof(void *));
 
@@ -124,7 +155,7 @@ separate_keys(Etcdserverpb__TxnRequest *txn)
 		Etcdserverpb__TxnRequest *nested = palloc(sizeof(*nested));
 
 		etcdserverpb__txn_request__init(nested);
-		nested->n_compare = nested->n_success = 1;
+		nested->n_compare = nested->n_success = found[i].exists ? 0 : 1;
 		nested->compare = &txn->compare[i];
 		nested->success = &txn->success[i];
 		ops[i] = palloc(sizeof(Etcdserverpb__RequestOp));
@@ -136,6 +167,22 @@ separate_keys(Etcdserverpb__TxnRequest *txn)
 	txn->success = ops;
 }
 
+static void
+report_skipped(Etcdserverpb__TxnResponse *response, const KeysFound *found)
+{
+	for (size_t i = 0; i < response->n_responses; i++)
+	{
+		Etcdserverpb__TxnResponse *nested = response->responses[i]->response_txn;
+
+		if (!found[i].exists)
+			continue;
+		nested->succeeded = false;
+		nested->header = palloc(sizeof(*nested->header));
+		etcdserverpb__response_header__init(nested->header);
+		nested->header->revision = found[i].mod_revision;
+	}
+}
+
 /* If the transaction fails, let it tell which of the new keys exist */
 static void
 count_new_keys(Etcdserverpb__TxnRequest *txn)
@@ -145,7 +192,7 @@ count_new_keys(Etcdserverpb__TxnRequest *txn)
 	{
 		Etcdserverpb__RequestOp *op;
 
-		if (txn->compare[i]->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
+		if (!keys_is_insertion(txn->compare[i]))
 			continue;
 		txn->failure[txn->n_failure++] = op = palloc(sizeof(*op));
 		etcdserverpb__request_op__init(op);
@@ -179,34 +226,64 @@ write_many(Etcdserverpb__TxnRequest *txn)
 	return result;
 }
 
-static void
-lock_rows(const Etcdserverpb__TxnRequest *txn)
+static Quorum__Result *
+empty_result(bool succeeded)
 {
-	ProtobufCBinaryData *keys = palloc(txn->n_compare * sizeof(*keys));
+	Quorum__Result *result = palloc(sizeof(*result));
 
-	for (size_t i = 0; i < txn->n_compare; i++)
-		keys[i] = txn->compare[i]->key;
-	(void) keys_claim(keys, (int) txn->n_compare,
-					  setting_commit_mode == COMMIT_ON_COMMIT ?
-					  ROW_LOCK_LASTING : 0);
+	quorum__result__init(result);
+	result->response_case = QUORUM__RESULT__RESPONSE_TXN;
+	result->txn = palloc(sizeof(*result->txn));
+	etcdserverpb__txn_response__init(result->txn);
+	result->txn->succeeded = succeeded;
+	return result;
+}
+
+static Quorum__Result *
+lock_and_write(Etcdserverpb__TxnRequest *txn, const Quorum__KeysLocks *locks,
+			   bool skip_existing)
+{
+	KeysFound  *found = palloc0(txn->n_compare * sizeof(KeysFound));
+	Quorum__Result *result;
+
+	if (!keys_claim_change(txn, locks, skip_existing, found))
+		return empty_result(false);
+	if (txn->n_success == 0)
+		return empty_result(true);
+	if (!skip_existing)
+	{
+		count_new_keys(txn);
+		return write_many(txn);
+	}
+	separate_keys(txn, found);
+	result = write_many(txn);
+	if (result->error == STORE_OK)
+		report_skipped(result->txn, found);
+	return result;
+}
+
+static void
+add_prefix(Etcdserverpb__TxnRequest *txn, Quorum__KeysLocks *locks)
+{
+	ProtobufCBinaryData prefix = prefix_current();
+
+	if (prefix.len == 0)
+		return;
+	prefix_add_to_txn(prefix, txn);
+	for (size_t i = 0; locks != NULL && i < locks->n_unchanged; i++)
+		locks->unchanged[i]->key = prefix_add(prefix, locks->unchanged[i]->key);
 }
 
 /* The response has no keys, so no prefix must be removed from it */
 static Quorum__Result *
-write_rows(Etcdserverpb__TxnRequest *txn, bool skip_existing)
+write_rows(Etcdserverpb__TxnRequest *txn, Quorum__KeysLocks *locks,
+		   bool skip_existing)
 {
-	ProtobufCBinaryData prefix = prefix_current();
 	Quorum__Result *result;
 	bool		written;
 
-	if (prefix.len > 0)
-		prefix_add_to_txn(prefix, txn);
-	lock_rows(txn);
-	if (skip_existing)
-		separate_keys(txn);
-	else
-		count_new_keys(txn);
-	result = write_many(txn);
+	add_prefix(txn, locks);
+	result = lock_and_write(txn, locks, skip_existing);
 	written = result->error == STORE_OK && result->txn->succeeded;
 	/* an older proxy neither tells of its statement, nor repeats it */
 	if (written && setting_commit_mode == COMMIT_ON_COMMIT)
@@ -216,39 +293,35 @@ write_rows(Etcdserverpb__TxnRequest *txn, bool skip_existing)
 	return result;
 }
 
-static Quorum__Result *
-write_nothing(void)
+/* NULL if the bytes are no such message, or one with too many fields */
+static void *
+unpack(const ProtobufCMessageDescriptor *type, ProtobufCBinaryData packed)
 {
-	Quorum__Result *result = palloc(sizeof(*result));
-
-	row_locks_release();
-	quorum__result__init(result);
-	result->response_case = QUORUM__RESULT__RESPONSE_TXN;
-	result->txn = palloc(sizeof(*result->txn));
-	etcdserverpb__txn_response__init(result->txn);
-	result->txn->succeeded = true;
-	return result;
+	if (pb_fields_exceed(type, packed.data, packed.len, MAX_FIELDS))
+		return NULL;
+	return pb_unpack_known(type, packed.data, packed.len);
 }
 
 static Etcdserverpb__TxnRequest *
-unpack_request(Datum argument)
+unpack_request(Datum argument, Quorum__KeysLocks **locks)
 {
-	const ProtobufCMessageDescriptor *type =
-		&etcdserverpb__txn_request__descriptor;
-	Etcdserverpb__TxnRequest *txn = NULL;
+	Etcdserverpb__TxnRequest *txn;
+	Quorum__KeysRequest *request;
 	ProtobufCBinaryData packed;
 
 	sql_check_request_bytes(sql_datum_length(argument));
 	packed = bytes_of_datum(argument);
-	keys_check_count(pb_count(type, packed,
+	keys_check_count(pb_count(&etcdserverpb__txn_request__descriptor, packed,
 							  &etcdserverpb__request_op__descriptor));
-	if (!pb_fields_exceed(type, packed.data, packed.len, MAX_FIELDS))
-		txn = (Etcdserverpb__TxnRequest *)
-			pb_unpack_known(type, packed.data, packed.len);
-	if (txn == NULL || !is_about_single_keys(txn))
+	txn = unpack(&etcdserverpb__txn_request__descriptor, packed);
+	request = unpack(&quorum__keys_request__descriptor, packed);
+	if (txn == NULL || !is_about_single_keys(txn) || request == NULL ||
+		(request->locks != NULL &&
+		 request->locks->n_unchanged > MAX_LOCKED_ROWS))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("request is not one of a statement on quorum.keys")));
+	*locks = request->locks;
 	return txn;
 }
 
@@ -256,15 +329,15 @@ unpack_request(Datum argument)
 SQL_FUNCTION(quorum_write_keys)
 {
 	Etcdserverpb__TxnRequest *txn;
+	Quorum__KeysLocks *locks;
 	Quorum__Result *result;
 	const char *packed;
 	size_t		len;
 
 	sql_require_writable("write_keys");
 	sql_require_argument(fcinfo, 0, "request");
-	txn = unpack_request(PG_GETARG_DATUM(0));
-	result = txn->n_success == 0 ? write_nothing() :
-		write_rows(txn, sql_arg_bool(fcinfo, 1));
+	txn = unpack_request(PG_GETARG_DATUM(0), &locks);
+	result = write_rows(txn, locks, sql_arg_bool(fcinfo, 1));
 	packed = pb_pack(&result->base, &len);
 	return bytes_datum(packed, len);
 }

@@ -1,0 +1,252 @@
+/*-------------------------------------------------------------------------
+ *
+ * keys_claim.c
+ *	  The row locks that a change of quorum.keys takes before it writes.
+ *
+ * All are one claim, in the order of the keys.  As on a table, the insertion of
+ * a key that exists does not lock that row, and waits only for a transaction
+ * that is changing it.  After the wait the key may be gone, or another may have
+ * come, so the new keys are looked up again.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/keys/keys_claim.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+
+#include "sql/keys/keys_modify.h"
+#include "sql/pending.h"
+
+typedef struct WantedRow
+{
+	RowLock		lock;
+	bool		is_claimed;
+	KeysFound  *found;			/* NULL unless the key is inserted */
+} WantedRow;
+
+typedef struct WantedRows
+{
+	WantedRow  *rows;			/* in the order of their keys */
+	int			count;
+	bool		skip_existing;
+} WantedRows;
+
+/* What a look at the new keys has done to the claim */
+typedef enum ClaimChange
+{
+	CLAIM_STAYS,
+	CLAIM_SHRINKS,
+	CLAIM_GROWS
+} ClaimChange;
+
+static bool
+is_on_commit(void)
+{
+	return setting_commit_mode == COMMIT_ON_COMMIT;
+}
+
+/* StoreKvVisit */
+static bool
+note_found(const Mvccpb__KeyValue *kv, void *arg)
+{
+	*(KeysFound *) arg = (KeysFound) {true, kv->mod_revision};
+	return true;
+}
+
+static bool
+may_access(Relation store, ProtobufCBinaryData key, StoreAccess access)
+{
+	return store_check_access(store, sql_caller(store), access,
+							  (const char *) key.data, key.len, NULL,
+							  0) == STORE_OK;
+}
+
+/* Whether the write will find the key.  That is not a read of the transaction. */
+static KeysFound
+look_up(Relation store, ProtobufCBinaryData key)
+{
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	int64		writes = is_on_commit() ? pending_writes() : 0;
+	KeysFound	found = {0};
+	StoreRangeInfo info = {0};
+	StoreError	error;
+
+	CHECK_FOR_INTERRUPTS();
+	if (key.len == 0 || key.len > STORE_MAX_KEY_BYTES ||
+		!may_access(store, key, STORE_READ))
+		return found;
+	request.key = key;
+	request.keys_only = true;
+	if (writes > 0)
+		error = pending_range_at(store, &request, writes, note_found, &found,
+								 &info);
+	else
+		error = store_range(store, NULL, &request, false, note_found, &found,
+							&info);
+	sql_check(error, &info);
+	return found;
+}
+
+/*
+ * A key that exists after it was claimed is settled.  One that the caller may
+ * not write counts as missing, so that the store refuses its insertion.
+ */
+static ClaimChange
+look_at_new_key(Relation store, WantedRow *row)
+{
+	KeysFound	found = {0};
+	RowMode		mode;
+
+	if (may_access(store, row->lock.key, STORE_WRITE))
+		found = look_up(store, row->lock.key);
+	if (found.exists && row->is_claimed)
+	{
+		*row->found = found;
+		row->is_claimed = false;
+		return CLAIM_SHRINKS;
+	}
+	mode = found.exists ? ROW_AWAIT : ROW_WRITE;
+	if (row->is_claimed && row->lock.mode == mode)
+		return CLAIM_STAYS;
+	row->lock.mode = mode;
+	row->is_claimed = true;
+	return CLAIM_GROWS;
+}
+
+static bool
+is_awaited(const WantedRow *row)
+{
+	return row->is_claimed && row->lock.mode == ROW_AWAIT;
+}
+
+/* A statement that fails at a duplicate does not wait for the keys behind it */
+static ClaimChange
+look_at_new_keys(WantedRows *wanted, bool serializable)
+{
+	Relation	store = sql_begin_read(serializable);
+	ClaimChange most = CLAIM_STAYS;
+
+	for (int i = 0; i < wanted->count; i++)
+	{
+		WantedRow  *row = &wanted->rows[i];
+		ClaimChange change;
+
+		if (row->found == NULL || row->found->exists)
+			continue;
+		change = look_at_new_key(store, row);
+		most = Max(most, change);
+		if (!wanted->skip_existing && (row->found->exists || is_awaited(row)))
+			break;
+	}
+	sql_end_read(store);
+	return most;
+}
+
+/* It replaces the statement's earlier claim.  Returns whether it awaits a row. */
+static bool
+claim(const WantedRows *wanted)
+{
+	RowLock    *locks = palloc(wanted->count * sizeof(RowLock));
+	int			count = 0;
+	bool		awaits = false;
+
+	for (int i = 0; i < wanted->count; i++)
+	{
+		if (wanted->rows[i].is_claimed)
+			locks[count++] = wanted->rows[i].lock;
+		awaits |= is_awaited(&wanted->rows[i]);
+	}
+	if (count == 0)
+		row_locks_release();
+	else
+		(void) keys_claim(locks, count, is_on_commit() ? ROW_LOCK_LASTING : 0);
+	pfree(locks);
+	return awaits;
+}
+
+/*
+ * Each key goes from awaited to claimed to settled, so this ends.  Without DO
+ * NOTHING the first look is only a guess, which saves a read barrier: a key that
+ * it misses fails the write.  So does a settled one, whatever is claimed.
+ */
+static void
+claim_with_new_keys(WantedRows *wanted)
+{
+	bool		skips = wanted->skip_existing;
+	ClaimChange change = look_at_new_keys(wanted, !skips);
+
+	while (change == CLAIM_GROWS)
+	{
+		bool		awaits = claim(wanted);
+
+		if (!awaits && !(skips && is_on_commit()))
+			return;
+		change = look_at_new_keys(wanted, false);
+	}
+	if (change == CLAIM_SHRINKS && skips)
+		(void) claim(wanted);
+}
+
+static bool
+are_still_unchanged(const Quorum__KeysLocks *locks)
+{
+	Relation	store = sql_begin_read(false);
+	bool		unchanged = true;
+
+	for (size_t i = 0; i < locks->n_unchanged && unchanged; i++)
+	{
+		const Quorum__UnchangedRow *row = locks->unchanged[i];
+
+		unchanged = row->mod_revision == 0 ||
+			look_up(store, row->key).mod_revision == row->mod_revision;
+	}
+	sql_end_read(store);
+	return unchanged;
+}
+
+static int
+compare_rows(const void *left, const void *right)
+{
+	return keys_compare(&((const WantedRow *) left)->lock.key,
+						&((const WantedRow *) right)->lock.key);
+}
+
+bool
+keys_claim_change(const Etcdserverpb__TxnRequest *txn,
+				  const Quorum__KeysLocks *locks, bool skip_existing,
+				  KeysFound *found)
+{
+	size_t		nunchanged = locks != NULL ? locks->n_unchanged : 0;
+	WantedRows	wanted = {.skip_existing = skip_existing};
+	bool		has_new_keys = false;
+
+	wanted.rows = palloc((txn->n_compare + nunchanged) * sizeof(WantedRow));
+	for (size_t i = 0; i < txn->n_compare; i++)
+	{
+		const Etcdserverpb__Compare *compare = txn->compare[i];
+		WantedRow  *row = &wanted.rows[wanted.count++];
+
+		/* an older proxy relies on the lock of a key that it skips */
+		bool		is_new = locks != NULL && keys_is_insertion(compare);
+
+		*row = (WantedRow) {{compare->key, ROW_WRITE}, !is_new, NULL};
+		if (is_new)
+			row->found = &found[i];
+		has_new_keys |= is_new;
+	}
+	for (size_t i = 0; i < nunchanged; i++)
+		wanted.rows[wanted.count++] =
+			(WantedRow) {{locks->unchanged[i]->key, ROW_LOCK}, true, NULL};
+	qsort(wanted.rows, wanted.count, sizeof(WantedRow), compare_rows);
+
+	if (has_new_keys)
+		claim_with_new_keys(&wanted);
+	else
+		(void) claim(&wanted);
+	return nunchanged == 0 || are_still_unchanged(locks);
+}
