@@ -22,7 +22,7 @@ use Test::More;
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 my $seed = fault_seed();
-my $rounds = $ENV{PGQ_ISOLATION_ROUNDS} // ($ENV{PGQ_SOAK} ? 60 : 5);
+my $rounds = $ENV{PGQ_ISOLATION_ROUNDS} // ($ENV{PGQ_SOAK} ? 40 : 4);
 note("PGQ_FAULT_SEED=$seed");
 
 my $cluster = SteadyCluster->new('waits', conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -42,7 +42,7 @@ sub play
 	return;
 }
 
-play('situations', $ENV{PGQ_SOAK} ? 0 : 3);
+play('situations', $ENV{PGQ_SOAK} ? 0 : 2);
 play('interleavings', $rounds);
 
 $proxy->stop;

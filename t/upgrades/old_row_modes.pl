@@ -45,7 +45,8 @@ sub changes
 	my $upsert = 'ON CONFLICT (key) DO UPDATE SET value = t.value WHERE';
 	is( $session->run(
 			"$on_commit; $insert ('a', ''), ('d', '') ON CONFLICT DO NOTHING RETURNING key;
-			$insert ('b', ''), ('c', '') $upsert t.key = 'c' RETURNING key; $insert ('a', '') $upsert false"),
+			$insert ('b', ''), ('c', '') $upsert t.key = 'c' RETURNING key; $insert ('a', '') $upsert false"
+		),
 		'd c',
 		"$name skips, inserts and updates");
 	is($other->probe('c'), 'locked', 'which locks');
@@ -83,7 +84,7 @@ for my $leader (1, 2)
 # The producer skips the row that the worker has locked.  Each leader must take both claims back.
 my $producer = $session{'a new member'};
 $other->lock_row('a');
-is($producer->run("$on_commit; $insert ('a', ''), ('d', '') ON CONFLICT DO NOTHING RETURNING key"),
+is( $producer->run("$on_commit; $insert ('a', ''), ('d', '') ON CONFLICT DO NOTHING RETURNING key"),
 	'd', 'a producer does not wait for a worker');
 for my $leader (1, 2)
 {

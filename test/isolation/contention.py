@@ -2,7 +2,8 @@
 
     contention.py SEED ROUNDS MODE CONNINFO...
 
-MODE is a commit mode.  Row locks must not expire meanwhile, so that one which is left behind shows.  Prints TAP.
+MODE is a commit mode, and the first three places are the members.  Row locks must not expire meanwhile, so that one
+which is left behind shows.  Prints TAP.
 
 Copyright (c) 2026, pg_quorum developers
 """
@@ -97,6 +98,45 @@ def gets_through(
     return changed == 1
 
 
+def overlaps_end(seed: str, rounds: int, mode: str, sessions: list[psycopg.Connection]) -> bool:
+    """Do overlapping changes of several rows all end, and count?  Only a second statement can deadlock."""
+
+    def add(rng: random.Random, session: psycopg.Connection) -> int:
+        keys = [f"m{n}" for n in rng.sample(range(6), rng.randint(1, 4))]
+        upsert = (
+            "INSERT INTO quorum.keys AS t (key, value) SELECT unnest(%s::text[]), 1"
+            " ON CONFLICT (key) DO UPDATE SET value = t.value::int + 1"
+        )
+        statements = [
+            f"{ADD} WHERE key = ANY (%s)",
+            upsert,
+            f"{upsert} WHERE t.value::int %% 2 = 0",
+            upsert.partition("(key) DO")[0] + "DO NOTHING",
+        ]
+        return session.execute(rng.choice(statements), [keys]).rowcount
+
+    def work(number: int) -> int:
+        rng, session = random.Random(f"{seed} {number}"), sessions[number]
+        total = 0
+        for _ in range(rounds):
+            count = rng.randint(1, 3) if mode == "on_commit" else 1
+            try:
+                with session.transaction():
+                    session.execute(f"SET LOCAL deadlock_timeout = {20 if count > 1 else 3600000}")
+                    added = sum(add(rng, session) for _ in range(count))
+                total += added
+            except psycopg.errors.DeadlockDetected:
+                if count == 1:
+                    raise
+        return total
+
+    with ThreadPoolExecutor(len(sessions)) as pool:
+        total = sum(pool.map(work, range(len(sessions))))
+    query = "SELECT sum(value::int) FROM quorum.keys WHERE key ^@ 'm'"
+    sessions[0].execute("SELECT quorum.read_barrier()")
+    return sessions[0].execute(query).fetchall() == [(total,)]
+
+
 def main(seed: str, rounds: str, mode: str, *places: str) -> None:
     sessions = [connect(place, mode) for place in places * 2]
     sessions[
@@ -106,6 +146,9 @@ def main(seed: str, rounds: str, mode: str, *places: str) -> None:
     verdicts = {
         "no increment fails or is lost": each_once(seed, int(rounds), mode, sessions, INCREMENTS),
         "each job is taken once": each_once(seed, int(rounds), mode, sessions, TAKES),
+        "overlapping changes end": overlaps_end(
+            seed, 2 * int(rounds), mode, sessions[:3] + sessions[len(places) :][:3]
+        ),
         "a slow UPDATE does not starve": gets_through(
             sessions[-1], "value", sessions[:3], INCREMENTS[0]
         ),

@@ -95,13 +95,17 @@ class Round:
         own = self.transactions[number]
         if self.level != LEVELS[0] and not own.has_snapshot:
             own.has_snapshot = True
-            return number, Statement(f"SELECT value FROM {{t}} WHERE key = '{self.rng.choice('az')}'")
+            return number, Statement(
+                f"SELECT value FROM {{t}} WHERE key = '{self.rng.choice('az')}'"
+            )
         if own.has_failed:
             return number, Statement("ROLLBACK TO s" if own.has_savepoint else "ROLLBACK")
         if self.rng.random() < (0.5 if waiting else 0.8):
             return number, draw_statement(self.rng)
         savepoint = "ROLLBACK TO s" if own.has_savepoint else "SAVEPOINT s"
-        return number, Statement(self.rng.choice(["COMMIT", "COMMIT", "ROLLBACK", savepoint, savepoint]))
+        return number, Statement(
+            self.rng.choice(["COMMIT", "COMMIT", "ROLLBACK", savepoint, savepoint])
+        )
 
     def note_outcome(self, number: int, outcome: str) -> None:
         own = self.transactions[number]
@@ -113,7 +117,9 @@ class Round:
 
     def note_commit(self, writer: Transaction, outcomes: Outcomes) -> None:
         for other in self.transactions:
-            other.is_overtaken |= other is not writer and other.has_snapshot and any(writer.written.values())
+            other.is_overtaken |= (
+                other is not writer and other.has_snapshot and any(writer.written.values())
+            )
         for number, outcome in outcomes.items():
             waiter = self.transactions[number]
             if waiter is writer:
@@ -145,7 +151,10 @@ class Round:
             return "wrong" if set(got.values()) == {WAITS} else "another end of a deadlock"
         for number in differing:
             own = self.transactions[number]
-            if expected[number] == "40001" and "dependencies" in self.play.table.sessions[number].message:
+            if (
+                expected[number] == "40001"
+                and "dependencies" in self.play.table.sessions[number].message
+            ):
                 return "only the table fails to serialize"
             if own.is_overtaken and own.statement.verb == "COMMIT" and got[number] == "40001":
                 return "a read is a condition"
@@ -191,7 +200,10 @@ def main(seed: str, rounds: str, proxy: str, *members: str) -> None:
             if verdict == "wrong" and verdicts[verdict] <= 4:
                 print(f"seed {seed}, {level}, round {number}", *play.history, sep="\n    ")
         result = "not ok" if verdicts["wrong"] else "ok"
-        print(f"{result} {test} - {level}: {waits} steps with a waiter; rounds: {dict(verdicts)}", flush=True)
+        print(
+            f"{result} {test} - {level}: {waits} steps with a waiter; rounds: {dict(verdicts)}",
+            flush=True,
+        )
     table.reset()
     keys.reset()
     print(f"1..{len(LEVELS)}")

@@ -109,7 +109,9 @@ class Run:
         committed = [n for n, record in self.records.items() if n == 0 or record[-1][1] == "COMMIT"]
         failures = [self.records[n] for n in self.records if n not in committed]
         for record in failures:
-            if not any(outcome == "40001" or statement == "ROLLBACK" for statement, outcome in record):
+            if not any(
+                outcome == "40001" or statement == "ROLLBACK" for statement, outcome in record
+            ):
                 return False
         return bool(committed) and any(map(self.is_explained_by, itertools.permutations(committed)))
 
@@ -145,7 +147,10 @@ def main(seed: str, runs: str, proxy: str, *members: str) -> None:
             if verdicts[-1] == "wrong" and verdicts.count("wrong") <= 2:
                 print(situation.name, *play.history, sep="\n    ")
         counts = ", ".join(f"{verdicts.count(kind)} {kind}" for kind in sorted(set(verdicts)))
-        print(f"{'not ok' if 'wrong' in verdicts else 'ok'} {number} - {situation.name}: {counts}", flush=True)
+        print(
+            f"{'not ok' if 'wrong' in verdicts else 'ok'} {number} - {situation.name}: {counts}",
+            flush=True,
+        )
     table.reset()
     keys.reset()
     print(f"1..{len(situations)}")

@@ -59,7 +59,7 @@ class Session:
 
 
 class Stage(ABC):
-    """In a statement, {t} is the table."""
+    """In a statement, {t} is the table, and {t}_checked a view of it with a check option."""
 
     def __init__(self, table: str, admin: Session) -> None:
         self.table = table
@@ -78,6 +78,13 @@ class Stage(ABC):
     @abstractmethod
     def translate(self, statement: str) -> str:
         """The statement as it is sent."""
+
+    def create_view(self, conninfo: str) -> None:
+        with psycopg.connect(conninfo) as connection:
+            connection.execute(
+                f"CREATE OR REPLACE VIEW {self.table}_checked AS"
+                f" SELECT key, value FROM {self.table} WHERE value <> '' WITH CHECK OPTION"
+            )
 
     def step(self, number: int, statement: str) -> Outcomes:
         """The statement CANCEL ends the wait of the session."""
@@ -138,6 +145,7 @@ class Table(Stage):
         self.admin.execute(
             'CREATE UNLOGGED TABLE IF NOT EXISTS model (key text COLLATE "C" PRIMARY KEY, value text NOT NULL)'
         )
+        self.create_view(conninfo)
         self.sessions = [Session(conninfo, self.SETTINGS) for _ in range(count)]
 
     def translate(self, statement: str) -> str:
@@ -155,7 +163,9 @@ class Table(Stage):
             return False
         # what is left without those who wait only for idle sessions is a deadlock
         for _ in pids:
-            blockers = {pid: others for pid, others in blockers.items() if set(others) & set(blockers)}
+            blockers = {
+                pid: others for pid, others in blockers.items() if set(others) & set(blockers)
+            }
         return not blockers
 
 
@@ -170,6 +180,8 @@ class Keys(Stage):
     def __init__(self, members: list[str], proxy: str) -> None:
         """The proxy uses the first member."""
         super().__init__("quorum.keys", Session(members[0], self.SETTINGS))
+        for place in *members, proxy:
+            self.create_view(place)
         self.members = members
         self.proxy = proxy
         self.watchers = {member: Session(member, self.SETTINGS) for member in members}
@@ -180,7 +192,9 @@ class Keys(Stage):
     def spread(self, count: int, turn: int) -> None:
         """By turns, the sessions are on one member, on all, or on all with session 2 on the proxy."""
         step = min(turn % 3, 1)
-        self.places = [self.members[(turn // 3 + step * n) % len(self.members)] for n in range(count)]
+        self.places = [
+            self.members[(turn // 3 + step * n) % len(self.members)] for n in range(count)
+        ]
         if turn % 3 == 2:
             self.places[2] = self.proxy
         for seat in enumerate(self.places):

@@ -215,6 +215,7 @@ row_table_add(RowLockTable *table, const RowClaimRequest *request)
 	claim->arrival = ++table->arrivals;
 	claim->lasting = request->lasting;
 	claim->nkeys = request->nkeys;
+	claim->reached = -1;
 	for (int i = 0; i < claim->nkeys; i++)
 		enter_place(table, claim, request, i);
 	dlist_insert_after(before != NULL ? &before->node : &holder->claims.head,
@@ -347,16 +348,13 @@ has_its_turn(const RowPlace *place)
 	return true;
 }
 
-/* Append the holders that block the claim, unless this search has met them */
+/* Append the holders that block this place, unless this search has met them */
 static List *
-add_blockers(List *blockers, const RowClaim *claim, bool only_granted,
-			 uint64 search)
+add_blockers_at(List *blockers, const RowPlace *place, bool only_granted,
+				uint64 search)
 {
-	const RowPlace *place = next_place(claim);
 	dlist_iter	iter;
 
-	if (place == NULL)
-		return blockers;
 	dlist_foreach(iter, &place->row->places)
 	{
 		const RowPlace *other = place_at(iter.cur);
@@ -367,6 +365,23 @@ add_blockers(List *blockers, const RowClaim *claim, bool only_granted,
 			continue;
 		rival->holder->search = search;
 		blockers = lappend(blockers, rival->holder);
+	}
+	return blockers;
+}
+
+/*
+ * A claim that has given a row up still waits for the one that it had reached.
+ * Otherwise two in a deadlock would take that row from each other for ever.
+ */
+static List *
+add_blockers(List *blockers, const RowClaim *claim, bool only_granted,
+			 uint64 search)
+{
+	for (int i = claim->next; i <= claim->reached; i++)
+	{
+		if (!claim->places[i].taken)
+			blockers = add_blockers_at(blockers, &claim->places[i],
+									   only_granted, search);
 	}
 	return blockers;
 }
@@ -455,6 +470,7 @@ row_table_try_grant(RowLockTable *table, RowClaim *claim, bool would_wait)
 	{
 		RowPlace   *place = &claim->places[claim->next];
 
+		claim->reached = Max(claim->reached, claim->next);
 		if (!may_take(table, place, would_wait))
 			return false;
 		place->taken = true;

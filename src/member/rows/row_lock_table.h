@@ -70,6 +70,7 @@ typedef struct RowClaim
 	bool		lasting;
 	bool		granted;
 	int			next;			/* the first place that is not taken */
+	int			reached;		/* the last one that it has tried, or -1 */
 	int			nkeys;
 	RowPlace	places[FLEXIBLE_ARRAY_MEMBER];
 } RowClaim;

@@ -335,7 +335,7 @@ keys_take_row(KeysModify *modify, CmdType command, TupleTableSlot *slot,
 }
 
 void
-keys_lock_unchanged(KeysModify *modify, TupleTableSlot *row)
+keys_note_unchanged(KeysModify *modify, TupleTableSlot *row)
 {
 	Quorum__UnchangedRow *unchanged;
 	ProtobufCBinaryData key;
@@ -349,6 +349,7 @@ keys_lock_unchanged(KeysModify *modify, TupleTableSlot *row)
 	unchanged = palloc(sizeof(*unchanged));
 	quorum__unchanged_row__init(unchanged);
 	unchanged->key = bytes_copy(key.data, key.len);
+	unchanged->only_awaited = modify->on_conflict == ONCONFLICT_NOTHING;
 	unchanged->mod_revision =
 		DatumGetInt64(row->tts_values[KEYS_MOD_REVISION - 1]);
 	modify->unchanged = lappend(modify->unchanged, unchanged);

@@ -192,6 +192,24 @@ claim_with_new_keys(WantedRows *wanted)
 		(void) claim(wanted);
 }
 
+/* Returns whether the claim has unchanged rows that it was only to await */
+static bool
+stop_awaiting(WantedRows *wanted)
+{
+	bool		any = false;
+
+	for (int i = 0; i < wanted->count; i++)
+	{
+		WantedRow  *row = &wanted->rows[i];
+
+		if (row->found != NULL || !is_awaited(row))
+			continue;
+		row->is_claimed = false;
+		any = true;
+	}
+	return any;
+}
+
 static bool
 are_still_unchanged(const Quorum__KeysLocks *locks)
 {
@@ -240,13 +258,19 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 		has_new_keys |= is_new;
 	}
 	for (size_t i = 0; i < nunchanged; i++)
-		wanted.rows[wanted.count++] =
-			(WantedRow) {{locks->unchanged[i]->key, ROW_LOCK}, true, NULL};
+	{
+		const Quorum__UnchangedRow *row = locks->unchanged[i];
+		RowMode		mode = row->only_awaited ? ROW_AWAIT : ROW_LOCK;
+
+		wanted.rows[wanted.count++] = (WantedRow) {{row->key, mode}, true, NULL};
+	}
 	qsort(wanted.rows, wanted.count, sizeof(WantedRow), compare_rows);
 
 	if (has_new_keys)
 		claim_with_new_keys(&wanted);
 	else
+		(void) claim(&wanted);
+	if (stop_awaiting(&wanted))
 		(void) claim(&wanted);
 	return nunchanged == 0 || are_still_unchanged(locks);
 }

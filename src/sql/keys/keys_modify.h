@@ -138,8 +138,8 @@ extern TupleTableSlot *keys_take_row(KeysModify *modify, CmdType command,
 									 TupleTableSlot *slot,
 									 TupleTableSlot *origin);
 
-/* Let the attempt lock a row that it does not change */
-extern void keys_lock_unchanged(KeysModify *modify, TupleTableSlot *row);
+/* ON CONFLICT leaves this row as it is, but must wait for it or lock it */
+extern void keys_note_unchanged(KeysModify *modify, TupleTableSlot *row);
 
 /* Above READ COMMITTED: ERROR 40001 if the transaction has read an older row */
 extern void keys_check_row_was_seen(const KeysModify *modify,

@@ -108,6 +108,8 @@ insert_or_update(KeysModify *modify, const KeysChange *proposed,
 	TupleTableSlot *updated;
 
 	keys_check_constraints(modify, excluded);
+	if (modify->on_conflict == ONCONFLICT_NOTHING && existing != NULL)
+		keys_note_unchanged(modify, existing);
 	if (modify->on_conflict == ONCONFLICT_NOTHING &&
 		(existing != NULL || earlier != NULL))
 		return NULL;
@@ -128,7 +130,7 @@ insert_or_update(KeysModify *modify, const KeysChange *proposed,
 	econtext->ecxt_outertuple = NULL;
 	if (!ExecQual(modify->target->ri_onConflict->oc_WhereClause, econtext))
 	{
-		keys_lock_unchanged(modify, existing);
+		keys_note_unchanged(modify, existing);
 		return NULL;
 	}
 	updated = ExecProject(modify->target->ri_onConflict->oc_ProjInfo);

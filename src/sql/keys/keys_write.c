@@ -110,7 +110,8 @@ keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
 		return NULL;
 	if (result == NULL ||
 		result->response_case != QUORUM__RESULT__RESPONSE_TXN ||
-		(skip_existing && result->txn->n_responses != request->n_success))
+		(skip_existing && result->txn->succeeded &&
+		 result->txn->n_responses != request->n_success))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROTOCOL_VIOLATION),
 				 errmsg("result of quorum.write_keys() is malformed")));
