@@ -208,8 +208,9 @@ class Keys(Stage):
         return statement.replace("{t}", self.table)
 
     def note_end(self, number: int) -> None:
-        """Unlocking does not wait for the leader, but the member's next request does."""
-        self.watchers[self.places[number]].connection.execute("SELECT quorum.read_barrier()")
+        """A barrier takes an unlock to the leader, and a change to the members of the waiters."""
+        for each in [number, *self.running]:
+            self.watchers[self.places[each]].connection.execute("SELECT quorum.read_barrier()")
 
     def all_wait(self) -> bool:
         return all(self.sessions[number].refusals >= REFUSALS for number in self.running)

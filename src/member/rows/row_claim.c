@@ -170,6 +170,7 @@ put_claim_word(Claim *claim, int i, int64 word)
 	lease_put_word(claim->question, HOLD_CLAIM + i, word);
 }
 
+/* The new serial makes the leader replace a claim that it has */
 static void
 put_locks(Claim *claim, const RowLock *locks)
 {
@@ -177,6 +178,7 @@ put_locks(Claim *claim, const RowLock *locks)
 		ROW_LOCK_WORDS(HOLD_CLAIM + CLAIM_KEYS + claim->nkeys);
 	bool		shared = true;
 
+	lease_put_word(claim->question, HOLD_SERIAL, ++serial);
 	for (int i = 0; i < mode_words(claim->nkeys); i++)
 		lease_put_word(modes, i, session);
 	for (int i = 0; i < claim->nkeys; i++)
@@ -206,7 +208,6 @@ make_claim(int64 number, const RowLock *locks, int nlocks, int options)
 	claim.next_look = clock_plus_ms(claim.began,
 									Min(DeadlockTimeout, RECHECK_MS));
 	claim.question = palloc0(claim.len);
-	lease_put_word(claim.question, HOLD_SERIAL, ++serial);
 	lease_put_word(claim.question, HOLD_PREVIOUS, row_claim_last_held());
 	lease_put_word(claim.question, HOLD_TTL_MS, ROW_LOCK_TTL_MS);
 	put_claim_word(&claim, CLAIM_SESSION, session);
@@ -326,7 +327,7 @@ look_around(Claim *claim, bool for_proxy)
 }
 
 static void
-await_grant(Claim *claim, bool for_proxy)
+await_grant(Claim *claim, const RowLockList *rows, bool for_proxy)
 {
 	int			timeout = setting_proxy_lock_timeout > 0 ?
 		setting_proxy_lock_timeout : LockTimeout;
@@ -343,6 +344,8 @@ await_grant(Claim *claim, bool for_proxy)
 			return;
 		elog(DEBUG1, "still waiting for a row of quorum.keys");
 		look_around(claim, for_proxy);
+		if (rows->revise != NULL && rows->revise(rows->arg))
+			put_locks(claim, rows->locks);
 	} while (clock_now() < deadline);
 	ereport(ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
@@ -359,13 +362,13 @@ row_claim_begin_session(void)
 }
 
 bool
-row_claim_make(int64 number, const RowLock *locks, int nlocks, int options)
+row_claim_make(int64 number, const RowLockList *rows, int options)
 {
-	Claim		claim = make_claim(number, locks, nlocks, options);
+	Claim		claim = make_claim(number, rows->locks, rows->count, options);
 
 	if ((options & ROW_LOCK_NOWAIT) != 0)
 		return is_granted(&claim, 0);
-	await_grant(&claim, (options & ROW_LOCK_FOR_PROXY) != 0);
+	await_grant(&claim, rows, (options & ROW_LOCK_FOR_PROXY) != 0);
 	return true;
 }
 

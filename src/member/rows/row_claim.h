@@ -19,8 +19,7 @@
 extern void row_claim_begin_session(void);
 
 /* As row_locks_acquire().  It replaces a claim that has this number. */
-extern bool row_claim_make(int64 number, const RowLock *locks, int nlocks,
-						   int options);
+extern bool row_claim_make(int64 number, const RowLockList *rows, int options);
 
 /* The number of the last lasting claim that is granted, or 0 */
 extern int64 row_claim_last_held(void);

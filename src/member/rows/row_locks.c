@@ -193,12 +193,12 @@ begin_claim(void)
 }
 
 bool
-row_locks_acquire(const RowLock *locks, int nlocks, int options)
+row_locks_acquire(const RowLockList *rows, int options)
 {
 	begin_claim();
 	if ((options & (ROW_LOCK_LASTING | ROW_LOCK_FOR_PROXY)) == ROW_LOCK_LASTING)
 		row_lock_cycle_note_holder();
-	if (row_claim_make(number, locks, nlocks, options))
+	if (row_claim_make(number, rows, options))
 		return true;
 	row_locks_release();
 	return false;

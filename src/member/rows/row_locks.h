@@ -28,17 +28,31 @@ typedef struct RowLock
 	RowMode		mode;
 } RowLock;
 
+/* The rows of a claim, in the order in which it takes them */
+typedef struct RowLockList
+{
+	RowLock    *locks;
+	int			count;
+
+	/*
+	 * called while the claim waits; true if it has changed modes.  May be
+	 * NULL
+	 */
+	bool		(*revise) (void *arg);
+	void	   *arg;
+} RowLockList;
+
 /* Options of a claim */
 #define ROW_LOCK_NOWAIT		0x01
 #define ROW_LOCK_LASTING	0x02	/* else it ends after deadlock_timeout */
 #define ROW_LOCK_FOR_PROXY	0x04	/* the client is a proxy */
 
 /*
- * Claim rows for a statement, in this order.  Returns false if that needs a wait
- * which is not wanted.  Raises 55P03 after lock_timeout, 40P01 in a deadlock,
- * 40001 if earlier claims were lost, and the errors of member_ask_leader().
+ * Claim rows for a statement.  Returns false if that needs a wait which is not
+ * wanted.  Raises 55P03 after lock_timeout, 40P01 in a deadlock, 40001 if
+ * earlier claims were lost, and the errors of member_ask_leader().
  */
-extern bool row_locks_acquire(const RowLock *locks, int nlocks, int options);
+extern bool row_locks_acquire(const RowLockList *rows, int options);
 
 /* ERROR 40001 unless the session has held its lasting claims until now */
 extern void row_locks_check(void);

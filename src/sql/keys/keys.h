@@ -122,7 +122,7 @@ extern void keys_prepare_repeat(PlannedStmt *statement);
 extern void keys_plan_locks(PlannerInfo *root, Index relid);
 extern void keys_refetch(EState *estate, ExecRowMark *mark, Datum copy,
 						 TupleTableSlot *row, bool *updated);
-extern bool keys_claim(const RowLock *locks, int nlocks, int options);
+extern bool keys_claim(const RowLockList *rows, int options);
 
 /*
  * keys_ctid.c

@@ -5,8 +5,8 @@
  *
  * All are one claim, in the order of the keys.  As on a table, the insertion of
  * a key that exists does not lock that row, and waits only for a transaction
- * that is changing it.  After the wait the key may be gone, or another may have
- * come, so the new keys are looked up again.
+ * that is changing it.  Keys come and go meanwhile, so the new ones are looked
+ * up again during the wait, and after it.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "utils/memutils.h"
 
 #include "sql/keys/keys_modify.h"
 #include "sql/pending.h"
@@ -34,6 +35,8 @@ typedef struct WantedRows
 	WantedRow  *rows;			/* in the order of their keys */
 	int			count;
 	bool		skip_existing;
+	RowLockList claimed;
+	bool		has_awaited;	/* that claim had a row in ROW_AWAIT */
 } WantedRows;
 
 /* What a look at the new keys has done to the claim */
@@ -92,25 +95,34 @@ look_up(Relation store, ProtobufCBinaryData key)
 	return found;
 }
 
-/*
- * A key that exists after it was claimed is settled.  One that the caller may
- * not write counts as missing, so that the store refuses its insertion.
- */
+/* A key that the caller may not write is missing, so that the store refuses it */
+static KeysFound
+look_up_new(Relation store, const WantedRow *row)
+{
+	if (!may_access(store, row->lock.key, STORE_WRITE))
+		return (KeysFound) {0};
+	return look_up(store, row->lock.key);
+}
+
+static RowMode
+mode_of_insertion(KeysFound found)
+{
+	return found.exists ? ROW_AWAIT : ROW_WRITE;
+}
+
+/* A key that exists after it was claimed is settled */
 static ClaimChange
 look_at_new_key(Relation store, WantedRow *row)
 {
-	KeysFound	found = {0};
-	RowMode		mode;
+	KeysFound	found = look_up_new(store, row);
+	RowMode		mode = mode_of_insertion(found);
 
-	if (may_access(store, row->lock.key, STORE_WRITE))
-		found = look_up(store, row->lock.key);
 	if (found.exists && row->is_claimed)
 	{
 		*row->found = found;
 		row->is_claimed = false;
 		return CLAIM_SHRINKS;
 	}
-	mode = found.exists ? ROW_AWAIT : ROW_WRITE;
 	if (row->is_claimed && row->lock.mode == mode)
 		return CLAIM_STAYS;
 	row->lock.mode = mode;
@@ -147,32 +159,68 @@ look_at_new_keys(WantedRows *wanted, bool serializable)
 	return most;
 }
 
-/* It replaces the statement's earlier claim.  Returns whether it awaits a row. */
-static bool
-claim(const WantedRows *wanted)
+static void
+list_claimed(WantedRows *wanted)
 {
-	RowLock    *locks = palloc(wanted->count * sizeof(RowLock));
-	int			count = 0;
-	bool		awaits = false;
+	RowLockList *claimed = &wanted->claimed;
 
+	claimed->count = 0;
 	for (int i = 0; i < wanted->count; i++)
 	{
 		if (wanted->rows[i].is_claimed)
-			locks[count++] = wanted->rows[i].lock;
-		awaits |= is_awaited(&wanted->rows[i]);
+			claimed->locks[claimed->count++] = wanted->rows[i].lock;
+		wanted->has_awaited |= is_awaited(&wanted->rows[i]);
 	}
-	if (count == 0)
-		row_locks_release();
-	else
-		(void) keys_claim(locks, count, is_on_commit() ? ROW_LOCK_LASTING : 0);
-	pfree(locks);
-	return awaits;
 }
 
 /*
- * Each key goes from awaited to claimed to settled, so this ends.  Without DO
- * NOTHING the first look is only a guess, which saves a read barrier: a key that
- * it misses fails the write.  So does a settled one, whatever is claimed.
+ * RowLockList.revise.  Otherwise the claim would wait for whoever locks a key
+ * that another has inserted since the last look.
+ */
+static bool
+revise_modes(void *arg)
+{
+	WantedRows *wanted = arg;
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "quorum.keys claim",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(context);
+	Relation	store = sql_begin_read(true);
+	bool		revised = false;
+
+	for (int i = 0; i < wanted->count; i++)
+	{
+		WantedRow  *row = &wanted->rows[i];
+		RowMode		before = row->lock.mode;
+
+		if (row->found != NULL && row->is_claimed)
+			row->lock.mode = mode_of_insertion(look_up_new(store, row));
+		revised |= row->lock.mode != before;
+	}
+	sql_end_read(store);
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(context);
+	list_claimed(wanted);
+	return revised;
+}
+
+/* It replaces the statement's earlier claim */
+static void
+claim(WantedRows *wanted)
+{
+	wanted->has_awaited = false;
+	list_claimed(wanted);
+	if (wanted->claimed.count == 0)
+		row_locks_release();
+	else
+		(void) keys_claim(&wanted->claimed,
+						  is_on_commit() ? ROW_LOCK_LASTING : 0);
+}
+
+/*
+ * Without DO NOTHING the first look is only a guess, which saves a read barrier:
+ * a key that it misses fails the write.  So does a settled one, whatever is
+ * claimed.
  */
 static void
 claim_with_new_keys(WantedRows *wanted)
@@ -180,16 +228,17 @@ claim_with_new_keys(WantedRows *wanted)
 	bool		skips = wanted->skip_existing;
 	ClaimChange change = look_at_new_keys(wanted, !skips);
 
+	wanted->claimed.revise = revise_modes;
+	wanted->claimed.arg = wanted;
 	while (change == CLAIM_GROWS)
 	{
-		bool		awaits = claim(wanted);
-
-		if (!awaits && !(skips && is_on_commit()))
+		claim(wanted);
+		if (!wanted->has_awaited && !(skips && is_on_commit()))
 			return;
 		change = look_at_new_keys(wanted, false);
 	}
 	if (change == CLAIM_SHRINKS && skips)
-		(void) claim(wanted);
+		claim(wanted);
 }
 
 /* Returns whether the claim has unchanged rows that it was only to await */
@@ -216,9 +265,9 @@ are_still_unchanged(const Quorum__KeysLocks *locks)
 	Relation	store = sql_begin_read(false);
 	bool		unchanged = true;
 
-	for (size_t i = 0; i < locks->n_unchanged && unchanged; i++)
+	for (size_t i = 0; i < locks->n_rows && unchanged; i++)
 	{
-		const Quorum__UnchangedRow *row = locks->unchanged[i];
+		const Quorum__UnchangedRow *row = locks->rows[i];
 
 		unchanged = row->mod_revision == 0 ||
 			look_up(store, row->key).mod_revision == row->mod_revision;
@@ -239,7 +288,7 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 				  const Quorum__KeysLocks *locks, bool skip_existing,
 				  KeysFound *found)
 {
-	size_t		nunchanged = locks != NULL ? locks->n_unchanged : 0;
+	size_t		nunchanged = locks != NULL ? locks->n_rows : 0;
 	WantedRows	wanted = {.skip_existing = skip_existing};
 	bool		has_new_keys = false;
 
@@ -259,18 +308,19 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 	}
 	for (size_t i = 0; i < nunchanged; i++)
 	{
-		const Quorum__UnchangedRow *row = locks->unchanged[i];
+		const Quorum__UnchangedRow *row = locks->rows[i];
 		RowMode		mode = row->only_awaited ? ROW_AWAIT : ROW_LOCK;
 
 		wanted.rows[wanted.count++] = (WantedRow) {{row->key, mode}, true, NULL};
 	}
+	wanted.claimed.locks = palloc(wanted.count * sizeof(RowLock));
 	qsort(wanted.rows, wanted.count, sizeof(WantedRow), compare_rows);
 
 	if (has_new_keys)
 		claim_with_new_keys(&wanted);
 	else
-		(void) claim(&wanted);
+		claim(&wanted);
 	if (stop_awaiting(&wanted))
-		(void) claim(&wanted);
+		claim(&wanted);
 	return nunchanged == 0 || are_still_unchanged(locks);
 }

@@ -30,7 +30,7 @@
 #include "util/reason.h"
 
 bool
-keys_claim(const RowLock *locks, int nlocks, int options)
+keys_claim(const RowLockList *rows, int options)
 {
 	Relation	store = sql_begin_read(true);
 	uint32		version = store_read_meta(store)->format;
@@ -46,15 +46,16 @@ keys_claim(const RowLock *locks, int nlocks, int options)
 	if (proxy_is_client() && setting_proxy_lock_timeout < 0)
 		options &= ~ROW_LOCK_LASTING;
 	return version < CLUSTER_VERSION_ROW_LOCKS ||
-		row_locks_acquire(locks, nlocks, options);
+		row_locks_acquire(rows, options);
 }
 
 static bool
 claim_row(ProtobufCBinaryData key, bool shared, bool wait, int options)
 {
 	RowLock		lock = {key, shared ? ROW_SHARE : ROW_LOCK};
+	RowLockList rows = {.locks = &lock, .count = 1};
 
-	return keys_claim(&lock, 1, options | (wait ? 0 : ROW_LOCK_NOWAIT));
+	return keys_claim(&rows, options | (wait ? 0 : ROW_LOCK_NOWAIT));
 }
 
 /*

@@ -64,7 +64,7 @@ pack_request(const Etcdserverpb__TxnRequest *txn, const List *unchanged)
 	const char *packed = pb_pack(&txn->base, &len);
 	ProtobufCBinaryData first = bytes_of(packed, len);
 
-	locks.unchanged = palloc(list_length(unchanged) * sizeof(void *));
+	locks.rows = palloc(list_length(unchanged) * sizeof(void *));
 	for (int i = 0; i < list_length(unchanged); i++)
 	{
 		Quorum__UnchangedRow *row = list_nth(unchanged, i);
@@ -72,7 +72,7 @@ pack_request(const Etcdserverpb__TxnRequest *txn, const List *unchanged)
 		len += row->key.len + UNCHANGED_ROW_BYTES;
 		if (len > (size_t) setting_max_request_bytes)
 			break;
-		locks.unchanged[locks.n_unchanged++] = row;
+		locks.rows[locks.n_rows++] = row;
 	}
 	request.locks = &locks;
 	packed = pb_pack(&request.base, &len);
@@ -271,8 +271,8 @@ add_prefix(Etcdserverpb__TxnRequest *txn, Quorum__KeysLocks *locks)
 	if (prefix.len == 0)
 		return;
 	prefix_add_to_txn(prefix, txn);
-	for (size_t i = 0; locks != NULL && i < locks->n_unchanged; i++)
-		locks->unchanged[i]->key = prefix_add(prefix, locks->unchanged[i]->key);
+	for (size_t i = 0; locks != NULL && i < locks->n_rows; i++)
+		locks->rows[i]->key = prefix_add(prefix, locks->rows[i]->key);
 }
 
 /* The response has no keys, so no prefix must be removed from it */
@@ -318,7 +318,7 @@ unpack_request(Datum argument, Quorum__KeysLocks **locks)
 	request = unpack(&quorum__keys_request__descriptor, packed);
 	if (txn == NULL || !is_about_single_keys(txn) || request == NULL ||
 		(request->locks != NULL &&
-		 request->locks->n_unchanged > MAX_LOCKED_ROWS))
+		 request->locks->n_rows > MAX_LOCKED_ROWS))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("request is not one of a statement on quorum.keys")));
