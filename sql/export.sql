@@ -63,7 +63,7 @@ SELECT * FROM quorum.check();
 -- and once more, far above
 SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'bump', true) > 1000000000 AS bumped;
 SELECT count(*) FROM quorum.keys;
-SELECT quorum.compact(quorum.revision());
+SELECT quorum.compacted_revision() = quorum.revision() AS compacted;
 SELECT quorum.put('z', '1') - quorum.compacted_revision() AS one;
 
 -- users, roles and the user map come along, and whether they count

@@ -50,7 +50,8 @@ my @OF_RELEASES = (
 	not_loaded => qr/\Athe contents of the store are not loaded yet/,
 	import_not_empty => qr/\Athe store is not empty/,
 	import_revision => qr/\Athe store has gone beyond revisions/,
-	import_damaged => qr/\A(?:copy|snapshot file) is damaged/);
+	import_damaged => qr/\A(?:copy|snapshot file) is damaged/,
+	invalid_argument => qr/\Askip_revisions must not be negative/);
 
 # PostgreSQL's own errors
 my %OF_SQLSTATE = (

@@ -15,7 +15,7 @@
 #   founder     its name and conninfo, and the mark, cluster_id and role that it has reported
 #   followers   an array with the same for each follower
 #   missing     an array of names
-#   skip        by how much the revision rises
+#   skip        by how much the revision rises, if the founder cannot take it from the clock
 #   has_all     1 if the founder has all acknowledged writes, else 0
 #
 # The founder forgets the old members.  So the plan is written to the file "recovery" before
@@ -39,7 +39,14 @@ use PgQuorum::Lineage
   qw(names lineage finding are_together descends former_members has_other_authority move_into_cluster LOST_ACCESS);
 use PgQuorum::Peers;
 
-# More revisions than the lost writes can have had; the same number as for "restore --bump"
+# With this for the revisions to skip, a cluster begins at the microseconds since the year 2000
+# (src/sql/copy/revision_clock.c).  That year has this Unix time.
+use constant { SKIP_TO_CLOCK => -2, YEAR_2000 => 946_684_800 };
+
+# A revision that is further from this machine's clock gets a warning.
+use constant CLOCK_TOLERANCE_SECONDS => 600;
+
+# More revisions than the lost writes can have had
 use constant REVISION_BUMP => 1_000_000_000;
 
 # How long a leader may outlive its majority, and a follower may take to get its vote
@@ -389,8 +396,8 @@ sub has_all_writes
 	return $has_pending_change eq 'f' ? 1 : 0;
 }
 
-# By how much the revision rises.  The missing members may have had a recovery of their own.  So
-# it always rises, and by another amount for each founder: by its rank among the members' names.
+# By how much the revision rises with the library of an older release.  The missing members may
+# have had a recovery of their own, so the amount is the founder's rank among the members' names.
 sub revisions_to_skip
 {
 	my ($founder) = @_;
@@ -496,7 +503,7 @@ sub describe_plan
 
 	push(@sentences,
 			'So that no revision and no token of a lock is given out twice, '
-		  . "the revision will rise by $plan->{skip}. "
+		  . 'the revision will jump ahead. '
 		  . 'That discards the history of the keys, and watches must read them again.');
 	return @sentences;
 }
@@ -629,9 +636,35 @@ sub request_founding
 	{
 		$function = 'found_by_force';
 	}
-	my $result = $founder->call($function, $plan->{founder}{mark}, $plan->{skip});
-	return if defined $result;
+	for my $skip (SKIP_TO_CLOCK, $plan->{skip})
+	{
+		my $result = $founder->call($function, $plan->{founder}{mark}, $skip);
+		return if defined $result;
+
+		# The library of an older release takes only a count.
+		last if $founder->{reason} ne 'invalid_argument';
+	}
 	return $founder->{problem};
+}
+
+# Only a revision from the clock exceeds the tokens of clusters that the founder does not know.
+sub warn_unless_revision_follows_clock
+{
+	my ($founder) = @_;
+
+	# The revision rises when the new leader applies its first entry.
+	my $last_index = reported_number($founder, 'last_log_index');
+	my $has_applied_it = sub { reported_number($founder, 'applied_index') >= $last_index };
+	return if !$founder->await(WAIT_SECONDS, $has_applied_it);
+
+	my $revision = reported_number($founder, 'revision');
+	my $error = $revision / 1_000_000 + YEAR_2000 - time();
+	return if abs($error) < CLOCK_TOLERANCE_SECONDS;
+	warning("the new revision, $revision, does not follow this machine's clock, so another "
+		  . "cluster that stems from the same data may have given out higher tokens\n"
+		  . 'Hint: A clock is wrong, the revisions were ahead of it, '
+		  . "or member \"$founder->{name}\" runs an older release.");
+	return;
 }
 
 # Let the followers join the founder's cluster.  Returns a sentence for each that has not joined.
@@ -749,6 +782,7 @@ sub recover
 		push(@problems, 'Not all members have their votes yet. See "pg_quorum doctor".');
 	}
 
+	warn_unless_revision_follows_clock($founder) if !$is_resumed;
 	report_result($founder, $plan, @problems);
 	remove_file($file);
 	exit 1 if @problems;

@@ -147,7 +147,7 @@ advise(const Diagnosis *d, Finding *finding, const Patient *patient)
 			 d->voters - stopped < roll_majority(&d->roll))
 	{
 		explain(finding, "Too few members can still vote.  Found a new cluster from a sound one; writes that it has not received are lost.");
-		finding_mend(d, finding, "SELECT quorum.new_cluster(1000000000)",
+		finding_mend(d, finding, "SELECT quorum.new_cluster(-2)",
 					 "pg_quorum recover", "pg_quorum etcd --force-new-cluster");
 		finding->run_on = sound;
 	}

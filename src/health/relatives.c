@@ -193,7 +193,7 @@ offer_old_side(const Diagnosis *d, Finding *finding)
 	finding->text = psprintf("%s  To keep those instead, start the other old members.  If they get no leader, run \"%s\" on %s.  Then let the members of the new cluster join them.",
 							 finding->text,
 							 d->tool == TOOL_COMMAND ? "pg_quorum recover --force" :
-							 "SELECT quorum.new_cluster(1000000000, force => true)",
+							 "SELECT quorum.new_cluster(-2, force => true)",
 							 d->tool == TOOL_COMMAND ? "one of them" :
 							 "the one with the newest log");
 }
@@ -261,7 +261,7 @@ examine_superseded(Diagnosis *d)
 	finding->run_on = d->status.name;
 	finding = finding_add(d, "lost-majority", SEVERITY_ADVICE,
 						  "Only if the new cluster is lost for good, with its writes: found another one from the old members.");
-	mend_with_sql(d, finding, "SELECT quorum.new_cluster(1000000000)",
+	mend_with_sql(d, finding, "SELECT quorum.new_cluster(-2)",
 				  "pg_quorum recover");
 	finding->run_on = d->status.name;
 }

@@ -312,6 +312,14 @@ ok($cluster->wait_until('the gateway', sub { $cluster->try_sql($leader, "SELECT 
 	'an endpoint that asks for a certificate gets it');
 is((import_it($again))[0], '08006', 'and refuses a client without one');
 
+# The source has jumped to the clock too.
+my $jumped = "'https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', cert_file => '$folder/server.crt', key_file => '$folder/server.key'";
+my $source_revision = $secure->sql(1, q{CREATE TEMP TABLE saved AS SELECT * FROM quorum.export() WITH ORDINALITY AS e (chunk, n);
+	SELECT quorum.import('SELECT chunk FROM saved ORDER BY n', 'bump', true)});
+cmp_ok($cluster->sql($leader, "SELECT quorum.import_from_etcd($jumped, replace => true, revision => 'bump')"),
+	'<', 1.5 * $source_revision, 'the jumps of two clusters do not add up');
+is($cluster->sql($leader, q{SELECT quorum.count('from/', prefix => true)}), '500', 'and all keys arrive');
+
 $secure->stop;
 $cluster->stop;
 $etcd->stop;

@@ -259,13 +259,22 @@ my @with_poll = (
 		from => qr/"code": "25006", \K"reason": "read_only", /
 	});
 
+my @with_constant_bump = (
+	{
+		reason => 'a constant bump gave two clusters the same tokens',
+		file => 'export',
+		from => qr/revision is \K\d{10,}/
+	});
+
 sub release_differences
 {
+	my @up_to_1_3_0 = qw(0836451 ca28a80 751f9a5 5af3427 605a9f9);
 	return (map { +{ %$_, releases => ['0836451'] } } @first),
 	  (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both),
 	  (map { +{ %$_, releases => ['ca28a80'] } } @second),
 	  (map { +{ %$_, releases => [ '0836451', 'ca28a80', '751f9a5' ] } } @all),
-	  (map { +{ %$_, releases => ['5af3427'] } } @with_poll);
+	  (map { +{ %$_, releases => ['5af3427'] } } @with_poll),
+	  (map { +{ %$_, releases => \@up_to_1_3_0 } } @with_constant_bump);
 }
 
 1;

@@ -230,6 +230,18 @@ new_cluster_request_with_same_ids(void)
 		request_new_cluster(meta->cluster_id, meta->member_id);
 }
 
+int64
+new_cluster_revisions_to_skip(int64 revision)
+{
+	int64		skip = worker->meta.skip_revisions;
+
+	if (skip <= MAX_SKIP_REVISIONS)
+		return skip;
+
+	/* an import in the kept log can have gone further, by another clock */
+	return skip > revision ? skip - revision : MAX_SKIP_REVISIONS;
+}
+
 void
 new_cluster_request(int64 skip_revisions)
 {

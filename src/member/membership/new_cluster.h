@@ -14,15 +14,24 @@
 #define PGQ_MEMBER_NEW_CLUSTER_H
 
 /*
+ * A skip_revisions up to this is a count; thousands of them leave the revision
+ * far from the greatest number.  A greater one is the revision to go to.
+ */
+#define MAX_SKIP_REVISIONS		INT64CONST(1000000000000)
+
+/*
  * All functions are for the raft worker, in a turn.  A request is stored, and
  * each start then calls new_cluster_finish() until that has succeeded.
  */
 
 /*
  * Request a cluster with new ids, for quorum.new_cluster(), and have the worker
- * start over.  Its revision will be higher by skip_revisions.
+ * start over.  Its revision will rise as skip_revisions says.
  */
 extern void new_cluster_request(int64 skip_revisions);
+
+/* How many revisions the requested cluster skips, if its store has this one */
+extern int64 new_cluster_revisions_to_skip(int64 revision);
 
 /* Request a cluster that keeps the ids of this member and its cluster */
 extern void new_cluster_request_with_same_ids(void);

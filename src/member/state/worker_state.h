@@ -93,7 +93,7 @@ typedef struct MemberMeta
 								 * etcd's; else 0 */
 	TimestampTz forced_at;		/* the last start of the server at which
 								 * pg_quorum.force_new_cluster took effect */
-	int64		skip_revisions; /* so many revisions are skipped at the log */
+	int64		skip_revisions; /* the revision rises as this says at the log */
 	uint64		skip_index;		/* entry with this index (new_cluster.c) */
 	uint64		former_cluster; /* while founding: the id that it had, */
 	bool		was_copy;		/* and may its original still be there? */

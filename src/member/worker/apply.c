@@ -36,6 +36,7 @@
 #include "member/leases/lessor.h"
 #include "member/leases/released.h"
 #include "member/membership/membership.h"
+#include "member/membership/new_cluster.h"
 #include "member/membership/takeover.h"
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
@@ -162,7 +163,12 @@ apply_command(Apply *apply, Reader *reader)
 						command, wanted, wanted ? &result : NULL);
 	MemoryContextSwitchTo(worker->turn);
 	if (unlikely(reader->index == worker->meta.skip_index))
-		store_skip_revisions(worker->store, worker->meta.skip_revisions);
+	{
+		int64		revision = store_meta(worker->store)->revision;
+
+		store_skip_revisions(worker->store,
+							 new_cluster_revisions_to_skip(revision));
+	}
 	released_applied(command, error);
 	generation_applied(command);
 	takeover_applied(command, error);

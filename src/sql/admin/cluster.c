@@ -33,12 +33,14 @@
 #include "address/conninfo.h"
 #include "health/health.h"
 #include "member/courier/detour.h"
+#include "member/membership/new_cluster.h"
 #include "member/network/connection.h"
 #include "member/state/timeouts.h"
 #include "member/state/initial.h"
 #include "member/trust/peer_role.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
+#include "sql/copy/revision_clock.h"
 #include "sql/sql.h"
 
 #include "storage/open.h"
@@ -464,8 +466,8 @@ quorum_check(PG_FUNCTION_ARGS)
  * ----------------------------------------------------------------
  */
 
-/* Thousands of such skips leave the revision far from the greatest number */
-#define MAX_SKIP_REVISIONS		INT64CONST(1000000000000)
+/* As skip_revisions: go to the clock's revision.  -1, a likely slip, fails. */
+#define SKIP_TO_CLOCK			(-2)
 
 /*
  * Raise an error if this member follows or is a leader.  The raft worker checks
@@ -611,11 +613,28 @@ refuse_if_damaged(void)
 	relation_close(store, AccessShareLock);
 }
 
+/* The revision for a new cluster, as an argument of member_new_cluster() */
+static int64
+revision_of_clock(void)
+{
+	Relation	store = member_open_store_if_any();
+	int64		revision = 0;
+
+	if (store != NULL)
+	{
+		revision = store_read_meta(store)->revision;
+		relation_close(store, AccessShareLock);
+	}
+	return revision_clock_jump(revision);
+}
+
 PG_FUNCTION_INFO_V1(quorum_new_cluster);
 Datum
 quorum_new_cluster(PG_FUNCTION_ARGS)
 {
-	int64		skip = PG_NARGS() > 0 ?
+	bool		to_clock = PG_NARGS() > 0 &&
+		sql_arg_int64(fcinfo, 0) == SKIP_TO_CLOCK;
+	int64		skip = PG_NARGS() > 0 && !to_clock ?
 		sql_arg_count(fcinfo, 0, "skip_revisions") : 0;
 	bool		force = PG_NARGS() > 1 && sql_arg_bool(fcinfo, 1);
 
@@ -631,7 +650,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	refuse_if_damaged();
 	if (!force)
 		refuse_if_others_answer(PG_NARGS() < 2);
-	member_new_cluster(skip);
+	member_new_cluster(to_clock ? revision_of_clock() : skip);
 	PG_RETURN_BOOL(true);
 }
 

@@ -259,11 +259,10 @@ import_discard_detached(uint64 import)
 
 /*
  * Send a chunk to the state machine.  If it refuses the chunk, discard the
- * import and raise the error.
+ * import and raise the error.  bytes is the packed chunk, or NULL.
  */
 static void
-send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
-		   size_t len)
+send_chunk(ImportRun *run, Quorum__CopyChunk *chunk, char *bytes, size_t len)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__ImportRequest request = QUORUM__IMPORT_REQUEST__INIT;
@@ -271,6 +270,15 @@ send_chunk(ImportRun *run, const Quorum__CopyChunk *chunk, char *bytes,
 	ImportUsers *before = NULL;
 
 	FAULT_POINT("import_chunk");
+	if (run->renumbers)
+		renumber_chunk(run->numbers, chunk);
+	if (run->renumbers || bytes == NULL)
+	{
+		uint32		packed_len;
+
+		bytes = copy_pack(chunk, &packed_len);
+		len = packed_len;
+	}
 	request.copy = run->import;
 	request.number = chunk->number;
 	request.items.data = (uint8_t *) bytes;
@@ -343,6 +351,8 @@ accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 				sizeof(run->digest)) != 0))
 		refuse_copy(run, "The digest does not match.");
 	run->state = next;
+	if (run->import == 0 && run->revision == IMPORT_BUMP)
+		renumber_note(run->numbers, chunk);
 
 	/* cli/PgQuorum/Import.pm reads these, which come before the chunk is sent */
 	if (run->import == 0)
@@ -400,12 +410,7 @@ import_give(ImportRun *run, Quorum__CopyChunk *chunk)
 	copy_number(&run->state, run->source, chunk);
 	accept_chunk(run, chunk);
 	if (run->import != 0)
-	{
-		uint32		len;
-		char	   *bytes = copy_pack(chunk, &len);
-
-		send_chunk(run, chunk, bytes, len);
-	}
+		send_chunk(run, chunk, NULL, 0);
 	MemoryContextSwitchTo(old_context);
 	MemoryContextReset(run->chunk_context);
 }
@@ -573,6 +578,7 @@ import_create(FunctionCallInfo fcinfo, int argno)
 
 	run->revision = arg_revision(fcinfo, argno);
 	run->replace = sql_arg_bool(fcinfo, argno + 1);
+	run->numbers = renumber_create();
 	run->chunk_context = AllocSetContextCreate(CurrentMemoryContext,
 											   "quorum import",
 											   ALLOCSET_DEFAULT_SIZES);
@@ -593,29 +599,6 @@ import_start(ImportRun *run)
 				(errcode(ERRCODE_INTERNAL_ERROR),
 				 errmsg("could not generate a random number")));
 	run->import |= 1;			/* not 0 */
-}
-
-/*
- * import_check() -- see import.h.
- */
-void
-import_check(ImportRun *run)
-{
-	Relation	store = sql_begin_import_read(false);
-	Quorum__StoreMeta *meta = store_read_meta(store);
-	StoreError	error = store_check_admin(store, sql_caller(store));
-	int64		least = run->state.least_revision;
-
-	sql_end_read(store);
-	/* keys that were not read yet can have the first revision of a write */
-	if (!run->state.complete && run->revision == IMPORT_BUMP)
-		least = Min(2, run->state.revision);
-	if (error == STORE_OK)
-		error = store_plan_import(meta, meta->live_keys > 0,
-								  run->state.revision, least, run->revision,
-								  run->replace, &run->planned);
-	if (error != STORE_OK)
-		sql_raise(error, meta->revision, meta->compacted_revision);
 }
 
 /* Import a file of etcd that has been checked */

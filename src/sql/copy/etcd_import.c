@@ -419,6 +419,16 @@ copy_keys(EtcdCopy *copy)
 
 /* ---------- all of it ---------- */
 
+/* Let the import see the revisions of all keys, before any is sent */
+static void
+survey_keys(EtcdCopy *copy, uint64 cluster_id)
+{
+	send_header(copy, cluster_id);
+	copy_keys(copy);
+	send_trailer(copy);
+	copy->keys_done = 0;
+}
+
 static void
 run_copy(EtcdCopy *copy)
 {
@@ -430,6 +440,8 @@ run_copy(EtcdCopy *copy)
 	ask_ttls(copy);
 
 	copy->run->state.revision = copy->revision;
+	if (import_needs_survey(copy->run))
+		survey_keys(copy, cluster_id);
 	import_check(copy->run);
 	import_start(copy->run);
 	PG_TRY();

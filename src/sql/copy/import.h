@@ -3,8 +3,8 @@
  * import.h
  *	  Import a copy into the store, chunk by chunk.
  *
- * Private to src/sql/.  copy.c implements these functions; import() and
- * import_from_etcd() use them.
+ * Private to src/sql/.  copy.c and import_plan.c implement these functions;
+ * import() and import_from_etcd() use them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -18,6 +18,7 @@
 
 #include "backup/load.h"
 #include "fmgr.h"
+#include "sql/copy/renumber.h"
 #include "store/copy/copy.h"
 
 /* An import in progress */
@@ -30,6 +31,8 @@ typedef struct ImportRun
 	uint64		source;			/* id of the copy that import_give() makes */
 	int64		revision;		/* IMPORT_KEEP, IMPORT_BUMP or a number */
 	int64		planned;		/* the revision that this stands for */
+	Renumbering *numbers;		/* the revisions that the check has found */
+	bool		renumbers;		/* the chunks are sent with their new numbers */
 	bool		replace;		/* argument: replace a non-empty store */
 	int64		result;			/* the store's revision after the import */
 	uint64		chunks;			/* how many the check has found */
@@ -50,6 +53,12 @@ extern void import_start(ImportRun *run);
  * as that is known before any chunk is sent.  Plans the store's revision.
  */
 extern void import_check(ImportRun *run);
+
+/*
+ * For a copy of which only state.revision is known: must its chunks be checked
+ * before import_check()?
+ */
+extern bool import_needs_survey(const ImportRun *run);
 
 /*
  * Process the next chunk; ERROR 22P03 if it is damaged or out of order.

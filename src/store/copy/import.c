@@ -74,9 +74,9 @@
 #include "store/mvcc/txn.h"
 
 /*
- * IMPORT_BUMP adds this to the revisions.  It is meant to be more than watches
- * of the copied cluster can have seen since the copy was made.  etcd's
- * documentation recommends the same number.
+ * IMPORT_BUMP adds this to the revisions, as etcd's documentation recommends.
+ * Entries of releases up to 1.3.0 rely on it.  For "bump", the sender chooses a
+ * number instead (sql/copy/import_plan.c).
  */
 #define BUMP_REVISIONS		INT64CONST(1000000000)
 
