@@ -14,7 +14,7 @@ use PgQuorum::Majority;
 
 use constant UNCHANGED => 'authentication was not changed';
 
-# etcd demands the user root.  It needs no password, since a superuser of PostgreSQL acts as root.
+# etcd demands the user root.
 use constant ENABLE_SQL => <<'SQL';
 SELECT quorum.user_add('root') WHERE NOT EXISTS (SELECT FROM quorum.users WHERE name = 'root');
 SELECT quorum.user_grant_role('root', 'root');
@@ -37,11 +37,20 @@ sub enables
 	return $ENABLES{ lc($word) } // fail("\"$word\" is neither \"on\" nor \"off\"");
 }
 
-# Is authentication as the argument of the command says?
+# RootPassword.pm is loaded late, because it uses Roles.pm, which uses this module.
+sub lacks_root_password
+{
+	my ($member) = @_;
+	require PgQuorum::RootPassword;
+	return PgQuorum::RootPassword::is_missing($member);
+}
+
+# Is all as the argument of the command says?
 sub is_switched
 {
 	my ($member, undef, $word) = @_;
-	return enables($word) == is_enabled($member);
+	return 0 if enables($word) != is_enabled($member);
+	return !enables($word) || !lacks_root_password($member);
 }
 
 # Warn of those roles for applications that authentication locks out; of all without a $name.
@@ -65,11 +74,15 @@ SQL
 # "pg_quorum auth [on|off]"
 sub command
 {
-	my ($member, $option, $word) = @_;
-	if (defined $word && !is_switched($member, $option, $word))
+	my ($member, undef, $word) = @_;
+	if (defined $word && enables($word) != is_enabled($member))
 	{
 		my $sql = enables($word) ? ENABLE_SQL : 'SELECT quorum.auth_disable()';
 		PgQuorum::Majority::change($member, UNCHANGED, $sql);
+	}
+	if (defined $word && enables($word) && lacks_root_password($member))
+	{
+		PgQuorum::RootPassword::give($member);
 	}
 	say_line(
 		is_enabled($member)

@@ -11,6 +11,7 @@
 #   auth       whether etcd's authentication is enabled
 #   users      by name, a text that differs if the password or the roles differ
 #   roles      the same for etcd's roles and their permissions
+#   certified  by the name of a user, whether it takes no password; not from a snapshot file
 #   mapped     by the name of a PostgreSQL role, the user as which it acts
 #   logins     by the name of a role for applications, its privileges; only from a snapshot file
 #   has_wal    the backup is a data folder of etcd, whose WAL may have later writes
@@ -52,7 +53,8 @@ use constant { AUTH_KIND => 1, AUTH_NAME => 2, AUTH_VALUE => 3 };
 use constant { USER_VERIFIER => 1000, USER_MAPPED_ROLES => 1001 };
 
 # In etcd's authpb.User and mvccpb.KeyValue
-use constant { USER_PASSWORD => 2, USER_ROLES => 3 };
+use constant { USER_PASSWORD => 2, USER_ROLES => 3, USER_OPTIONS => 4 };
+use constant OPTIONS_NO_PASSWORD => 1;
 use constant KEY_VALUE_KEY => 1;
 
 # In proto/command.proto: Command and Login
@@ -100,6 +102,14 @@ sub user_fingerprint
 	return join("\0", $password, sort @roles);
 }
 
+# Has a packed authpb.User etcd's option no_password, with which it never gets one?
+sub takes_no_password
+{
+	my ($user) = @_;
+	my ($options) = field_values($user, USER_OPTIONS);
+	return defined $options && first_field_value($options, OPTIONS_NO_PASSWORD) ? 1 : 0;
+}
+
 # ---------------------------------------------------------------------------
 # Chunks of quorum.export()
 
@@ -131,6 +141,7 @@ sub add_chunk
 		my $value = first_field_value($entry, AUTH_VALUE);
 		my $field = $FIELD_OF_AUTH_KIND{$kind};
 		$self->{$field}{$name} = $field eq 'users' ? user_fingerprint($value) : $value;
+		$self->{certified}{$name} = takes_no_password($value) if $field eq 'users';
 	}
 	return;
 }

@@ -259,6 +259,27 @@ add_user(Save *save, const StoreAuthItem *item, const StoreAuthItem *map,
 	return hash_len == 0 && user->password.len > 0;
 }
 
+/*
+ * Has the user the role root, and a way to log in to etcd?  The option
+ * no_password shows that it is meant to do so with a certificate.
+ */
+static bool
+can_manage_etcd(const StoreAuthItem *item)
+{
+	Authpb__User *user = (Authpb__User *)
+		auth_unpack(&authpb__user__descriptor, item->value, item->value_len);
+
+	if (user->password.len == 0 &&
+		(user->options == NULL || !user->options->no_password))
+		return false;
+	for (size_t i = 0; i < user->n_roles; i++)
+	{
+		if (strcmp(user->roles[i], STORE_ROOT) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* Add a name to a list for a message.  A name can have any bytes. */
 static void
 append_name(StringInfo names, const TreeKey *name)
@@ -283,6 +304,7 @@ add_auth(Save *save, const StoreAuthItem *items, int n)
 {
 	char	   *enabled = palloc(1);
 	StringInfoData names;
+	bool		is_managed = !save->meta->auth_enabled;
 	int			unhashed = 0;
 	int			map = n;
 	int			i;
@@ -302,6 +324,7 @@ add_auth(Save *save, const StoreAuthItem *items, int n)
 			if (add_user(save, &items[i], items + map, n - map) &&
 				unhashed++ < NAMED_USERS)
 				append_name(&names, &items[i].key);
+			is_managed = is_managed || can_manage_etcd(&items[i]);
 		}
 		else if (items[i].key.space == SPACE_ROLE)
 			add_small(save, IN_ROLES, items[i].key.data, items[i].key.len,
@@ -316,6 +339,11 @@ add_auth(Save *save, const StoreAuthItem *items, int n)
 						   names.data,
 						   unhashed > NAMED_USERS ? " and others" : ""),
 				 errhint("Before you move to etcd, set these passwords again, with at most 72 bytes.")));
+	if (!is_managed)
+		ereport(WARNING,
+				(errmsg("user \"root\" has no password"),
+				 errdetail("If this snapshot file is restored into etcd, nobody can take a snapshot there or disable authentication."),
+				 errhint("Run \"pg_quorum auth on\", which gives root a password, or call quorum.user_change_password().")));
 }
 
 static void

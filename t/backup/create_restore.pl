@@ -1,4 +1,5 @@
-# "pg_quorum create --restore": no client is served before the store has its contents.
+# "pg_quorum create --restore": no client is served before the store has its contents.  And the
+# way back to etcd.
 #
 # Tier: ci
 # Needs: etcd
@@ -18,6 +19,7 @@ use EtcdWal qw(all_of copy_folder etcd_ahead);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
+use Timeout 'wait_until';
 
 my $etcd = Etcd->new;
 my $crashed = etcd_ahead($etcd);
@@ -74,7 +76,7 @@ output_of($program, 'backup', "$folder/snapshot");
 destroy();
 like(
 	output_of(@create, '--restore', "$folder/snapshot", '--bump'),
-	qr/^the store is at revision 1\d{9}$/m,
+	qr/^the store is at revision \d{15,16}$/m,
 	'--bump raises the revisions of a snapshot');
 is(sql("SELECT quorum.get('last')"), "1\n", 'which has the keys');
 
@@ -83,5 +85,44 @@ like(
 	join("\n", run_command([ $program, qw(restore --replace), $damaged ])),
 	qr/^the store is at revision .*has no WAL/s,
 	'a folder without a WAL is loaded, with a warning');
+
+# The way back to etcd, from a root without a password as the releases have made it
+sub said { my (@words) = @_; return join("\n", run_command([ $program, @words ])) }
+
+sub remove_users
+{
+	return sql('SELECT quorum.auth_disable(); SELECT quorum.user_delete(name) FROM quorum.users');
+}
+
+remove_users();
+sql(q{SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()}
+);
+like(
+	said('backup', "$folder/locked"),
+	qr/"root" has no password.*pg_quorum auth on/s,
+	'a backup says that nobody could manage it in etcd');
+my $told = said(qw(auth on --if-needed));
+like($told, qr/^changed$/m, '"auth on" mends that');
+like(said(qw(auth on --if-needed)), qr/\Aunchanged\s*\z/, 'once');
+my ($password_file) = $told =~ /password in "(.*)"/;
+is((stat($password_file))[2] & oct(777), oct(600), 'only its user can read the password');
+
+remove_users();
+like(said(qw(auth on)), qr/\Q$password_file/, 'a new root gets it too');
+unlike(said('backup', "$folder/back"), qr/password/, 'then a backup has no objection');
+
+remove_users();
+etcdctl($endpoint, @$_) for [qw(user add root --no-password)], [qw(user grant-role root root)];
+unlike(said(qw(auth on)) . said('backup', "$folder/certified"),
+	qr/password/, 'a root that is meant to have a certificate is left alone');
+destroy();
+
+my $login = '--user=root:' . slurp_file($password_file) =~ s/\n//r;
+my $back = Etcd->new(snapshot => "$folder/back");
+$back->start_member(1);
+wait_until('etcd', sub { etcdctl($back->endpoints, $login, qw(get last))->{code} == 0 });
+is(etcdctl($back->endpoints, $login, @$_)->{code}, 0, "in etcd, root can run \"@$_[0, 1]\"")
+  for [ qw(snapshot save), "$folder/again" ], [qw(auth disable)];
+$back->stop;
 
 done_testing();
