@@ -421,6 +421,10 @@ sub renew
 	{
 		PgQuorum::Move::renew($member, { %$option, authority => 0 });
 	}
+	else
+	{
+		PgQuorum::Move::warn_of_other_port($member, $option);
+	}
 	my $kind = $option->{'keep-clients'} ? 'routine' : 'revoke';
 	my $rollover = change_authority($own, $option, $kind);
 	report_change($rollover);

@@ -1,6 +1,6 @@
 # PgQuorum::Client - the command "client": all that a client of etcd's API needs to get in.
 #
-# That is a user of the store, a role of the same name that may use a prefix, a certificate, and a
+# That is a user of the store, a role of the same name that may use prefixes, a certificate, and a
 # password.  The command makes only what is missing.  The password stays in the file NAME.password,
 # beside the certificate.  So a repetition prints the same lines, and after a restore it gives the
 # user the password that the client has.
@@ -29,11 +29,18 @@ use PgQuorum::Roles;
 use PgQuorum::Serve;
 use PgQuorum::Trust;
 
+# An empty prefix would stand for all keys, so it counts as none.
+sub prefixes_of
+{
+	my ($option) = @_;
+	return grep { $_ ne '' } @{ $option->{prefix} // [] };
+}
+
 sub check_request
 {
 	my ($member, $option, $name) = @_;
 	fail('the user "root" is not for a client', 'Choose another name.') if $name eq 'root';
-	if (($option->{prefix} // '') eq '')
+	if (!prefixes_of($option))
 	{
 		fail('the client needs a prefix for its keys',
 			'Add --prefix. For Patroni that is its namespace and its scope: /service/demo/.');
@@ -79,30 +86,58 @@ sub keep_password
 # ---------------------------------------------------------------------------
 # The user
 
-# What the store must have, in order.  Each is a condition in SQL, and the call that makes it true.
-sub requirements
+# A condition in SQL on a row of quorum.roles: it permits to read and write below the prefix.
+sub permits_prefix
 {
-	my ($name, $prefix, $password) = @_;
-	my $secret = PgQuorum::Member::quote($password);
+	my ($prefix) = @_;
 	my $key = PgQuorum::Member::quote($prefix);
-	my $user = "SELECT FROM quorum.users WHERE name = '$name'";
-	my $role = "SELECT FROM quorum.roles WHERE name = '$name'";
 
 	# No byte of UTF-8 is 255, so the range ends where the last one is greater by one.
 	my $end = unpack('H*', $prefix =~ s/(.)\z/chr(ord($1) + 1)/esr);
-	my $range = "key = $key AND range_end_bytes = decode('$end', 'hex')";
+	return "permission = 'readwrite' AND key = $key AND range_end_bytes = decode('$end', 'hex')";
+}
+
+# The role that gives the user a prefix.  It has the user's name, unless other users would get the
+# prefix with it.  Then it is NAME+2, or the next such name that is free.
+sub role_for
+{
+	my ($member, $name, $prefix) = @_;
+	my $is_granted = "'$name' = ANY (users) AND " . permits_prefix($prefix);
+	my $shared = run_secretly($member, <<"SQL");
+SELECT name FROM quorum.roles WHERE name = '$name' OR starts_with(name, '$name+')
+GROUP BY name HAVING bool_or('$name' <> ANY (users)) AND bool_or($is_granted) IS NOT TRUE
+SQL
+	my %is_shared = map { ($_ => 1) } split(/\n/, $shared);
+	return first { !$is_shared{$_} } $name, map { "$name+$_" } 2 .. keys(%is_shared) + 1;
+}
+
+# What the store must have, in order.  Each is a condition in SQL, and the call that makes it true.
+sub requirements
+{
+	my ($member, $option, $name, $password) = @_;
+	my $secret = PgQuorum::Member::quote($password);
+	my $user = "SELECT FROM quorum.users WHERE name = '$name'";
+	my @requirements = ([ "EXISTS ($user)", "user_add('$name', $secret)" ]);
+	for my $prefix (prefixes_of($option))
+	{
+		my $key = PgQuorum::Member::quote($prefix);
+		my $role = role_for($member, $name, $prefix);
+		my $rows = "SELECT FROM quorum.roles WHERE name = '$role'";
+		push(
+			@requirements,
+			[ "EXISTS ($rows)", "role_add('$role')" ],
+			[
+				"EXISTS ($rows AND " . permits_prefix($prefix) . ')',
+				"role_grant_permission('$role', 'readwrite', $key, prefix => true)"
+			],
+			[ "EXISTS ($user AND '$role' = ANY (roles))", "user_grant_role('$name', '$role')" ]);
+	}
 
 	# A password can be checked only while authentication is enabled.
 	my $is_right = "CASE WHEN has_password AND (quorum.auth_status()).enabled "
 	  . "THEN quorum.user_check_password('$name', $secret) ELSE has_password END";
 	return (
-		[ "EXISTS ($role)", "role_add('$name')" ],
-		[
-			"EXISTS ($role AND permission = 'readwrite' AND $range)",
-			"role_grant_permission('$name', 'readwrite', $key, prefix => true)"
-		],
-		[ "EXISTS ($user)", "user_add('$name', $secret)" ],
-		[ "EXISTS ($user AND '$name' = ANY (roles))", "user_grant_role('$name', '$name')" ],
+		@requirements,
 		[
 			"coalesce((SELECT $is_right FROM quorum.users WHERE name = '$name'), false)",
 			"user_change_password('$name', $secret)"
@@ -132,7 +167,7 @@ sub require_no_password
 sub set_up_user
 {
 	my ($member, $option, $name, $password, $sets_password) = @_;
-	my @requirements = requirements($name, $option->{prefix}, $password);
+	my @requirements = requirements($member, $option, $name, $password);
 	my ($has_password, $change_password) = @{ pop @requirements };
 	my @steps = map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } @requirements;
 	my $is_right = run_secretly($member, join('', @steps, "SELECT $has_password")) =~ /^t\z/m;
@@ -146,11 +181,18 @@ sub set_up_user
 sub report_permissions
 {
 	my ($member, $option, $name) = @_;
-	my $prefix = $option->{prefix};
-	relay("The user \"$name\" may read and write the keys that begin with \"$prefix\".\n");
-	my $key = PgQuorum::Member::quote($prefix);
+	my @prefixes = prefixes_of($option);
+	for my $prefix (@prefixes)
+	{
+		relay("The user \"$name\" may read and write the keys that begin with \"$prefix\".\n");
+		my $role = role_for($member, $name, $prefix);
+		next if $role eq $name;
+		relay("That is by the role \"$role\", since other users have the role \"$name\".\n");
+	}
+	my $keys = join(', ', map { PgQuorum::Member::quote($_) } @prefixes);
 	my $others = run_secretly($member,
-		"SELECT string_agg(key, ', ') FROM quorum.roles WHERE name = '$name' AND key <> $key");
+		"SELECT string_agg(key, ', ') FROM quorum.roles WHERE '$name' = ANY (users) AND key NOT IN ($keys)"
+	);
 	relay("It keeps its permissions for: $others\n") if $others ne '';
 	return;
 }
@@ -231,7 +273,7 @@ sub is_set_up
 	check_request($member, $option, $name);
 	return 0 if !PgQuorum::ClientCertificate::are_in_place($option, password_file($option, $name));
 	return 0 if !PgQuorum::ClientCertificate::is_current($member, $option, $name);
-	my @requirements = requirements($name, $option->{prefix}, kept_password($option, $name));
+	my @requirements = requirements($member, $option, $name, kept_password($option, $name));
 	return run_secretly($member, 'SELECT ' . join(' AND ', map { $_->[0] } @requirements)) eq 't';
 }
 
@@ -246,7 +288,7 @@ sub command
 	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
 	my $password = $kept // PgQuorum::Trust::random_word();
 
-	if (!PgQuorum::ClientCertificate::is_current($member, $option, $name))
+	if (!PgQuorum::ClientCertificate::stays($member, $option, $name))
 	{
 		keep_stdout_for_data(sub { PgQuorum::ClientCertificate::issue($member, $option, $name) });
 	}

@@ -13,7 +13,7 @@ package PgQuorum::ClientCertificate;
 use strict;
 use warnings;
 use File::Spec;
-use List::Util qw(any min);
+use List::Util qw(any max min);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
@@ -175,6 +175,38 @@ sub is_current
 	return 0 if $status != 0 || $key_status != 0 || index($serial_and_public_key, $public_key) < 0;
 	return PgQuorum::Revoke::stamp_in_serial($serial_and_public_key) >=
 	  PgQuorum::Revoke::last_stamp($member, $name);
+}
+
+# Was the certificate in this file made for so many days?  It is valid from a fixed date on, so the
+# file's time has to tell when it was made.
+sub was_made_for
+{
+	my ($path, $days) = @_;
+	my $pem = read_file($path);
+	my $expected_end = (stat($path))[9] + $days * PgQuorum::Certificates::SECONDS_PER_DAY;
+	my $lasts_beyond = sub {
+		my ($time) = @_;
+		my ($status) =
+		  capture(undef, $pem, qw(openssl x509 -noout -checkend), max($time - time(), 0));
+		return $status == 0;
+	};
+	my $tolerance = PgQuorum::Certificates::SECONDS_PER_DAY / 2;
+	return $lasts_beyond->($expected_end - $tolerance)
+	  && !$lasts_beyond->($expected_end + $tolerance);
+}
+
+# is_current(), for a command that then leaves the files alone.  Warns if --days asks for others.
+sub stays
+{
+	my ($member, $option, $name) = @_;
+	return 0 if !is_current($member, $option, $name);
+	my $path = folder_of($option, $name) . "/$name.crt";
+	if (defined $option->{days} && !was_made_for($path, $option->{days}))
+	{
+		warning("--days is not used: \"$path\" stays, and ends at another time\n"
+			  . "Hint: \"pg_quorum client-certificate $name\" with --out and --days replaces it.");
+	}
+	return 1;
 }
 
 # After check_request(): write the three files, and keep earlier ones of that name.  Ends the

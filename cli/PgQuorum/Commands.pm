@@ -22,11 +22,14 @@ use constant VERSION_OF_RELEASE => '1.4.0';    # written by scripts/version
 #   value      what the help calls its value; without it, the option is a switch.
 #              The shell completes FILE, FOLDER and MEMBER.
 #   choices    the only values that it takes
+#   repeats    it may be given several times, and its value is an array
+#   if_empty   what an empty value means, if the commands take one
 #   help       what it does
 our %OPTIONS = (
 	name => { value => 'MEMBER', help => 'which member, if this machine has several' },
 	data => {
 		value => 'FOLDER',
+		if_empty => 'it is not used',
 		help => 'choose a member of "pg_quorum etcd" by its --data-dir'
 	},
 	address => {
@@ -35,10 +38,14 @@ our %OPTIONS = (
 		  . 'HOST:PORT, or [HOST]:PORT for IPv6'
 	},
 	port => { value => 'PORT', help => 'port of PostgreSQL (default: 5440)' },
-	'client-url' =>
-	  { value => 'URL', help => "where to serve etcd's API, such as http://127.0.0.1:2379" },
+	'client-url' => {
+		value => 'URL',
+		if_empty => "etcd's API is not served",
+		help => "where to serve etcd's API, such as http://127.0.0.1:2379"
+	},
 	bin => {
 		value => 'FOLDER',
+		if_empty => 'it is not used',
 		help => "folder of PostgreSQL's programs (default: the newest version with pg_quorum)"
 	},
 	authority =>
@@ -57,16 +64,24 @@ our %OPTIONS = (
 		value => 'FILE',
 		help => 'load this backup, or data directory of etcd, before any client is served'
 	},
-	bump => { help => 'raise all revisions by at least a billion, to avoid reusing them' },
+	bump => { help => 'raise all revisions above any that clients may have seen' },
 	revision => { value => 'N', help => 'the revision of the store after the restore' },
 	check => { help => 'only check the backup; this needs no cluster' },
 	replace => { help => 'replace all keys, users and roles of the store; implies --bump' },
 
 	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
-	out => { value => 'FOLDER', help => 'where to write the files (default: the folder NAME)' },
+	out => {
+		value => 'FOLDER',
+		if_empty => 'the files are in the current folder',
+		help => 'where to write the files (default: the folder NAME)'
+	},
 	user => { value => 'USER', help => 'the user of this machine who is to own the files' },
-	prefix =>
-	  { value => 'PREFIX', help => 'the prefix of the keys that the client may read and write' },
+	prefix => {
+		value => 'PREFIX',
+		repeats => 1,
+		if_empty => 'it is not used',
+		help => 'a prefix of the keys that the client may read and write; can be repeated'
+	},
 	days => { value => 'N', help => 'for how many days the certificate is valid (default: 3650)' },
 	privileges => {
 		value => 'LEVEL',
@@ -93,7 +108,7 @@ my $where_it_listens =
   "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
 
-# The next functions are values for the field "looks" below.
+# The next functions are conditions for the fields "looks" and "ignores" below.
 
 sub has_no_arguments
 {
@@ -119,6 +134,32 @@ sub only_lists_revocations
 	return !@arguments && !$option->{member} && !$option->{'earlier-authorities'};
 }
 
+sub has_no_client_url
+{
+	my ($option) = @_;
+	return !length($option->{'client-url'});
+}
+
+sub serves_nothing
+{
+	my (undef, $url) = @_;
+	return ($url // 'off') eq 'off';
+}
+
+sub keeps_authority
+{
+	my ($option) = @_;
+	return !$option->{authority};
+}
+
+sub revokes_earlier_authorities
+{
+	my ($option) = @_;
+	return $option->{'earlier-authorities'};
+}
+
+my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonymous' ];
+
 # The commands, in the order of the help
 #
 #   name       the word after "pg_quorum"
@@ -127,6 +168,8 @@ sub only_lists_revocations
 #   about      more, for "pg_quorum help COMMAND" and the manual page
 #   arguments  their names; an optional one is in brackets, and "..." allows any number
 #   options    the names of those besides --name and --data; see options_of()
+#   ignores    when some of these have no effect, which gets a warning.  Each entry has a function
+#              as for "looks", the same condition in words, and the names of the options.
 #   help       texts for options, in place of the general ones
 #   statuses   what exit statuses mean, if not only 0 for success and 1 for failure
 #   looks      true if it only looks and changes nothing, and so does not wait for the member's
@@ -148,6 +191,7 @@ our @COMMANDS = (
 		summary => 'make the first member of a cluster',
 		about => "Prints what the other machines have to run. $where_it_listens",
 		options => [qw(address port client-url anonymous bin restore bump revision if-needed)],
+		ignores => [$anonymous_needs_url],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::create',
@@ -159,6 +203,7 @@ our @COMMANDS = (
 		  . "PG_QUORUM_TOKEN. $where_it_listens",
 		arguments => ['[ADDRESS]'],
 		options => [qw(address port client-url anonymous bin learner if-needed)],
+		ignores => [$anonymous_needs_url],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::join_cluster',
@@ -259,6 +304,7 @@ our @COMMANDS = (
 		  . 'also compressed or in a tar archive; '
 		  . '"-" is the standard input.',
 		options => [qw(replace bump revision check yes)],
+		ignores => [ [ \&only_checks_backup, 'with --check', qw(replace bump revision yes) ] ],
 		member => 'to change',
 		looks => \&only_checks_backup,
 		run => 'Restore::restore',
@@ -270,6 +316,7 @@ our @COMMANDS = (
 		  . 'revisions", or "all".',
 		arguments => ['[AMOUNT...]'],
 		options => [qw(yes if-needed)],
+		ignores => [ [ \&has_no_arguments, 'without an amount', 'yes' ] ],
 		looks => \&has_no_arguments,
 		run => 'History::command',
 	},
@@ -282,6 +329,7 @@ our @COMMANDS = (
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(privileges password new-password certificate drop yes if-needed)],
+		ignores => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
 		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
 		looks => \&has_no_arguments,
@@ -295,6 +343,10 @@ our @COMMANDS = (
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
 		options => [qw(anonymous force if-needed)],
+		ignores => [
+			[ \&serves_nothing, 'without a URL', 'anonymous' ],
+			[ \&has_no_arguments, 'without a URL', 'force' ]
+		],
 		not_etcd =>
 		  'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
 		looks => \&has_no_arguments,
@@ -303,7 +355,8 @@ our @COMMANDS = (
 	{
 		name => 'auth',
 		summary => "switch the store's authentication on or off",
-		about => 'STATE is "on" or "off". Without STATE, the command shows it.',
+		about => 'STATE is "on" or "off". Without STATE, the command shows it. '
+		  . 'If the user root has no password, "on" gives it a random one, and keeps that in a file.',
 		arguments => ['[STATE]'],
 		looks => \&has_no_arguments,
 		options => ['if-needed'],
@@ -336,6 +389,10 @@ our @COMMANDS = (
 		  . 'Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(member earlier-authorities force yes if-needed)],
+		ignores => [
+			[ \&only_lists_revocations, 'for the list', qw(force yes) ],
+			[ \&revokes_earlier_authorities, 'with --earlier-authorities', 'member' ]
+		],
 		help => {
 			force => 'go on even if NAME is that of a member; with --member, even if that is '
 			  . 'alive or others are down'
@@ -350,6 +407,8 @@ our @COMMANDS = (
 		summary => 'make a new certificate for the member, and restart it',
 		options =>
 		  [qw(address port client-url anonymous authority keep-clients yes force if-needed)],
+		ignores =>
+		  [ $anonymous_needs_url, [ \&keeps_authority, 'without --authority', 'keep-clients' ] ],
 		help => {
 			address => 'move the member to this address',
 			port => 'the present port of the member; it cannot be changed',

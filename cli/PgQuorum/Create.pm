@@ -176,6 +176,10 @@ sub create
 		fail("member \"$name\" exists already", 'See "pg_quorum status", or add --if-needed.')
 		  if !$option->{'if-needed'};
 		check_gateway_settings($member, $option);
+		for my $unused (grep { defined $option->{$_} } qw(restore bump revision))
+		{
+			warning("--$unused is not used: member \"$name\" exists already");
+		}
 		PgQuorum::Actions::start($member);
 		return;
 	}

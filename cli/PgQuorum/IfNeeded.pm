@@ -109,7 +109,10 @@ sub has_addresses
 	return 0 if !PgQuorum::Address::is_same_host($address, $member->{address});
 	return 0 if ($option->{port} // $member->{port}) != $member->{port};
 	return 0 if finds($member, qw(address certificate invalid-certificate));
-	return !defined $urls || $member->sql('SHOW pg_quorum.listen_client_urls') eq $urls;
+	return 1 if !defined $urls;
+	my %wanted = ('pg_quorum.listen_client_urls' => $urls);
+	%wanted = $member->gateway_settings($urls, 1) if $option->{anonymous};
+	return !PgQuorum::Serve::differing_settings($member, %wanted);
 }
 
 sub is_moved
@@ -198,7 +201,7 @@ my %STATE_HOLDS = (
 	serve => \&PgQuorum::Serve::is_served,
 	auth => \&PgQuorum::Auth::is_switched,
 	client => \&PgQuorum::Client::is_set_up,
-	'client-certificate' => \&PgQuorum::ClientCertificate::is_current,
+	'client-certificate' => \&PgQuorum::ClientCertificate::stays,
 	revoke => \&is_shut_out,
 	renew => \&is_renewed,
 	leave => \&has_left,

@@ -448,6 +448,14 @@ sub confirm_foreign_address
 	return;
 }
 
+sub warn_of_other_port
+{
+	my ($member, $option) = @_;
+	return if ($option->{port} // $member->{port}) == $member->{port};
+	warning("the port cannot be changed; the member keeps $member->{port}");
+	return;
+}
+
 # "pg_quorum renew": give the member a new certificate, and restart it when the cluster can spare
 # it.  $option is the hash of the command's options.  With "address", the member moves there.
 # With "authority", this member alone gets a new certificate authority.  Ends the command if the
@@ -455,10 +463,7 @@ sub confirm_foreign_address
 sub renew
 {
 	my ($member, $option) = @_;
-	if (defined $option->{port} && $option->{port} != $member->{port})
-	{
-		warning("the port cannot be changed; the member keeps $member->{port}");
-	}
+	warn_of_other_port($member, $option);
 	confirm_foreign_address($member, $option);
 	$member->start;
 

@@ -1,7 +1,8 @@
 # PgQuorum::Options - reading and checking the command line, by the tables of Commands.pm.
 #
 # $command is an entry of its table of commands.  A "word" is an element of the command line.
-# A mistake in the line ends the program with a message.
+# A mistake in the line ends the program with a message.  A word that has no effect gets a warning,
+# and is no error: scripts pass the same options to several commands, and override their defaults.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,7 +13,7 @@ package PgQuorum::Options;
 
 use strict;
 use warnings;
-use List::Util qw(any);
+use List::Util qw(any uniq);
 use PgQuorum::Address;
 use PgQuorum::Commands;
 use PgQuorum::Common;
@@ -57,7 +58,7 @@ sub unique_abbreviations
 	return %name_of;
 }
 
-# The specifications for Getopt::Long, such as "port|po|por=s".  They cover the options of all
+# The specifications for Getopt::Long, such as "port|po|por=s@".  They cover the options of all
 # commands, so that one which this command does not use is no error.
 sub getopt_specifications
 {
@@ -81,7 +82,7 @@ sub getopt_specifications
 	{
 		my @aliases = grep { $_ ne $name && $name_of{$_} eq $name } keys %name_of;
 		my $takes_value = $definitions{$name}{value} || $definitions{$name}{choices};
-		push(@specifications, join('|', $name, @aliases) . ($takes_value ? '=s' : ''));
+		push(@specifications, join('|', $name, @aliases) . ($takes_value ? '=s@' : ''));
 	}
 	return @specifications;
 }
@@ -109,6 +110,30 @@ sub split_line
 	return ($name, @leading_options, @words);
 }
 
+# Each option that takes a value comes with an array of all that were given.  Keep the last one,
+# unless the option repeats.
+sub choose_values
+{
+	my ($option) = @_;
+	for my $name (grep { ref $option->{$_} } sort keys %$option)
+	{
+		my $definition = definition_of($name);
+		my @values = @{ $option->{$name} };
+		@values = ($values[-1]) if uniq(@values) == 1;
+		if (@values > 1 && !$definition->{repeats})
+		{
+			warning("--$name is given more than once; only \"$values[-1]\" is used");
+			@values = ($values[-1]);
+		}
+		if (any { !/\S/ } @values)
+		{
+			warning(join(', so ', "--$name is empty", $definition->{if_empty} // ()));
+		}
+		$option->{$name} = $definition->{repeats} ? [ uniq(@values) ] : $values[-1];
+	}
+	return;
+}
+
 # parse() for a command that passes its words on to another program.  Only --name and --data at
 # the beginning are ours, and --help if it stands alone.
 sub parse_raw
@@ -122,9 +147,10 @@ sub parse_raw
 		shift(@words);
 		$value //= shift(@words);
 		fail("option $name requires an argument") if !defined $value;
-		$option{$name} = $value;
+		push(@{ $option{$name} }, $value);
 	}
 	return { help => 1 } if "@words" eq '--help';
+	choose_values(\%option);
 	return (\%option, @words);
 }
 
@@ -163,8 +189,7 @@ sub extract_options
 	return (\%option, @words);
 }
 
-# Delete the options that the command does not use, with a warning.  They are no error, because
-# scripts pass the same options to several commands.
+# Delete the options that the command does not use, with a warning.
 sub drop_unused_options
 {
 	my ($command, $option) = @_;
@@ -175,6 +200,20 @@ sub drop_unused_options
 		fail("\"$command->{name}\" does not take --if-needed") if $name eq 'if-needed';
 		warning("\"$command->{name}\" does not use --$name");
 		delete $option->{$name};
+	}
+	return;
+}
+
+# Warn of the options that the command has, but does not use beside the other words.
+sub warn_of_ignored_options
+{
+	my ($command, $option, @arguments) = @_;
+	for my $entry (@{ $command->{ignores} // [] })
+	{
+		my ($applies, $when, @names) = @$entry;
+		next if !$applies->($option, @arguments);
+		warning("\"$command->{name}\" does not use --$_ $when")
+		  for grep { exists $option->{$_} } @names;
 	}
 	return;
 }
@@ -192,6 +231,9 @@ sub checked_arguments
 		my @unused = splice(@arguments, scalar @names);
 		warning("\"$command->{name}\" does not use the argument \"$_\"") for @unused;
 	}
+
+	warning('the argument "" may come from a variable that is not set')
+	  if any { $_ eq '' } @arguments;
 
 	my @names_without_value = @names[ scalar(@arguments) .. $#names ];
 	for my $name (@names_without_value)
@@ -215,8 +257,10 @@ sub parse
 	return $option if $option->{help};
 
 	drop_unused_options($command, $option);
+	choose_values($option);
 	@arguments = checked_arguments($command, $hint, @arguments);
 	check_values($option);
+	warn_of_ignored_options($command, $option, @arguments);
 	return ($option, @arguments);
 }
 
@@ -305,7 +349,8 @@ sub check_values
 	my ($option) = @_;
 	for my $name (sort keys %$option)
 	{
-		$option->{$name} = checked_value($name, $option->{$name});
+		$_ = checked_value($name, $_)
+		  for ref $option->{$name} ? @{ $option->{$name} } : $option->{$name};
 	}
 	$option->{port} = checked_port($option->{port}) if defined $option->{port};
 	split_address($option) if defined $option->{address};

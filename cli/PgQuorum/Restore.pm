@@ -164,6 +164,20 @@ sub describe_access_changes
 	return @sentences;
 }
 
+# A sentence on the clients that a restore would surprise; an empty list if there are none
+sub describe_lease_holders
+{
+	my ($member) = @_;
+	my $leases = query_object($member,
+		q{SELECT json_build_object('count', count(*), 'keys', sum(keys)) FROM quorum.leases WHERE keys > 0}
+	);
+	return if !$leases->{count};
+	my $count = PgQuorum::Contents::count_in_words($leases->{count}, 'lease');
+	my $keys = PgQuorum::Contents::count_in_words($leases->{keys}, 'key');
+	return "Clients hold $count with $keys. They will lose their locks and leaderships without "
+	  . 'an error, and Patroni may fail over. Stop them first.';
+}
+
 # Sentences that describe the backup, and compare it with the store if that is given
 sub describe_backup
 {
@@ -197,16 +211,22 @@ sub report_check
 		plan(describe_backup($file->{contents}, summarize_store($member)));
 		return 1;
 	};
-	my ($description, $ignored_errors);
+	my ($description, $errors);
 	my $child = PgQuorum::Child->start(
 		$print_comparison,
 		output => \$description,
-		errors => \$ignored_errors);
+		errors => \$errors);
 	if ($child->finish != 0)
 	{
 		$description = join('', map { "$_\n" } describe_backup($file->{contents}));
 	}
 	relay($description);
+
+	# Whoever has named a member learns why that is not the one in the comparison.
+	if (defined($option->{name} // $option->{data}))
+	{
+		warning($_) for $errors =~ /^pg_quorum: (?:warning: )?(.*)/mg;
+	}
 	return;
 }
 
@@ -244,7 +264,7 @@ sub restore
 			spared => $name,
 			optional => 1,
 			otherwise => $outcome,
-			plan => [$sentence]);
+			plan => [ $sentence, describe_lease_holders($member) ]);
 		return;
 	};
 
@@ -300,6 +320,13 @@ sub load_into_new_member
 		}
 		write_file($description_file, $description, oct(600));
 		load($member, $option, $file);
+	}
+	elsif (wanted_revision($option) ne 'keep')
+	{
+		my $name = $option->{bump} ? 'bump' : 'revision';
+		warning("--$name is not used: an earlier attempt has loaded the backup, "
+			  . 'and the store is at revision '
+			  . $member->sql('SELECT quorum.revision()'));
 	}
 
 	my $loaded = -e $description_file ? read_file($description_file) : $description;

@@ -73,7 +73,7 @@ unlike($host->server_log, qr/\Q$config->{password}/, 'which is not in the log');
 my $next = Load($host->must([ @client, '--new-password' ]))->{etcd3};
 like(etcdctl('get', $prefix), qr/authentication failed/, '--new-password ends it');
 $config = $next;
-($messages) = ($host->run([ @client, '--prefix', 'more/' ]))[2];
+($messages) = ($host->run([ map { $_ eq $prefix ? 'more/' : $_ } @client ]))[2];
 like($messages, qr/\A.*"more\/"\.\n.*keeps .*\Q$prefix\E\n?\z/, 'so are earlier prefixes');
 
 like(
