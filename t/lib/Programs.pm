@@ -23,7 +23,7 @@ use Test::More;
 use Timeout qw(happens_within wait_until);
 
 our @EXPORT_OK =
-  qw(use_python_source start output prints has_ended status outcome stop stop_all state_of);
+  qw(use_python_source start output prints has_ended status outcome stop stop_all state_of children_of);
 our %EXPORT_TAGS = (all => \@EXPORT_OK);
 
 my $python = abs_path(dirname(__FILE__) . '/../../clients/python');
@@ -137,6 +137,14 @@ sub state_of
 	my ($pid) = @_;
 	my $line = eval { slurp_file("/proc/$pid/stat") } // '';
 	return $line =~ /.*\) ([^ZX]) /s ? $1 : '';
+}
+
+# The ids of the children of any process
+sub children_of
+{
+	my ($pid) = @_;
+	my ($output) = run_command([ 'pgrep', '-P', $pid ]);
+	return split(' ', $output);
 }
 
 my $test = $$;

@@ -29,7 +29,7 @@ use Time::HiRes 'time';
 use Timeout 'wait_until';
 
 use constant TRIALS_AT_A_TIME => 6;
-my $rounds = $ENV{PGQ_SOAK} ? 30 : 2;
+my $rounds = $ENV{PGQ_SOAK} ? 30 : 3;
 
 my $cluster =
   QuorumCluster->new('shell', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -44,16 +44,29 @@ my @links = map { Pooler->start($cluster->port(1)) } 1 .. TRIALS_AT_A_TIME;
 # "work" writes until it is killed, or its journal is gone.  It pauses without starting a process.
 my $prelude = <<'SH';
 exec 8<> <(:)
-work() { while [ -e "$0" ]; do echo "$PG_QUORUM_LOCK_TOKEN $BASHPID $$" >>"$0"; read -rt 0.03 -u 8; done; }
+export GROUP=$$ JOURNAL=$0
+once() { echo "$PG_QUORUM_LOCK_TOKEN $BASHPID $GROUP" >>"$JOURNAL"; read -rt 0.03 -u 8; }
+work() { while [ -e "$JOURNAL" ]; do once; done; }
+hop() { [ ! -e "$JOURNAL" ] || { once; hop & }; }
+export -f once work hop
 trap 'exit 0' USR1
 SH
-my %COMMAND = (
+my %IN_GROUP = (
 	'is plain' => 'work',
 	'ignores SIGTERM' => 'trap "" TERM HUP; work',
 	'works on in its handler' => 'trap work TERM; work',
 	'has children' => 'work & work & wait',
 	'has a child that ignores SIGTERM' => '(trap "" TERM HUP; work) & work',
-	'has an orphan that ignores SIGTERM' => '( (trap "" TERM HUP; work) & ); work');
+	'has an orphan that ignores SIGTERM' => '( (trap "" TERM HUP; work) & ); work',
+	'has an orphan that keeps forking' => '(trap "" TERM HUP; hop); work');
+my %OUTSIDE = (
+	'uses timeout' => 'timeout 1h bash -c work; :',
+	'uses job control' => 'set -m; (trap "" TERM; work) & wait',
+	'has a session, as of su' => q{setsid -w bash -c 'trap "" TERM; work; :'; :},
+	'has a daemon' => q{setsid -w nohup bash -c 'work &' >/dev/null 2>&1; read -ru 8},
+	'has a daemon that keeps forking' => q{setsid -w bash -c 'trap "" TERM; hop'; read -ru 8},
+	'has a stopped daemon' => q{setsid bash -c 'once; kill -STOP $$; work' & read -ru 8});
+my %COMMAND = (%IN_GROUP, %OUTSIDE);
 
 # Steps are "SIGNAL TARGET", or a pause of up to one and a half TTLs.
 my %FAULT = (
@@ -65,11 +78,18 @@ my %FAULT = (
 	  [ 'STOP program', 'STOP command_group', 'pause', 'CONT command_group' ],
 	'it is killed after SIGTERM' => [ 'TERM program', 'pause', 'KILL program' ],
 	'the command is killed' => ['KILL command'],
-	'the command ends' => ['USR1 program'],
+	'the guard is killed' => ['KILL guard'],
+	'the guard is stopped' => ['STOP guard'],
+	'both are stopped' => [ 'STOP program', 'STOP guard' ],
+	'the program is stopped, and the guard killed' => [ 'STOP program', 'KILL guard' ],
+	'the guard is stopped, and the program killed' => [ 'STOP guard', 'KILL program' ],
 	'the command ends, and the program is stopped' => [ 'KILL command', 'pause', 'STOP program' ],
 	'the link hangs' => ['STOP link'],
 	'the link hangs for a while' => [ 'STOP link', 'pause', 'CONT link', 'KILL command' ],
 	'the link hangs, and the program is stopped' => [ 'STOP link', 'pause', 'STOP program' ]);
+
+# At a normal end a daemon stays, and a process that writes now and then has a minute.
+$FAULT{'the command ends'} = ['USR1 program'] if $ENV{PGQ_SOAK};
 
 # Each line as [token, process, process group]
 sub journal
@@ -107,7 +127,8 @@ sub begin_trial
 		ttl => $dice->one_of(2, 3, 4),
 		capacity => $dice->one_of(1, 1, 3)
 	};
-	my $command = $dice->one_of(sort keys %COMMAND);
+	my $command =
+	  $dice->one_of(sort keys %{ $fault eq 'the command ends' ? \%IN_GROUP : \%COMMAND });
 	$trial->{name} = "trial $number, TTL $trial->{ttl}: the command $command; $fault";
 	append_to_file($trial->{journal}, '');
 	$cluster->sql(1,
@@ -127,6 +148,7 @@ sub advance
 	my %process = (
 		program => $trial->{first}{pid},
 		program_group => -$trial->{first}{pid},
+		guard => $trial->{guard},
 		command => $trial->{group},
 		command_group => -$trial->{group});
 	if ($signal eq 'pause')
@@ -174,7 +196,8 @@ note('seed ' . fault_seed());
 my ($number, $judged, @faults) = (0, 0);
 for (1 .. $rounds)
 {
-	@faults = Dice->new(fault_seed(), "faults $number")->shuffled(sort keys %FAULT) if !@faults;
+	push @faults, Dice->new(fault_seed(), "faults $number")->shuffled(sort keys %FAULT)
+	  if @faults < @links;
 	my @trials;
 	for my $link (@links)
 	{
@@ -189,6 +212,7 @@ for (1 .. $rounds)
 			next;
 		}
 		$trial->{group} = $line->[2];
+		$trial->{guard} = (children_of($trial->{first}{pid}))[0] // $trial->{first}{pid};
 		$trial->{second} = start_holder($trial, '1h',
 			'for _ in 1 2 3; do echo "$PG_QUORUM_LOCK_TOKEN $$ $$" >>"$0"; sleep 0.1; done');
 		push @trials, $trial;

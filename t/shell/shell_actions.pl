@@ -17,7 +17,9 @@ use PostgreSQL::Test::Utils;
 use Programs ':all';
 use QuorumCluster;
 use Test::More;
-use Timeout 'eventually';
+use Time::Local 'timegm';
+use TimeOfDay qw(use_own_time_of_day advance_time_of_day time_of_day);
+use Timeout qw(eventually wait_until);
 
 my $cluster =
   QuorumCluster->new('actions', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -126,7 +128,7 @@ subtest 'conflicts' => sub {
 	gives('run lock -n two echo free', qr/\A0: free\n\z/, '--nonblock takes a free lock');
 };
 
-subtest 'the end of the group' => sub {
+subtest 'the end of the job' => sub {
 	my $stubborn = 'trap "" TERM; sleep 300 & echo begun $!;';
 	my $left = holder('left', "$stubborn exit 3", '--ttl=15');
 	my $revoked = holder('revoked', "$stubborn trap 'echo told; exit 0' TERM; wait", '--ttl=15');
@@ -141,7 +143,54 @@ subtest 'the end of the group' => sub {
 		qr/\A75: .*^told\npg_quorum_run: lock "revoked" is no longer held/ms,
 		'a lost lock gives SIGTERM, a message and a status');
 	is(state_of($revoked->{child}), '', 'and then SIGKILL');
-	eventually('SIGKILL to the program ends the group', sub { !state_of($killed->{child}) });
+	eventually('SIGKILL to the program ends the job', sub { !state_of($killed->{child}) });
+	like(output($_), qr/^pg_quorum_run: ended .*sleep \($_->{child}\)/m, 'what was ended is named')
+	  for $left, $revoked;
+
+	my $late = holder('late', 'echo begun $$; while :; do echo; sleep 1; done & exit 0');
+	wait_until('the end of the command', sub { !-e "/proc/$late->{child}" });
+	kill('TERM', $late->{pid});
+	like(outcome($late), qr/\Asignal 15: .*: ended /s, 'output that is cut off gives no status 0');
+
+	my $logged = shell(
+		q{run lock logged bash -c 'exec > >(gzip >log.gz); echo whole; setsid sleep 300 & echo $! >pid'}
+	);
+	is(outcome($logged), '0: ', 'the reader of the output of a daemon stays');
+	gives(
+		'kill $(cat pid); until gzip -t log.gz 2>/dev/null; do sleep 0.1; done; zcat log.gz',
+		qr/\A0: whole\n\z/,
+		'and ends with it');
+	gives('pg_quorum_run lock a setsid true', qr/\A0: .*unless it has --wait/s, 'setsid forks');
+};
+
+subtest 'the two processes' => sub {
+	my $session =
+	  'trap "echo seen" USR1; setsid sh -c \'echo begun $$; exec sleep 300\' & wait; wait';
+	my $holder = holder('guard', $session);
+	kill('KILL', children_of($holder->{pid}));
+	like(outcome($holder), qr/\A75: .*pg_quorum_guard .* signal 9/s, 'the guard is killed');
+	is(state_of($holder->{child}), '', 'the job has ended');
+	is(queue('guard'), 1, 'and the closed connection has not released the lock');
+
+	# The guard looks at the job before it passes a signal on.
+	$holder = holder('both', $session);
+	kill('USR1', $holder->{pid});
+	prints($holder, qr/^seen$/m, 'the guard knows the job');
+	my @both = ($holder->{pid}, children_of($holder->{pid}));
+	kill($_, @both) for qw(STOP KILL);
+	eventually('both are killed, and the kernel ends it', sub { !state_of($holder->{child}) });
+
+	$holder = holder('queue', 'echo begun; exec sleep 300');
+	my ($killed, $stopped) = map { shell("exec run lock --ttl 1h queue echo $_") } qw(wrong ran);
+	eventually('two wait', sub { queue('queue') == 3 });
+	kill('KILL', $killed->{pid});
+	kill('STOP', $stopped->{pid});
+	eventually('one is killed, and leaves the queue', sub { queue('queue') == 2 });
+	stop($holder);
+	eventually('one is stopped, and lets others go first', sub { queue('queue') == 0 });
+	is(output($stopped) . output($killed), '', 'neither has begun');
+	kill('CONT', $stopped->{pid});
+	is(outcome($stopped), "0: ran\n", 'until it is continued');
 };
 
 subtest 'once' => sub {
@@ -156,6 +205,18 @@ subtest 'once' => sub {
 		),
 		qr{\Adaily/\d{4}-\d\d-\d\d\|t\z},
 		'adds the date, and --keep sets the lease');
+
+	local $ENV{TZ} = 'CET-1CEST,M3.5.0,M10.5.0/3';
+	local @ENV{qw(LD_PRELOAD PGQ_TIMEOFDAY)} = ('', '');
+	use_own_time_of_day();
+	for my $hour (0, 1)
+	{
+		advance_time_of_day(int(timegm(0, 17, $hour, 31, 9, 2027) - time_of_day()));
+		status(shell("run once --per $_ autumn true")) for qw(hour day);
+	}
+	is( sql(q{SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key ^@ 'autumn'}),
+		'autumn/2027-10-31 autumn/2027-10-31T02 autumn/2027-10-31T02+0100',
+		'only an hour that is repeated has the offset');
 };
 
 subtest 'watch' => sub {
@@ -175,7 +236,10 @@ SQL
 	my $revision = $first;
 	my @events = map { "$_ " . ++$revision . "\n" } 'PUT w/a x $y', 'DELETE w/a unset',
 	  'PUT w/zero unset', 'PUT w/long unset', 'PUT w/b last', 'PUT w/a fail';
-	is(outcome($all), '6: ' . join('', @events), 'each change in order, until the command fails');
+	my $failure = "pg_quorum_run: the command has failed at revision $revision\n";
+	is( outcome($all),
+		'6: ' . join('', @events, $failure),
+		'each change in order, until the command fails');
 	prints($one, qr/\A\Q$events[4]\E\z/, 'a single key');
 	kill('TERM', $one->{pid});
 	like(status($one), qr/\A(?:signal 15|0)\z/, 'SIGTERM ends it');
@@ -191,6 +255,19 @@ subtest 'follow' => sub {
 	append_to_file("$folder/go", '');
 	prints($follower, qr/^\{"b": "2"\}\n\z/m, 'and after changes during its run');
 	stop($follower);
+
+	script('restart', <<'SH');
+#!/bin/sh
+[ -e daemon ] || { setsid sleep 300 & echo $! >daemon; echo "begun $!"; exit; }
+echo again; exec sleep 300
+SH
+	$follower = shell('exec run follow f/ ./restart');
+	prints($follower, qr/^begun \d+\n/, 'a run starts a daemon');
+	my ($daemon) = output($follower) =~ /(\d+)/;
+	sql(q{SELECT quorum.put('f/c', '3')});
+	prints($follower, qr/^again$/m, 'the next run begins');
+	stop($follower);
+	isnt(state_of($daemon), '', 'and does not take it along') and kill('KILL', $daemon);
 };
 
 subtest 'connections' => sub {
@@ -203,8 +280,8 @@ subtest 'connections' => sub {
 	for my $dbname ($url, "port=$port password=secret")
 	{
 		gives(
-			qq{PGPORT=$closed_port run lock -d '$dbname' a sh -c 'tr "\\0" " " </proc/\$PPID/cmdline'},
-			qr/\A0: .* lock -d \*+ a sh/,
+			qq{PGPORT=$closed_port run lock -d '$dbname' a sh -c 'ps -ww -o args= \$PPID \$(ps -o ppid= \$PPID); env'},
+			qr/\A(?!.*secret)0: (?:.* lock -d \*+ a sh){2}/s,
 			'ps shows no password in ' . $dbname =~ s/\W.*//r);
 	}
 	gives(

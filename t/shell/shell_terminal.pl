@@ -87,6 +87,18 @@ answers("four\n", qr/got four\n$asks/, 'goes on');
 answers("\cC", qr/prompt> /, 'and ends at Ctrl-C');
 is(holders(), 0, 'without its lock');
 
+append_to_file("$folder/handle", "trap 'exit 1' INT; . ./ask\n");
+append_to_file("$folder/caller", qq{trap 'echo caller too' INT; $lock sh \$1; echo "status \$?"\n});
+answers("bash caller handle\n", $asks, 'a command handles Ctrl-C');
+answers("\cC", qr/caller too\nstatus 1\nprompt> /, 'and the script gets it too');
+$command = answers("bash caller handle\n", $asks, 'once more');
+kill('INT', -$command);
+wait_until('the prompt', sub { output($terminal) =~ /prompt> \z/ });
+like(
+	output($terminal),
+	qr/asks $command\s+status 1\s/,
+	'a SIGINT of another process does not reach the script');
+
 $command = answers("$lock sh ask\n", $asks, 'a last command');
 kill('KILL', $terminal->{pid});
 eventually('ends with the terminal', sub { !state_of($command) && holders() == 0 });

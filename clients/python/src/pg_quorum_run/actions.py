@@ -2,54 +2,96 @@
 
 import json
 import os
-import signal
 import time
+from datetime import datetime
 
-from pg_quorum import LockTimeout, Quorum
+from pg_quorum import LockLost, LockTimeout, Quorum
 
 from . import signals, supervision
-from .arguments import Arguments
+from .arguments import PERIOD_FORMATS, Arguments
 from .command import Command
+from .guard import Front
 from .job import Job
+from .messages import LOCK_LOST, Failure, say
 
 
-def _status_of(job: Job) -> int:
-    """Return the status of a job that is over.  After Ctrl-C, also interrupt a script that has called this program."""
+def _conclude(job: Job) -> int:
+    """Report on a job that is over, and return its status.  The caller gets the Ctrl-C that only the job has had."""
     assert job.status is not None
-    if job.is_interrupted_at_terminal:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)
-        os.killpg(0, signal.SIGINT)
+    job.report()
+    for number in job.keyed_signals:
+        job.front.send(number, whole_group=True)
     return job.status
 
 
-def _ends_series(job: Job) -> bool:
-    return job.status != 0 or job.ending_signal is not None
-
-
-def lock(quorum: Quorum, arguments: Arguments, command: Command) -> int:
-    """Run the command while a lock is held.  Raises LockLost if that was lost."""
+def lock(quorum: Quorum, arguments: Arguments, command: Command, front: Front) -> int:
+    """Run the command while a lock is held."""
     name, ttl = arguments.name, arguments.ttl
+    job = None
     try:
-        with quorum.semaphore(name, arguments.capacity, ttl=ttl, timeout=arguments.timeout) as held:
-            variables = {"PG_QUORUM_LOCK": name, "PG_QUORUM_LOCK_TOKEN": str(held.token)}
-            job = supervision.run_holding(held, ttl, command, variables)
+        while job is None:
+            front.wait_while_stopped()
+            with quorum.semaphore(
+                name, arguments.capacity, ttl=ttl, timeout=arguments.timeout
+            ) as held:
+                if front.is_stopped():
+                    continue  # others go first
+                variables = {"PG_QUORUM_LOCK": name, "PG_QUORUM_LOCK_TOKEN": str(held.token)}
+                with (
+                    supervision.LockKeeper(held, ttl) as keeper,
+                    Job(front, command, variables) as job,
+                ):
+                    keeper.run(job)
     except LockTimeout:
         return arguments.conflict_status
-    return _status_of(job)
+    except LockLost as error:
+        say(str(error))
+        if job:
+            _conclude(job)
+        return LOCK_LOST
+    return _conclude(job)
+
+
+def _period(period_format: str) -> str:
+    """Return the name of the present minute, hour or day."""
+    now = time.time()
+    is_repeated = datetime.fromtimestamp(now).fold  # the clocks were put back
+    if is_repeated and period_format != PERIOD_FORMATS["day"]:
+        period_format += "%z"
+    return time.strftime(period_format, time.localtime(now))
 
 
 def once(quorum: Quorum, arguments: Arguments, command: Command) -> int:
     """Become the command, if no other caller has had the key."""
     key = arguments.name
     if arguments.period_format:
-        key += "/" + time.strftime(arguments.period_format)
+        key += "/" + _period(arguments.period_format)
     if not quorum.once(key, keep=arguments.keep):
         return arguments.conflict_status
     quorum.close()
     command.replace_process()
 
 
-def watch(quorum: Quorum, arguments: Arguments, command: Command) -> int:
+def _handle(
+    front: Front, command: Command, variables: dict[str, str | None], stdin: int | None = None
+) -> int | None:
+    """Run the command for a revision.  Returns a status if it is not to run again."""
+    front.wait_while_stopped()
+    failure = f"the command has failed at revision {variables['PG_QUORUM_REVISION']}"
+    try:
+        job = Job(front, command, variables, stdin)
+    except Failure as error:
+        raise Failure(f"{failure}: {error}", error.status) from None
+    with job:
+        supervision.run(job)
+    status = _conclude(job)
+    if status != 0:
+        say(failure)
+    goes_on = status == 0 and not (job.ending_signal or job.keyed_signals or front.is_gone())
+    return None if goes_on else status
+
+
+def watch(quorum: Quorum, arguments: Arguments, command: Command, front: Front) -> int:
     """Run the command for each event, one after the other, until it fails."""
     signals.drop_private()
     events = quorum.watch(arguments.name, prefix=arguments.is_prefix, since=arguments.since)
@@ -61,12 +103,12 @@ def watch(quorum: Quorum, arguments: Arguments, command: Command) -> int:
             "PG_QUORUM_VALUE": event.value,
             "PG_QUORUM_REVISION": str(event.revision),
         }
-        job = supervision.run(command, variables)
-        if _ends_series(job):
-            return _status_of(job)
+        status = _handle(front, command, variables)
+        if status is not None:
+            return status
 
 
-def follow(quorum: Quorum, arguments: Arguments, command: Command) -> int:
+def follow(quorum: Quorum, arguments: Arguments, command: Command, front: Front) -> int:
     """Run the command for the present keys, and again whenever they differ from those of its last run."""
     signals.drop_private()
     config = quorum.config(arguments.name)
@@ -76,11 +118,12 @@ def follow(quorum: Quorum, arguments: Arguments, command: Command) -> int:
         with open(os.memfd_create("keys"), "w+", encoding="utf-8") as keys:
             print(json.dumps(dict(snapshot), ensure_ascii=False, sort_keys=True), file=keys)
             keys.seek(0)
-            variables = {"PG_QUORUM_REVISION": str(snapshot.revision)}
-            job = supervision.run(command, variables, stdin=keys.fileno())
-        if _ends_series(job):
-            return _status_of(job)
+            revision = str(snapshot.revision)
+            status = _handle(front, command, {"PG_QUORUM_REVISION": revision}, keys.fileno())
+        if status is not None:
+            return status
         snapshot = config.changed(snapshot)
 
 
-ACTIONS = {"lock": lock, "once": once, "watch": watch, "follow": follow}
+# The actions that run in the guard
+GUARDED = {"lock": lock, "watch": watch, "follow": follow}

@@ -29,10 +29,11 @@ Actions:
 
 Options:
   -d, --dbname=DATABASE  a name, connection string or URL. The default is what
-                         PGHOST, PGPORT, PGUSER and libpq's other variables say
+                         PGHOST, PGPORT, PGUSER and libpq's other variables say;
+                         unlike this option, they also reach the command
   -w, --timeout=TIME     how long to wait for a lock (no limit), or for the
                          cluster at the start of another action (30s)
-  -q, --quiet            print no warnings about members that fail
+  -q, --quiet            print no warnings, as about members that fail
   -h, --help             show this help
   -V, --version          show the version
 
@@ -58,7 +59,7 @@ A TIME is a number of seconds, or a number with ms, s, m, h or d.
 Exit status, if not that of the command:
   64   the command line is wrong
   69   the cluster is out of reach, or has refused the call
-  75   the lock was lost, and the command was ended
+  75   the lock was lost, and the job was ended
   126  the command cannot be executed
   127  the command was not found
 """

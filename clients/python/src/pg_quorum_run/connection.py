@@ -17,8 +17,8 @@ DEFAULT_TIMEOUT = timedelta(seconds=30)
 AMBIGUOUS_URL = re.compile(r"\w+://([^?]*[/@][^?]*@|[^/@]*:[^/@]*/[^=]*@)")
 
 
-def _to_conninfo(dbname: str) -> str:
-    """Return the connection string for the option --dbname, which is read as psql reads it."""
+def to_conninfo(dbname: str) -> str:
+    """Return the connection string for the option --dbname, which is read as psql reads it.  Raises Failure."""
     try:
         from psycopg import ProgrammingError
         from psycopg.conninfo import conninfo_to_dict, make_conninfo
@@ -50,12 +50,12 @@ def _to_conninfo(dbname: str) -> str:
     return conninfo
 
 
-def open_client(arguments: Arguments) -> Quorum:
-    """Return the client, which has not connected yet.  Raises Failure for a wrong connection string."""
+def open_client(arguments: Arguments, conninfo: str) -> Quorum:
+    """Return the client, which has not connected yet."""
     handler = logging.NullHandler() if arguments.is_quiet else WarningHandler()
     logging.getLogger("pg_quorum").addHandler(handler)
     # A lock has a timeout of its own.
     timeout = DEFAULT_TIMEOUT
     if arguments.action != "lock" and arguments.timeout is not None:
         timeout = arguments.timeout
-    return Quorum(_to_conninfo(arguments.dbname), timeout=timeout)
+    return Quorum(conninfo, timeout=timeout)

@@ -1,16 +1,19 @@
 """What the program needs of Linux, and Python's library lacks.
 
-GroupKiller and Watchdog together end a command without any help from this process, which may be dead or stopped.
+Tripwire and Watchdog together end a job without any help from this process, which may be dead or stopped.
 """
 
 import ctypes
 import fcntl
 import os
+import resource
 import signal
 import time
 from contextlib import suppress
 from pathlib import Path
 
+PR_SET_PDEATHSIG = 1
+PR_SET_NAME = 15
 PR_SET_CHILD_SUBREAPER = 36
 SIGEV_SIGNAL = 0
 TIMER_ABSTIME = 1
@@ -42,6 +45,21 @@ def adopt_orphans() -> None:
     _call("prctl", PR_SET_CHILD_SUBREAPER, *map(ctypes.c_ulong, (1, 0, 0, 0)))
 
 
+def signal_at_end_of_parent(number: int) -> None:
+    """Have the kernel send this process a signal when its parent ends."""
+    _call("prctl", PR_SET_PDEATHSIG, *map(ctypes.c_ulong, (number, 0, 0, 0)))
+
+
+def set_name(name: str) -> None:
+    """Set the name by which ps(1) and pkill(1) know this process."""
+    _call("prctl", PR_SET_NAME, name.encode(), *map(ctypes.c_ulong, (0, 0, 0)))
+
+
+def has_spare_descriptors(used: int) -> bool:
+    """Return whether a purpose that uses so many may have more.  Half of all are left for other purposes."""
+    return used < resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2
+
+
 def original_environment() -> dict[bytes, bytes]:
     """Return the variables with which this process was started.  Python adds LC_CTYPE in the locale C, as of cron."""
     try:
@@ -63,25 +81,27 @@ def hide_argument(text: str) -> None:
             memory.write(line.replace(secret, b"*" * len(secret)))
 
 
-class GroupKiller:
-    """Has the kernel send SIGKILL to a process group when this process ends, in whatever way.
+class Tripwire:
+    """Has the kernel send a signal when this process ends, in whatever way.
 
     When one end of a pipe is closed, the kernel signals the owner of the other, if that has O_ASYNC (see fcntl(2)).
-    This process has both ends, and either can be closed first.  PR_SET_PDEATHSIG would reach only the child itself.
+    This process has both ends, and either can be closed first.  PR_SET_PDEATHSIG would reach only a child itself.
     """
 
     def __init__(self) -> None:
         self.ends = os.pipe()
 
-    def aim_at_own_group(self) -> None:
-        """Call this in the child, between fork and exec.  It shares the ends with its parent until then."""
+    def aim(self, target: int, number: int) -> None:
+        """The target is a process, or minus a group.  A child can call this too, between fork and exec."""
         for end in self.ends:
-            fcntl.fcntl(end, fcntl.F_SETOWN, -os.getpgrp())
-            fcntl.fcntl(end, fcntl.F_SETSIG, signal.SIGKILL)
+            fcntl.fcntl(end, fcntl.F_SETOWN, target)
+            fcntl.fcntl(end, fcntl.F_SETSIG, number)
             fcntl.fcntl(end, fcntl.F_SETFL, os.O_ASYNC)
 
-    def close(self) -> None:
-        """Kill what is left of the group."""
+    def disarm(self) -> None:
+        """Close it without a signal."""
+        for end in self.ends:
+            fcntl.fcntl(end, fcntl.F_SETFL, 0)
         for end in self.ends:
             os.close(end)
 

@@ -3,14 +3,13 @@
 import sys
 from typing import NoReturn
 
-from pg_quorum import LockLost, QuorumError
+from pg_quorum import QuorumError
 
-from . import PROGRAM, VERSION, signals
-from .actions import ACTIONS
+from . import PROGRAM, VERSION, actions, guard, signals
 from .arguments import HELP, parse
 from .command import Command
-from .connection import open_client
-from .messages import LOCK_LOST, UNAVAILABLE, USAGE, Failure, say
+from .connection import open_client, to_conninfo
+from .messages import UNAVAILABLE, USAGE, Failure, say
 
 
 def _run(words: list[str]) -> int:
@@ -26,8 +25,13 @@ def _run(words: list[str]) -> int:
         raise Failure("this program needs Linux", UNAVAILABLE)
 
     command = Command(arguments.command)
-    with open_client(arguments) as quorum:
-        return ACTIONS[arguments.action](quorum, arguments, command)
+    conninfo = to_conninfo(arguments.dbname)
+    if arguments.action == "once":
+        with open_client(arguments, conninfo) as quorum:
+            return actions.once(quorum, arguments, command)
+    front = guard.split()
+    with open_client(arguments, conninfo) as quorum:
+        return actions.GUARDED[arguments.action](quorum, arguments, command, front)
 
 
 def main() -> NoReturn:
@@ -41,12 +45,9 @@ def main() -> NoReturn:
         hint = f'\nTry "{PROGRAM} --help".' if failure.status == USAGE else ""
         say(f"{failure}{hint}")
         status = failure.status
-    except LockLost as error:
-        say(str(error))
-        status = LOCK_LOST
     except (QuorumError, OSError) as error:
         say(str(error))
         status = UNAVAILABLE
     if status < 0:
-        signals.die_of(-status)
+        signals.exit_with(status)
     sys.exit(status)

@@ -3,6 +3,7 @@
 import logging
 import re
 import sys
+import threading
 from contextlib import suppress
 
 from . import PROGRAM
@@ -38,6 +39,18 @@ def say(message: str) -> None:
         return
     with suppress(OSError):
         sys.stderr.write(f"{PROGRAM}: {without_passwords(message.rstrip())}\n")
+
+
+def say_aside(message: str) -> None:
+    """Like say(), but return at once, also if the standard error blocks."""
+    with suppress(RuntimeError):  # the job has used up all processes
+        threading.Thread(target=say, args=(message,)).start()
+
+
+def warn(message: str) -> None:
+    """Like say_aside(), for a warning, which --quiet suppresses."""
+    if any(isinstance(one, WarningHandler) for one in logging.getLogger("pg_quorum").handlers):
+        say_aside(f"warning: {message}")
 
 
 class WarningHandler(logging.Handler):

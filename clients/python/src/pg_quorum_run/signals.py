@@ -14,6 +14,8 @@ ENDING = (Signals.SIGHUP, Signals.SIGINT, Signals.SIGQUIT, Signals.SIGTERM)
 # Their meaning is the command's own, and its children may not know it.
 PRIVATE = (Signals.SIGUSR1, Signals.SIGUSR2)
 OF_TERMINAL = (Signals.SIGTSTP, Signals.SIGWINCH)
+# The program dies of these if its command has.  Others would dump its core, or suggest that it has crashed.
+PASSED_AS_STATUS = (Signals.SIGHUP, Signals.SIGINT, Signals.SIGPIPE, Signals.SIGTERM)
 
 # Python ignores them, which a command would inherit.
 IGNORED_BY_PYTHON = (Signals.SIGPIPE, Signals.SIGXFSZ)
@@ -32,12 +34,20 @@ def _not_ignored(numbers: tuple[Signals, ...]) -> list[Signals]:
     return [number for number in numbers if signal.getsignal(number) != signal.SIG_IGN]
 
 
+def for_command() -> list[Signals]:
+    """Return the signals that concern a running command."""
+    return [*_not_ignored(ENDING + PRIVATE + OF_TERMINAL), Signals.SIGCHLD, Signals.SIGCONT]
+
+
+def interrupt(number: int, _frame: FrameType | None = None) -> NoReturn:
+    """Raise Interrupt, and no further one.  The guard can get a signal both directly and through the front."""
+    for other in _not_ignored((*ENDING, Signals.SIGCONT)):
+        signal.signal(other, lambda *_: None)
+    raise Interrupt(number)
+
+
 def raise_interrupts() -> None:
     """From now on, let the signals that end a program raise Interrupt."""
-
-    def interrupt(number: int, _frame: FrameType | None) -> None:
-        raise Interrupt(number)
-
     for number in _not_ignored(ENDING):
         signal.signal(number, interrupt)
 
@@ -48,26 +58,26 @@ def drop_private() -> None:
         signal.signal(number, lambda *_: None)
 
 
-def die_of(number: int) -> NoReturn:
-    """End as if by a signal.  A shell leaves a loop only for that, and systemd takes it for a clean stop."""
-    # Other signals would dump the core of this process, or suggest that it has crashed.
-    if number in (Signals.SIGHUP, Signals.SIGINT, Signals.SIGPIPE, Signals.SIGTERM):
-        signal.signal(number, signal.SIG_DFL)
-        signal.raise_signal(number)
-    os._exit(128 + number)
+def exit_with(status: int) -> NoReturn:
+    """End with a status, or as if by minus a signal.  Only that makes a shell leave a loop, and is clean to systemd."""
+    if -status in PASSED_AS_STATUS:
+        signal.signal(-status, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [-status])
+        signal.raise_signal(-status)
+    os._exit(status if status >= 0 else 128 - status)
 
 
-def suspend(number: int, *, whole_group: bool) -> None:
-    """Stop by a signal of job control, and return after SIGCONT.  In an orphaned group, it does nothing."""
-    handler = signal.signal(number, signal.SIG_DFL)
-    os.kill(0 if whole_group else os.getpid(), number)
-    signal.signal(number, handler)
+def suspend() -> None:
+    """Stop by SIGTSTP, which is blocked, and return after SIGCONT.  In an orphaned group, it does nothing."""
+    signal.raise_signal(Signals.SIGTSTP)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [Signals.SIGTSTP])
+    signal.pthread_sigmask(signal.SIG_BLOCK, [Signals.SIGTSTP])
 
 
 @contextmanager
-def blocked(number: int) -> Iterator[None]:
-    """Block a signal in this thread."""
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, [number])
+def blocked(*numbers: int) -> Iterator[None]:
+    """Block signals in this thread."""
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
     try:
         yield
     finally:
@@ -82,8 +92,7 @@ class Inbox:
         self.poll = select.poll()
         self.poll.register(self.reader, select.POLLIN)
         signal.set_wakeup_fd(self.writer, warn_on_full_buffer=False)
-        numbers = [*_not_ignored(ENDING + PRIVATE + OF_TERMINAL), Signals.SIGCHLD, Signals.SIGCONT]
-        self.handlers = {number: signal.signal(number, lambda *_: None) for number in numbers}
+        self.handlers = {number: signal.signal(number, lambda *_: None) for number in for_command()}
 
     def take(self, timeout: float) -> bytes:
         """Return the numbers of the signals that have come.  Waits so many seconds for the first."""
