@@ -20,7 +20,7 @@ use Test::More;
 my $takes_lock = qr/\b(?:acquire|(?:try_|wait_)?lock|leader|campaign|semaphore(?:_acquire)?)/i;
 my $uses_key = qr/\b(?:(?:op_?)?put(?:_sequential)?|cas|once|config|increment)/i;
 my $first_text = qr/\((?:ctx, |context\.Background\(\), )?f?['"`]([\w\/-]+)/;
-my $shell_name = qr/(?: --\S+(?: \d\S*| day)?)* ([\w\/-]+)/;
+my $shell_name = qr/(?: -d \S+| --\S+(?: \d\S*| day)?)* ([\w\/-]+)/;
 
 sub locks_in
 {
@@ -63,7 +63,7 @@ is(collisions(map { ($_ => text_of($_)) } @files), '', 'no key lies below a lock
 for my $pair (
 	[ 'quorum.lock("a")', 'Key(key=f"a/{name}")' ],
 	[ q{quorum.acquire('a', 'me')}, 'quorum.Put(ctx, "a/b", "c")' ],
-	[ 'pg_quorum_run lock --capacity 3 a true', 'pg_quorum_run once --per day a/b true' ])
+	[ 'pg_quorum_run lock -d $Q --capacity 3 a true', 'pg_quorum_run once --per day a/b true' ])
 {
 	isnt(collisions(lock => $pair->[0], key => $pair->[1]), '', "this would be found: @$pair");
 }
