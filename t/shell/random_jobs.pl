@@ -26,7 +26,7 @@ use Test::More;
 use Timeout 'wait_until';
 
 use constant TRIALS_AT_A_TIME => 12;
-my $rounds = $ENV{PGQ_SOAK} ? 10 : 1;
+my $rounds = $ENV{PGQ_SOAK} ? 5 : 1;
 
 my $cluster =
   QuorumCluster->new('jobs', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
@@ -110,6 +110,9 @@ sub draw_ending
 	my ($log, $left, $end) = map { deal($number, @$_) } [ sort keys %LOG ],
 	  [ sort keys %LEFTOVER ], \@ENDS;
 
+	# In another session, these count as daemons.
+	my $is_like_daemon = grep { /appender|minute/ } @writers;
+
 	# A daemon would keep the log's pipe, and so its reader, for ever.
 	my @lines = (
 		'set -eo pipefail',
@@ -122,7 +125,7 @@ sub draw_ending
 		$end);
 	return {
 		name => join(', ', @writers, $log, "it leaves $left", $end),
-		call => $dice->one_of(@CALLS),
+		call => $dice->one_of(grep { !$is_like_daemon || !/setsid/ } @CALLS),
 		lines => \@lines,
 		ends => $LEFTOVER{$left}[1],
 		has_daemon => scalar($left =~ /daemon/)

@@ -37,7 +37,9 @@ class _Observation:
         ]
         writers = {now.process.pid for now, before in pairs if now.has_moved_data(before)}
         self.writers |= writers
-        if writers and any(activity.has_other_stream for activity in activities.values()):
+        # A single look can catch a program that is loading its libraries.
+        looks = (self.activities.values(), activities.values())
+        if writers and all(any(one.has_other_stream for one in look) for look in looks):
             return True
         ticks = sum(now.process.ticks - before.process.ticks for now, before in pairs)
         if ticks >= BUSY_SHARE * seconds * TICKS_PER_SECOND:
@@ -47,8 +49,9 @@ class _Observation:
     def _patience(self, activity: Activity) -> float:
         process = activity.process
         if process.lineage[0].session != os.getsid(0) and not activity.is_filter:
-            # It is probably a daemon, the more so if it has let go of the caller's output.
-            return SHORT_PATIENCE if activity.has_callers_output else LOOK_INTERVAL
+            # It is probably a daemon, the more so if it has no output.
+            has_output = activity.has_callers_output or activity.output_positions
+            return SHORT_PATIENCE if has_output else LOOK_INTERVAL
         if activity.awaits_input or process.name == "sleep":
             return SHORT_PATIENCE
         may_have_output = activity.has_stream or process.pid in self.writers
