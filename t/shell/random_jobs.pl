@@ -111,7 +111,7 @@ sub draw_ending
 	  [ sort keys %LEFTOVER ], \@ENDS;
 
 	# In another session, these count as daemons.
-	my $is_like_daemon = grep { /appender|minute/ } @writers;
+	my $is_like_daemon = $LEFTOVER{$left}[1] || grep { /appender|minute/ } @writers;
 
 	# A daemon would keep the log's pipe, and so its reader, for ever.
 	my @lines = (

@@ -44,11 +44,6 @@ class Process:
     def lineage(self) -> tuple["Process", ...]:
         return (*self.ancestors, self)
 
-    def send(self, number: int) -> None:
-        """Send a signal, if that is possible."""
-        with suppress(ProcessLookupError, PermissionError):
-            os.kill(self.pid, number)
-
     def is_out_of_reach(self) -> bool:
         """Return whether it runs as a user to whom this process may send no signal."""
         try:
@@ -153,9 +148,8 @@ class Descendants:
         """Send a signal once to each of these.  Where they are a whole group, it also reaches their newest children."""
         pids = {process.pid for process in processes}
         groups = self.groups - {other.group for other in self.processes if other.pid not in pids}
-        for group in groups:
+        # Parents go first, or a script could see its step end, and go on as if that had succeeded.
+        targets = (-one.group if one.group in groups else one.pid for one in processes)
+        for target in dict.fromkeys(targets):
             with suppress(ProcessLookupError, PermissionError):
-                os.killpg(group, number)
-        for process in processes:
-            if process.group not in groups:
-                process.send(number)
+                os.kill(target, number)
