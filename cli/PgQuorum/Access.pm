@@ -36,11 +36,12 @@ my %OWN_CHANGE = (
 	locked => 'cannot log in on member "%s", where it has NOLOGIN; '
 	  . 'ALTER ROLE with LOGIN there ends that',
 	missing => 'was dropped or renamed with SQL on member "%s", and is not made there again; '
+	  . 'a role with a new name stays, also after --drop; '
 	  . 'to have it back, drop it with "pg_quorum role" and make it anew',
 	other_password => 'has its own password or way to log in on member "%s"; '
 	  . 'undo that there, or give all members one password with "pg_quorum role" and --password',
 	restricted => 'has lower privileges on member "%s", where they were revoked; '
-	  . 'GRANT there gives them back');
+	  . 'a GRANT there of those that "pg_quorum role" lists gives them back');
 my %ROLE_WARNING = (
 	%OWN_CHANGE,
 	remains => 'cannot log in, but stays on member "%s", where it has objects or privileges; '

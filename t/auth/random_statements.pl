@@ -290,7 +290,10 @@ my @statements = (
 	[ 'REVOKE quorum_certificate FROM ROLE_NAME', sets(takes_certificate => 0), $HERE ],
 	[ 'REVOKE CONNECT ON DATABASE postgres FROM ROLE_NAME', sets(), $HERE ],
 	[ 'ALTER ROLE ROLE_NAME SUPERUSER; ALTER ROLE ROLE_NAME NOSUPERUSER', sets(), $LEFT ],
-	[ 'REVOKE quorum_managed FROM ROLE_NAME; GRANT quorum_managed TO ROLE_NAME', sets(), $LEFT ],
+	[
+		'REVOKE quorum_managed FROM ROLE_NAME; GRANT quorum_managed TO ROLE_NAME',
+		sets(), qr/$LEFT.*Call quorum\.apply_logins/s
+	],
 	[ 'DROP ROLE ROLE_NAME', undef, $HERE ],
 	[ 'ALTER ROLE ROLE_NAME RENAME TO was_SECRET', undef, qr/$HERE.*$LEFT/s ],
 	[

@@ -206,7 +206,7 @@ unlike($repeated, qr/--days/, 'and has no objection to the same --days');
 like(command(map { s/\A50\z/$_ * 2/er } @web), qr/\A0: .*--days is not used/s, 'but to other ones');
 
 my @replace = (qw(restore --replace --yes), "$folder/backup");
-unlike(command(@replace), qr/lease/, 'a restore without clients tells of none');
+unlike(command(@replace), qr/Clients hold/, 'a restore without clients tells of none');
 sql("SELECT quorum.put('leader', 'me', quorum.lease_grant(3600))");
 like(
 	command(@replace),

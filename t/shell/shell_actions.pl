@@ -160,6 +160,10 @@ subtest 'the end of the job' => sub {
 		'kill $(cat pid); until gzip -t log.gz 2>/dev/null; do sleep 0.1; done; zcat log.gz',
 		qr/\A0: whole\n\z/,
 		'and ends with it');
+	gives(
+		q{pg_quorum_run lock a sh -c 'timeout 300 sleep 300 & echo $! >pid'; kill $(cat pid)},
+		qr/\A0: .*the job ends without sleep \(\d+\), timeout/s,
+		'a step that stays is named');
 	gives('pg_quorum_run lock a setsid true', qr/\A0: .*unless it has --wait/s, 'setsid forks');
 };
 

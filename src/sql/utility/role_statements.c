@@ -62,17 +62,14 @@ altered_by(const AlterRoleStmt *alter)
 	return names_of(list_make1(alter->role));
 }
 
-/* Handing a role over is meant for one member */
-static List *
-grantees_of(const GrantRoleStmt *grant)
+static bool
+hands_over(const GrantRoleStmt *grant)
 {
 	const char *first = linitial_node(AccessPriv,
 									  grant->granted_roles)->priv_name;
 
-	if (grant->is_grant && list_length(grant->granted_roles) == 1 &&
-		first != NULL && strcmp(first, MANAGED_ROLE) == 0)
-		return NIL;
-	return names_of(grant->grantee_roles);
+	return grant->is_grant && list_length(grant->granted_roles) == 1 &&
+		first != NULL && strcmp(first, MANAGED_ROLE) == 0;
 }
 
 RoleStatement
@@ -83,7 +80,14 @@ role_statement_read(const Node *statement)
 	if (IsA(statement, AlterRoleStmt))
 		result.changed = altered_by((const AlterRoleStmt *) statement);
 	else if (IsA(statement, GrantRoleStmt))
-		result.changed = grantees_of((const GrantRoleStmt *) statement);
+	{
+		const GrantRoleStmt *grant = (const GrantRoleStmt *) statement;
+
+		if (hands_over(grant))
+			result.handed_over = names_of(grant->grantee_roles);
+		else
+			result.changed = names_of(grant->grantee_roles);
+	}
 	else if (IsA(statement, DropRoleStmt))
 		result.changed = names_of(((const DropRoleStmt *) statement)->roles);
 	else if (IsA(statement, CreateRoleStmt))
@@ -136,7 +140,7 @@ warn_local(const char *name)
 {
 	warn(psprintf("role \"%s\" has changed on this member only", name),
 		 "Other members admit it as before, and so will those that join or are restored from a backup.",
-		 psprintf("\"pg_quorum role %s --drop\" shuts it out on all members.  With --password or --privileges, that command changes it on all.",
+		 psprintf("To shut it out on all members, run \"pg_quorum role %s --drop\".  That command can also set a password for all.",
 				  name));
 }
 
@@ -190,6 +194,16 @@ warn_of_change(const char *name, const AppliedLogin *login)
 					  name, MANAGED_ROLE));
 }
 
+/* A role that comes back may have missed a new password */
+static void
+warn_of_return(const char *name, const AppliedLogin *login)
+{
+	if (has_login(login))
+		warn(psprintf("role \"%s\" does not follow the cluster on this member yet", name),
+			 "Until this member updates its roles, the role keeps a password or privileges that the cluster may have withdrawn.",
+			 "Call quorum.apply_logins() before you let it log in.");
+}
+
 /*
  * A role that was renamed has left its login behind.  One that takes the name
  * of a login may not have been handed over.
@@ -212,13 +226,16 @@ role_statement_finish(const RoleStatement *statement)
 
 	if (statement->notes != NIL)
 		logins_applied_merge(statement->notes);
-	if (statement->changed == NIL && statement->new_name == NULL)
+	if (statement->changed == NIL && statement->handed_over == NIL &&
+		statement->new_name == NULL)
 		return;
 	if (IsBinaryUpgrade || logins_role_is_changing() || !logins_are_followed())
 		return;
 	(void) logins_applied_read(&applied);
 	foreach(cell, statement->changed)
 		warn_of_change(lfirst(cell), logins_applied_find(applied, lfirst(cell)));
+	foreach(cell, statement->handed_over)
+		warn_of_return(lfirst(cell), logins_applied_find(applied, lfirst(cell)));
 	if (statement->new_name != NULL)
 		warn_of_name(statement->new_name, applied,
 					 statement->changed != NIL ?

@@ -57,6 +57,11 @@ class _Observation:
         may_have_output = activity.has_stream or process.pid in self.writers
         return LONG_PATIENCE if may_have_output else SHORT_PATIENCE
 
+    def may_resume(self, process: Process) -> bool:
+        """Return whether a process that is idle looks more like a step of a script than like a daemon."""
+        activity = self.activities.get(process.pid)
+        return activity is not None and self._patience(activity) >= SHORT_PATIENCE
+
     def finds_idle(self, processes: list[Process]) -> bool:
         """Look at the processes if that is due, and return whether patience with them is over."""
         now = monotonic()
@@ -151,7 +156,11 @@ class Leftovers:
         if not self.observation.finds_idle(awaited):
             return False
         self.spares_filters = bool(self._sources(owned))
-        if not owned or (not self.spares_filters and self._serves_others(owned)):
+        if not owned:
+            if steps := list(filter(self.observation.may_resume, awaited)):
+                warn(f"the job ends without {describe(steps)}, which may still do work")
+            return True
+        if not self.spares_filters and self._serves_others(owned):
             return True
         self.shutdown = Shutdown(self.job, self.grace)
         return False
