@@ -4,7 +4,7 @@
 #
 # Tier: all
 # Needs: nothing
-# Short tier: ci
+# Short tier: default
 # Short needs: nothing
 
 use strict;
