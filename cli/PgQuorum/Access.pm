@@ -64,7 +64,7 @@ SQL
 
 # Returns the stamp of the last revocation that this member enforces for a client, or 0 if there
 # is none.  A stamp is a number that rises with each revocation.  The server need not run, since
-# this reads the file of src/member/upkeep/logins_file.c.
+# this reads the file of src/member/logins/logins_file.c.
 sub enforced_stamp
 {
 	my ($member, $name) = @_;

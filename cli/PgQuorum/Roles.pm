@@ -1,7 +1,7 @@
 # PgQuorum::Roles - the command "role": PostgreSQL roles for applications, on all members.
 #
 # Raft does not replicate PostgreSQL's roles.  So the cluster stores a "login" for each such role,
-# and every member creates, changes and drops its own role to match (src/member/upkeep/logins.c).
+# and every member creates, changes and drops its own role to match (src/member/logins/logins.c).
 # Here a login is a hash:
 #
 #   privileges   "reader", "writer" or "admin"

@@ -23,8 +23,8 @@
 #include "gateway/call/turn.h"
 #include "gateway/revoked.h"
 #include "gateway/transport/conn.h"
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_file.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_file.h"
 #include "store/read/meta.h"
 
 /* Of the revocations in use */

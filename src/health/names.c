@@ -16,7 +16,7 @@
 
 #include "health/diagnosis.h"
 #include "member/reports/naming.h"
-#include "member/upkeep/logins_worker.h"
+#include "member/logins/logins_worker.h"
 
 #define APPLY_SQL		"SELECT quorum.apply_logins()"
 #define RELOAD_SQL		"SELECT pg_reload_conf()"

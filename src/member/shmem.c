@@ -29,7 +29,7 @@
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
 #include "member/shmem.h"
-#include "member/upkeep/logins_sessions.h"
+#include "member/logins/logins_sessions.h"
 
 Size
 member_shmem_size(void)

@@ -4,7 +4,7 @@
  *	  Gives a role of the cluster one prefix on all members.
  *
  * ALTER ROLE runs as usual.  Just before the commit, what it has left in the
- * catalog goes to the store, which all members follow (member/upkeep/logins.c).
+ * catalog goes to the store, which all members follow (member/logins/logins.c).
  * So a rollback changes nothing, and without a quorum the commit fails.  The
  * GRANT that hands a role over passes its prefixes on in the same way.
  *
@@ -32,8 +32,8 @@
 #include "utils/memutils.h"
 
 #include "member/member.h"
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_worker.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_worker.h"
 #include "settings/prefix.h"
 #include "settings/prefix_catalog.h"
 #include "settings/settings.h"

@@ -20,7 +20,7 @@
 #include "gateway/call/errors.h"
 #include "gateway/services/services.h"
 #include "health/health.h"
-#include "member/upkeep/logins.h"
+#include "member/logins/logins.h"
 #include "settings/settings.h"
 #include "store/policy.h"
 

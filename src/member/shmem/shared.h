@@ -23,7 +23,7 @@
 #include "member/shmem/status.h"
 #include "member/process/workers.h"
 
-/* Of upkeep/logins_worker.c */
+/* Of logins/logins_worker.c */
 typedef struct LoginsState
 {
 	uint32		rechecks;		/* how often sessions have asked for a run */

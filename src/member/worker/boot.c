@@ -23,7 +23,7 @@
 #include "member/requests/slots.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
-#include "member/upkeep/logins_worker.h"
+#include "member/logins/logins_worker.h"
 #include "store/read/meta.h"
 #include "util/progress.h"
 #include "settings/settings.h"

@@ -42,7 +42,7 @@
 #include "member/upkeep/autocompact.h"
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/corrupt.h"
-#include "member/upkeep/logins_worker.h"
+#include "member/logins/logins_worker.h"
 #include "member/upkeep/shrink.h"
 #include "member/upkeep/space.h"
 #include "member/upkeep/suspend.h"

@@ -28,7 +28,7 @@
 #include "member/member.h"
 #include "member/state/timeouts.h"
 #include "member/trust/revocations.h"
-#include "member/upkeep/logins.h"
+#include "member/logins/logins.h"
 #include "proxy/proxy.h"
 #include "settings/prefix_catalog.h"
 #include "settings/settings.h"

@@ -19,7 +19,7 @@
 #include "miscadmin.h"
 
 #include "member/member.h"
-#include "member/upkeep/logins.h"
+#include "member/logins/logins.h"
 #include "sql/change_login.h"
 #include "sql/copy/import_access.h"
 #include "sql/sql.h"

@@ -24,7 +24,7 @@
 #include "port/pg_crc32c.h"
 
 #include "member/lineage/ancestry.h"
-#include "member/upkeep/logins.h"
+#include "member/logins/logins.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/poll/keyspace.h"

@@ -23,9 +23,9 @@
 #include "utils/acl.h"
 
 #include "member/trust/peer_role.h"
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_applied.h"
-#include "member/upkeep/logins_role.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_applied.h"
+#include "member/logins/logins_role.h"
 #include "sql/utility/role_statements.h"
 
 static List *

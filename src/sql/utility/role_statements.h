@@ -22,7 +22,7 @@ typedef struct RoleStatement
 	List	   *handed_over;	/* names of those that get quorum_managed */
 	char	   *new_name;		/* of one that is made or renamed, or NULL */
 	List	   *notes;			/* in a comment that it replaces; see
-								 * member/upkeep/logins_applied.c */
+								 * member/logins/logins_applied.c */
 } RoleStatement;
 
 /* Before the statement runs, since it may free its tree */

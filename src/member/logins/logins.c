@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins.c
+ *	  src/member/logins/logins.c
  *
  *-------------------------------------------------------------------------
  */
@@ -29,11 +29,11 @@
 
 #include "member/requests/client.h"
 #include "member/shmem/open_store.h"
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_file.h"
-#include "member/upkeep/logins_role.h"
-#include "member/upkeep/logins_sessions.h"
-#include "member/upkeep/logins_worker.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_file.h"
+#include "member/logins/logins_role.h"
+#include "member/logins/logins_sessions.h"
+#include "member/logins/logins_worker.h"
 #include "settings/prefix_catalog.h"
 #include "store/read/meta.h"
 #include "util/reason.h"

@@ -13,7 +13,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_sessions.h
+ *	  src/member/logins/logins_sessions.h
  *
  *-------------------------------------------------------------------------
  */

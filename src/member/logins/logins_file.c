@@ -13,7 +13,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_file.c
+ *	  src/member/logins/logins_file.c
  *
  *-------------------------------------------------------------------------
  */
@@ -28,7 +28,7 @@
 #include "storage/fd.h"
 #include "utils/builtins.h"
 
-#include "member/upkeep/logins_file.h"
+#include "member/logins/logins_file.h"
 #include "store/policy.h"
 
 #define LOGINS_FILE		"pg_quorum.logins"

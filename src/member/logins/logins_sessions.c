@@ -14,7 +14,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_sessions.c
+ *	  src/member/logins/logins_sessions.c
  *
  *-------------------------------------------------------------------------
  */
@@ -32,8 +32,8 @@
 
 #include "member/trust/peer_role.h"
 #include "member/trust/revocations.h"
-#include "member/upkeep/logins_file.h"
-#include "member/upkeep/logins_sessions.h"
+#include "member/logins/logins_file.h"
+#include "member/logins/logins_sessions.h"
 #include "store/policy.h"
 #include "util/compat.h"
 #include "util/reason.h"

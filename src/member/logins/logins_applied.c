@@ -15,7 +15,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_applied.c
+ *	  src/member/logins/logins_applied.c
  *
  *-------------------------------------------------------------------------
  */
@@ -35,8 +35,8 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_applied.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_applied.h"
 
 #define HEADING			"Logins that pg_quorum has applied:"
 #define SCRAM			"SCRAM-SHA-256$"

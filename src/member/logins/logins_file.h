@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_file.h
+ *	  src/member/logins/logins_file.h
  *
  *-------------------------------------------------------------------------
  */

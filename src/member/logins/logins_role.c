@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_role.c
+ *	  src/member/logins/logins_role.c
  *
  *-------------------------------------------------------------------------
  */
@@ -33,8 +33,8 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_role.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_role.h"
 #include "settings/prefix_catalog.h"
 
 static bool is_changing = false;

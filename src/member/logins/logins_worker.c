@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_worker.c
+ *	  src/member/logins/logins_worker.c
  *
  *-------------------------------------------------------------------------
  */
@@ -29,9 +29,9 @@
 #include "member/state/worker_state.h"
 #include "member/process/workers.h"
 #include "member/world/world.h"
-#include "member/upkeep/logins.h"
-#include "member/upkeep/logins_file.h"
-#include "member/upkeep/logins_worker.h"
+#include "member/logins/logins.h"
+#include "member/logins/logins_file.h"
+#include "member/logins/logins_worker.h"
 
 #define MAX_ATTEMPTS		5
 

@@ -8,14 +8,14 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/member/upkeep/logins_role.h
+ *	  src/member/logins/logins_role.h
  *
  *-------------------------------------------------------------------------
  */
 #ifndef PGQ_MEMBER_LOGINS_ROLE_H
 #define PGQ_MEMBER_LOGINS_ROLE_H
 
-#include "member/upkeep/logins_applied.h"
+#include "member/logins/logins_applied.h"
 #include "store/policy.h"
 
 /* pg_hba.conf asks the members of this role for a certificate */
