@@ -24,6 +24,7 @@
 #include "storage/smgr.h"
 #include "utils/guc.h"
 #include "utils/rel.h"
+#include "utils/wait_event.h"
 
 #include "extend.h"
 #include "util/compat.h"
@@ -68,9 +69,11 @@ reserve_blocks(Relation rel, BlockNumber first, BlockNumber end)
 	fd = OpenTransientFile(path, O_RDWR | PG_BINARY);
 	if (fd < 0)
 		return false;
+	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_EXTEND);
 	reserved = may_reserve(fd) &&
 		posix_fallocate(fd, (off_t) (first % RELSEG_SIZE) * BLCKSZ,
 						(off_t) (end - first) * BLCKSZ) == 0;
+	pgstat_report_wait_end();
 	CloseTransientFile(fd);
 	return reserved;
 }

@@ -201,9 +201,11 @@ fence_advance(XLogRecPtr lsn)
 		return;
 	advanced_at = now;
 	len = snprintf(line, sizeof(line), ADVANCE_LINE, (unsigned long long) lsn);
+	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_WRITE);
 	fd = BasicOpenFile(FENCE_FILE, O_WRONLY | PG_BINARY);
 	if (fd < 0 || pwrite(fd, line, len, ADVANCE_OFFSET) != len)
 		elog(DEBUG1, "could not write file \"%s\": %m", FENCE_FILE);
+	pgstat_report_wait_end();
 	if (fd >= 0)
 		close(fd);
 }

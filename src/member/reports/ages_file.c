@@ -21,6 +21,7 @@
 
 #include "port/pg_crc32c.h"
 #include "storage/fd.h"
+#include "utils/wait_event.h"
 
 #include "member/reports/ages_file.h"
 
@@ -67,9 +68,13 @@ ages_file_write(const Ages *ages)
 {
 	static bool has_failed = false;
 	AgesFile	file = {*ages, checksum_of(ages)};
-	int			fd = BasicOpenFile(AGES_FILE, O_WRONLY | O_CREAT | PG_BINARY);
-	bool		fails = fd < 0 || write(fd, &file, sizeof(file)) < 0;
+	int			fd;
+	bool		fails;
 
+	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_WRITE);
+	fd = BasicOpenFile(AGES_FILE, O_WRONLY | O_CREAT | PG_BINARY);
+	fails = fd < 0 || write(fd, &file, sizeof(file)) < 0;
+	pgstat_report_wait_end();
 	if (fails && !has_failed)
 		ereport(LOG,
 				(errcode_for_file_access(),
