@@ -54,6 +54,9 @@ my %changes = (
 		# Since 1.2.0, a move to an absent address warns first, and does not claim to be complete.
 		'no majority without this member/,' => 'no majority without this member/s,',
 		'qr/^0: .*has moved/s' => 'qr/^0: .*(?:has moved|is set up for)/s',
+
+		# A constant bump gave two clusters from one backup the same tokens.
+		'at revision 1\d{9}$' => 'at revision \d{10,}$',
 	},
 	'5af3427' => {
 		%new_options,
