@@ -16,7 +16,7 @@ services:
       interval: 10s
       start_period: 2m
     hostname: n1
-    command: create
+    command: create --others n2,n3
     volumes:
       - token:/run/pg_quorum
       - n1-member:/etc/pg_quorum

@@ -9,7 +9,7 @@
 %{!?pginstdir:%global pginstdir /usr/pgsql-%{pgmajorversion}}
 
 # What the command uses.  These systems split Perl's library into many packages.
-%global command_modules perl(constant) perl(lib) perl(overload) perl(parent) perl(Carp) perl(Digest::SHA) perl(Errno) perl(Exporter) perl(Fcntl) perl(File::Basename) perl(File::Path) perl(File::Spec) perl(File::Temp) perl(FindBin) perl(Getopt::Long) perl(HTTP::Tiny) perl(IO::File) perl(IO::Handle) perl(IO::Select) perl(IO::Socket::IP) perl(JSON::PP) perl(List::Util) perl(MIME::Base64) perl(POSIX) perl(Socket) perl(Text::Wrap) perl(Time::HiRes) perl(YAML::XS) perl(File::Find)
+%global command_modules perl(constant) perl(lib) perl(overload) perl(parent) perl(Carp) perl(Cwd) perl(Digest::SHA) perl(Errno) perl(Exporter) perl(Fcntl) perl(File::Basename) perl(File::Path) perl(File::Spec) perl(File::Temp) perl(FindBin) perl(Getopt::Long) perl(HTTP::Tiny) perl(IO::File) perl(IO::Handle) perl(IO::Select) perl(IO::Socket::IP) perl(JSON::PP) perl(List::Util) perl(MIME::Base64) perl(POSIX) perl(Socket) perl(Text::Wrap) perl(Time::HiRes) perl(YAML::XS) perl(File::Find)
 
 Name:           pg_quorum_%{pgmajorversion}
 Version:        1.4.0
@@ -56,6 +56,7 @@ Requires:       gzip
 Requires:       openssl
 Requires:       perl-interpreter
 Requires:       %{command_modules}
+Requires:       shadow-utils
 Requires:       util-linux
 Requires:       perl(IO::Socket::SSL) perl(Net::DNS)
 Recommends:     nss_wrapper

@@ -21,6 +21,7 @@ use PgQuorum::Discard;
 use PgQuorum::Error;
 use PgQuorum::Judge;
 use PgQuorum::Member;
+use PgQuorum::Others;
 use PgQuorum::Peers;
 use PgQuorum::Restart;
 use PgQuorum::Roles;
@@ -68,6 +69,11 @@ sub must_take_part
 sub invite
 {
 	my ($member, $option, $new_name) = @_;
+	if (defined(my $file = $option->{'token-file'}))
+	{
+		PgQuorum::Others::write_token($file, PgQuorum::Trust::make_token($member, TOKEN_MINUTES));
+		return say_line("The token in \"$file\" lets machines join for an hour.");
+	}
 
 	# Automation logs the output of its commands.
 	return say_line('"pg_quorum token" lets machines join.') if $option->{'if-needed'};
@@ -91,7 +97,8 @@ sub invite
 			'Run this on the other machines within an hour, each with its own name and address:');
 	}
 	my $shown_name = $new_name // 'NAME';
-	say_line("  pg_quorum join --name $shown_name --address ADDRESS $address");
+	my $layout = $member->{standalone} ? ' --standalone' : '';
+	say_line("  pg_quorum join$layout --name $shown_name --address ADDRESS $address");
 	say_line('It asks for this token:');
 	say_line("  $token");
 	return;
@@ -100,14 +107,14 @@ sub invite
 # The command "token"
 sub token
 {
-	my ($member) = @_;
+	my ($member, $option) = @_;
 	must_take_part($member, 'no machine can join here');
 	if (!finds_leader($member))
 	{
 		warning('this member has no leader, and admits no machine until it has one; '
 			  . 'see "pg_quorum doctor"');
 	}
-	invite($member);
+	invite($member, $option);
 	return;
 }
 
@@ -214,6 +221,11 @@ sub restart
 sub destroy
 {
 	my ($member, $option) = @_;
+	if (!-e $member->file('member') && !defined $option->{name})
+	{
+		fail("only remains of member \"$member->{name}\" are here; \"pg_quorum doctor\" shows them",
+			"To remove them, add --name $member->{name}.");
+	}
 	my @plan =
 	  ("Member \"$member->{name}\" and all of its data in $member->{data} will be removed.");
 	my $other_members = $member->try_sql('SELECT count(*) FROM quorum.members '

@@ -171,6 +171,17 @@ sub wait_for_pipes
 	return !$self->{error};
 }
 
+# Read what the child has written, without waiting.  Returns whether more can come.
+sub poll
+{
+	my ($self) = @_;
+	for my $reader ($self->{readers}->can_read(0))
+	{
+		$self->read_output($reader);
+	}
+	return $self->{readers}->count > 0;
+}
+
 # Write to the child's standard input.  Its output is read meanwhile, so that neither process
 # blocks the other.  Returns the object; finish() reports a failure.
 sub feed

@@ -5,6 +5,7 @@
 # data directory or their running process (Launcher/Instance.pm).  --name and --data choose.
 #
 # The functions get the hash of the options, and end the command unless they mean one member.
+# Remains.pm says whether a command of a $kind may go on with what there is of that member.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -15,6 +16,7 @@ package PgQuorum::Choose;
 
 use strict;
 use warnings;
+use Cwd 'abs_path';
 use File::Spec;
 use List::Util 'any';
 use PgQuorum::Address;
@@ -22,7 +24,10 @@ use PgQuorum::Common;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Lock;
 use PgQuorum::Member;
+use PgQuorum::Remains;
 use PgQuorum::Repeat;
+use PgQuorum::Standalone;
+use PgQuorum::Traces;
 use PgQuorum::Unit;
 
 # Does --name allow a member with this name?
@@ -68,19 +73,69 @@ sub find_launched
 	return $running[0];
 }
 
+# The name that the options mean, if no member with a description fits them; otherwise undef
+sub undescribed_name
+{
+	my ($option) = @_;
+	my @homes = (PgQuorum::Member::home());
+	push(@homes, PgQuorum::Member::ROOTS_HOME)
+	  if !defined $ENV{PG_QUORUM_HOME} && -r PgQuorum::Member::ROOTS_HOME;
+	return if any { fits_name($option, $_) } map { PgQuorum::Member::names($_) } @homes;
+
+	my $wanted = $option->{name};
+	my @names = PgQuorum::Remains::undescribed_names();
+	if (defined $wanted)
+	{
+		my $is_known = (any { $_ eq $wanted } @names) || PgQuorum::Traces::of_name($wanted);
+		return $is_known ? $wanted : undef;
+	}
+	if (@names > 1)
+	{
+		fail('this machine has remains of several members: ' . join(', ', @names),
+			'Choose one with --name.');
+	}
+	return $names[0];
+}
+
+# The PgQuorum::Remains of the member of "create" or "join" that the options mean
+sub remains
+{
+	my ($option) = @_;
+	my $name = undescribed_name($option);
+	return PgQuorum::Remains->gather($name, {}) if defined $name;
+	return PgQuorum::Remains->of_member(PgQuorum::Member->find($option->{name}));
+}
+
+# Returns the member of these remains, if a command of this kind may go on with it.
+sub usable_member
+{
+	my ($remains, $kind) = @_;
+	my $verdict = $remains->verdict($kind);
+	fail($remains->explanation) if $verdict eq 'refuse';
+	return $remains->link_folder if $verdict eq 'link';
+
+	# Without a member, this only says so.
+	return $remains->{member} // PgQuorum::Member->find($remains->{name});
+}
+
 # Returns the existing member that the options mean, without locking it.
 sub member
 {
 	my ($option) = @_;
-	return find_launched($option) // PgQuorum::Member->find($option->{name});
+	return find_launched($option) // usable_member(remains($option), 'other');
 }
 
 # Take the lock for a member's name.  Its file is beside the member's folder, which may not exist.
+# The member's user may take it too.  While the description is away, only the file tells who that is.
 sub lock_name
 {
 	my ($home, $name, $user) = @_;
+	my $path = "$home/.$name.lock";
+	make_folder($home, oct(755)) if !-d $home;
+	my $owner = -e $path ? PgQuorum::Traces::owner_of($path) : '';
+	$user = $owner if $owner eq 'postgres' || $owner eq PgQuorum::Standalone::USER;
 	PgQuorum::Lock::take(
-		"$home/.$name.lock", "another command for member \"$name\"",
+		$path, "another command for member \"$name\"",
 		user => $user,
 		lasts => "$home/$name/member");
 	return;
@@ -90,25 +145,27 @@ sub lock_name
 # the member's lock until this process ends.
 sub locked
 {
-	my ($option) = @_;
-	my $member = member($option);
-	if ($member->is_launched)
+	my ($option, $kind) = @_;
+	if (my $launched = find_launched($option))
 	{
 		PgQuorum::Lock::take(
-			$member->file('command.lock'), "another command for member \"$member->{name}\"",
-			user => $member->{user},
-			lasts => $member->shown);
-		return $member;
+			$launched->file('command.lock'), "another command for member \"$launched->{name}\"",
+			user => $launched->{user},
+			lasts => $launched->shown);
+		return $launched;
 	}
 
 	# If the member's systemd unit runs this command, the one that has asked systemd has the lock.
-	if (!PgQuorum::Unit::runs_inside_unit($member))
+	my $remains = remains($option);
+	my $member = $remains->{member};
+	if (!$member || !PgQuorum::Unit::runs_inside_unit($member))
 	{
-		lock_name($member->folder, $member->{name}, $member->{user});
+		my $home = $member ? $member->folder : PgQuorum::Member::home();
+		lock_name($home, $remains->{name}, $member && $member->{user});
 	}
 
-	# The command that had the lock may have changed the member's description.
-	return PgQuorum::Member->find($member->{name});
+	# The command that had the lock may have changed the member.
+	return usable_member(remains({ name => $remains->{name} }), $kind);
 }
 
 # A new PgQuorum::Member from the options.  Nothing of it is written yet.
@@ -123,29 +180,33 @@ sub describe_new_member
 			'Add --address, for example --address 10.0.1.10.');
 	}
 
-	# This is no error behind NAT, or where the machine gets the address or the name later.
-	if (!PgQuorum::Address::is_on_this_machine($address))
-	{
-		warning("$address is not an address of this machine; the others must reach the member "
-			  . 'there, or "pg_quorum move --address" must correct it');
-	}
-
 	my %description = (
 		name => $option->{name},
 		address => $address,
 		port => $option->{port} // PgQuorum::Member::DEFAULT_PORT);
-	for my $folder_option (qw(bin data))
+	for my $name (qw(bin data standalone))
 	{
-		$description{$folder_option} = $option->{$folder_option} if $option->{$folder_option};
+		$description{$name} = $option->{$name} if $option->{$name};
 	}
 	return PgQuorum::Member->describe(%description);
+}
+
+# What --data means for a member
+sub own_place
+{
+	my ($member) = @_;
+	return $member->{standalone} ? abs_path($member->file('.')) : $member->{data};
 }
 
 # The options of an earlier attempt, which this one may override
 sub earlier_options
 {
 	my ($member, $option) = @_;
-	my %earlier = map { ($_ => $member->{$_}) } qw(address port bin data);
+	my %earlier = map { ($_ => $member->{$_}) } qw(address port bin data standalone);
+	$earlier{data} = own_place($member) if $member->{standalone};
+
+	# The default of another layout is no choice of the operator.
+	delete $earlier{data} if $option->{standalone} && !$member->{standalone};
 
 	# Debian's default folder for the data has the version of PostgreSQL, which --bin may change.
 	if ($option->{bin} && $member->{cluster})
@@ -178,19 +239,23 @@ sub require_same_options
 	for my $folder_option (qw(bin data))
 	{
 		my $given = $option->{$folder_option};
-		my $actual = $member->{$folder_option};
+		my $actual = $folder_option eq 'data' ? own_place($member) : $member->{bin};
 		next if !$given || File::Spec->rel2abs($given) eq $actual || is_same_file($given, $actual);
 		PgQuorum::Repeat::report_difference(
 			$member, $option, [$folder_option],
 			"member \"$name\" exists already, with --$folder_option \"$actual\"",
 			"Repeat this command without --$folder_option.");
 	}
+	if ($option->{standalone} && !$member->{standalone})
+	{
+		warning("member \"$name\" exists already, and does not stand alone; "
+			  . 'it changes over by "leave", "destroy" and "join --standalone"');
+	}
 	return;
 }
 
-# For "create" and "join": returns the member that they are to make, or that an earlier attempt
-# has begun or finished.  Holds its lock until this process ends.
-sub new_member
+# The name for "create" and "join"
+sub new_name
 {
 	my ($option) = @_;
 	my $name = $option->{name};
@@ -202,18 +267,45 @@ sub new_member
 		fail("\"$name\" cannot be the name of a member",
 			'Use at most 200 letters, digits, dots, hyphens and underscores.');
 	}
-	my $home = PgQuorum::Member::home();
-	make_folder($home, oct(755));
-	lock_name($home, $name, 'postgres');
-	my $is_known = any { $_ eq $name } PgQuorum::Member::names();
-	return describe_new_member($option) if !$is_known;
+	return $name;
+}
 
-	my $member = PgQuorum::Member->find($name);
-	my $has_begun_instance = $member->exists || $member->stage || files_in($member->{data});
-	if (!$has_begun_instance)
+# The PgQuorum::Remains for "create" or "join", which is the $kind
+sub remains_for_new
+{
+	my ($option, $kind) = @_;
+	my $plan = sub {
+		my ($named) = @_;
+		return describe_new_member({ $named ? earlier_options($named, $option) : (), %$option });
+	};
+	my %facts = (%$option, founds => $kind eq 'create');
+	return PgQuorum::Remains->gather(new_name($option), \%facts, $plan);
+}
+
+# This is no error behind NAT, or where the machine gets the address or the name later.
+sub warn_of_foreign_address
+{
+	my ($member) = @_;
+	return if PgQuorum::Address::is_on_this_machine($member->{address});
+	warning("$member->{address} is not an address of this machine; the others must reach the "
+		  . 'member there, or "pg_quorum move --address" must correct it');
+	return;
+}
+
+# For "create" and "join": returns the member that they are to make, or that an earlier attempt
+# has begun or finished.  Holds its lock until this process ends.
+sub new_member
+{
+	my ($option, $kind) = @_;
+	my $user = $option->{standalone} ? PgQuorum::Standalone::USER : 'postgres';
+	lock_name(PgQuorum::Member::home(), new_name($option), $user);
+	my $remains = remains_for_new($option, $kind);
+	if ($remains->verdict($kind) eq 'make' && $remains->{planned})
 	{
-		return describe_new_member({ earlier_options($member, $option), %$option });
+		warn_of_foreign_address($remains->{planned});
+		return $remains->{planned};
 	}
+	my $member = usable_member($remains, $kind);
 	require_same_options($member, $option);
 	return $member;
 }

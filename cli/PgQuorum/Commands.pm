@@ -48,6 +48,19 @@ our %OPTIONS = (
 		if_empty => 'it is not used',
 		help => "folder of PostgreSQL's programs (default: the newest version with pg_quorum)"
 	},
+	standalone => {
+		help => "keep all in one folder, with a user of its own, and apart from Debian's clusters"
+	},
+	foreground => { help => 'stay, run the member, and print its log, as supervisors expect' },
+	'token-file' => {
+		value => 'FILE',
+		help => 'hand the token on in this file, as on a volume that containers share'
+	},
+	others => {
+		value => 'HOSTS',
+		if_empty => 'no other machine is asked',
+		help => 'found a cluster only if these machines, given with commas, have no member'
+	},
 	authority =>
 	  { help => 'replace the certificate authority on all members, and revoke its certificates' },
 	'keep-clients' =>
@@ -103,7 +116,7 @@ our %OPTIONS = (
 	json => { help => 'print JSON' },);
 
 # Texts that several commands share
-my %help_for_new_member = (name => 'the name of the new member', data => 'where to keep the data');
+my %help_for_new_member = (name => 'the name of the new member', data => 'where to keep the data; with --standalone, the whole member');
 my $where_it_listens =
   "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
@@ -178,6 +191,7 @@ my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonym
 #                "new"         it makes the member
 #                "none"        it needs none, or chooses it itself
 #                "to change"   it needs none if it only looks
+#   clears     it also goes on if parts of the member are missing (Remains.pm)
 #   not_etcd   the command refuses a member of "pg_quorum etcd", with this hint.  Such a command
 #              changes the machine, so only root can run it for a member of root.
 #   raw        the command line after --name and --data is another program's
@@ -190,7 +204,10 @@ our @COMMANDS = (
 		heading => 'Make a cluster',
 		summary => 'make the first member of a cluster',
 		about => "Prints what the other machines have to run. $where_it_listens",
-		options => [qw(address port client-url anonymous bin restore bump revision if-needed)],
+		options => [
+			qw(address port client-url anonymous bin standalone foreground token-file others),
+			qw(restore bump revision if-needed)
+		],
 		ignores => [$anonymous_needs_url],
 		help => \%help_for_new_member,
 		member => 'new',
@@ -202,7 +219,10 @@ our @COMMANDS = (
 		about => 'Asks for the token that "create" or "token" has printed, or takes it from '
 		  . "PG_QUORUM_TOKEN. $where_it_listens",
 		arguments => ['[ADDRESS]'],
-		options => [qw(address port client-url anonymous bin learner if-needed)],
+		options => [
+			qw(address port client-url anonymous bin standalone foreground token-file),
+			qw(learner if-needed)
+		],
 		ignores => [$anonymous_needs_url],
 		help => \%help_for_new_member,
 		member => 'new',
@@ -211,6 +231,7 @@ our @COMMANDS = (
 	{
 		name => 'token',
 		summary => 'print a token with which other machines can join for an hour',
+		options => ['token-file'],
 		not_etcd => 'Add a member with "etcdctl member add".',
 		run => 'Actions::token',
 	},
@@ -225,7 +246,7 @@ our @COMMANDS = (
 			2 => 'the cluster does not work',
 			3 => 'this member cannot tell'
 		},
-		looks => 1,
+		member => 'none',
 		run => 'Doctor::status',
 	},
 	{
@@ -264,7 +285,7 @@ our @COMMANDS = (
 		heading => 'Run the member',
 		summary => 'start the member',
 		not_etcd => $hint_to_run_as_etcd,
-		options => ['if-needed'],
+		options => [qw(foreground if-needed)],
 		run => 'Actions::start',
 	},
 	{
@@ -272,6 +293,7 @@ our @COMMANDS = (
 		summary => 'stop the member',
 		options => [qw(yes if-needed)],
 		not_etcd => $hint_to_run_as_etcd,
+		clears => 1,
 		run => 'Actions::stop',
 	},
 	{
@@ -501,6 +523,7 @@ our @COMMANDS = (
 		summary => 'remove the member and its data from this machine',
 		options => [qw(yes if-needed)],
 		not_etcd => 'Stop it, and remove its data directory.',
+		clears => 1,
 		run => 'Actions::destroy',
 	},
 	{

@@ -95,13 +95,15 @@ sub warning { return relay("$PROGRAM: warning: @_\n") }
 # For "etcd --check": a function that gets the failures in place of fail()
 our $ON_FAILURE;
 
+our $FAILURE_STATUS = 1;
+
 # End the program with a message, and with a hint in a second line.
 sub fail
 {
 	my ($message, $hint) = @_;
 	return $ON_FAILURE->($message, $hint) if $ON_FAILURE;
 	relay("$PROGRAM: $message\n" . (defined $hint ? "Hint: $hint\n" : ''));
-	exit 1;
+	exit $FAILURE_STATUS;
 }
 
 # The standard input has a backup or a token, so a person can answer only at the terminal itself.
@@ -291,8 +293,8 @@ sub with_rights_of
 	return $function->();
 }
 
-# The options with which setpriv becomes a user
-sub setpriv_options { my ($user) = @_; return is_other($user) ? (split(' ', sprintf('--reuid=%d --regid=%d', ids_of($user))), '--clear-groups') : () }
+# The options with which setpriv becomes a user, with or without its further groups
+sub setpriv_options { my ($user, $with_groups) = @_; return is_other($user) ? (split(' ', sprintf('--reuid=%d --regid=%d', ids_of($user))), $with_groups ? '--init-groups' : '--clear-groups') : () }
 
 sub runuser
 {

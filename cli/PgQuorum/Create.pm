@@ -31,6 +31,7 @@ use PgQuorum::History;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Prefixes;
+use PgQuorum::Remains;
 use PgQuorum::Remote;
 use PgQuorum::Repeat;
 use PgQuorum::Restore;
@@ -137,7 +138,16 @@ sub reserve_member
 	warn_of_other_members($member, $what_it_is);
 	require_free_client_ports($member, $option);
 	$member->reserve;
-	PgQuorum::Repeat::begin($member);
+	PgQuorum::Repeat::begin($member) if $member->is_only_named || $member->stage;
+	return;
+}
+
+# The stage comes first: a certificate without one shows a member that has lost its data.
+sub make_certificate
+{
+	my ($member, $option, %with) = @_;
+	$member->set_stage('initdb') if !$member->stage;
+	PgQuorum::Certificates::make($member, %with, urls => $option->{'client-url'});
 	return;
 }
 
@@ -152,7 +162,7 @@ sub make_first_member
 	# A damaged backup is refused before anything is made.
 	PgQuorum::Restore::open_and_check($option->{restore}) if defined $option->{restore};
 	reserve_member($member, $option, 'the first of another cluster');
-	PgQuorum::Certificates::make($member, authority => 1, urls => $option->{'client-url'});
+	make_certificate($member, $option, authority => 1);
 
 	my %settings = wanted_gateway_settings($member, $option);
 	$settings{'pg_quorum.initial_cluster'} = "$member->{name}=" . $member->conninfo;
@@ -251,11 +261,13 @@ sub read_text_with_token
 	return $text;
 }
 
-# The token from the environment or the standard input; empty if the text there has none.  It is
-# no argument of the command, since every user of the machine can see those.
+# The token from its file, the environment or the standard input; empty if the text there has none.
+# It is no argument of the command, since every user of the machine can see those.
 sub ask_token
 {
-	my $text = $ENV{PG_QUORUM_TOKEN} // read_text_with_token();
+	my ($option) = @_;
+	my $file = $option->{'token-file'};
+	my $text = defined $file ? read_file($file) : $ENV{PG_QUORUM_TOKEN} // read_text_with_token();
 	fail('the token is missing', 'Run "pg_quorum token" on a member.') if $text !~ /\S/;
 	return token_in($text) // '';
 }
@@ -273,16 +285,28 @@ sub initial_peers
 	return map { PgQuorum::Peers->at($member, $_) } @records;
 }
 
+# A member that has lost its data may join only its own cluster again, which admits it after
+# "replace".  Returns whether this is such a member.
+sub require_own_cluster
+{
+	my ($member, $token) = @_;
+	my $remains = PgQuorum::Remains->of_member($member);
+	return 0 if $remains->{state} ne 'no_data';
+	fail($remains->explanation) if !PgQuorum::Trust::is_of_authority($member, $token);
+	return 1;
+}
+
 # Have the cluster add the member, and make its certificate and its instance.
 sub make_joining_member
 {
 	my ($member, $option, $host, $port) = @_;
 	fail('the address of a running member is missing') if !defined $host;
-	my $token = ask_token();
-	reserve_member($member, $option, 'a further one');
+	my $token = ask_token($option);
 	my $request = { token => $token, learner => $option->{learner} };
+	$request->{keeps_authority} = require_own_cluster($member, $token);
+	reserve_member($member, $option, 'a further one');
 	my $initial_cluster = PgQuorum::Trust::ask_admission($member, $host, $port, $request);
-	PgQuorum::Certificates::make($member, urls => $option->{'client-url'});
+	make_certificate($member, $option);
 	$member->make(
 		'pg_quorum.initial_cluster' => $initial_cluster,
 		'pg_quorum.initial_cluster_state' => 'existing',

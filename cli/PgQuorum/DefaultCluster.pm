@@ -33,12 +33,19 @@ sub is_member
 }
 
 # A setting of a cluster; undef if it has none, or a mistake in its files
-sub setting_of
+sub whole_setting
 {
 	my ($cluster, $name) = @_;
 	my @show = (qw(pg_conftool --short), @$cluster{qw(version name)}, 'show', $name);
 	my ($status, $output) = capture(undef, undef, @show);
-	my ($first_word) = $status == 0 ? $output =~ /([^,\s]+)/ : ();
+	return $status == 0 ? $output =~ s/\n\z//r : undef;
+}
+
+# The same, but only the first element of a list
+sub setting_of
+{
+	my ($cluster, $name) = @_;
+	my ($first_word) = (whole_setting($cluster, $name) // '') =~ /([^,\s]+)/;
 	return $first_word;
 }
 

@@ -23,11 +23,13 @@ use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Commands;
 use PgQuorum::Common;
+use PgQuorum::Control;
 use PgQuorum::Error;
 use PgQuorum::Finding 'finding';
 use PgQuorum::Installation;
 use PgQuorum::Library;
 use PgQuorum::Lineage ();
+use PgQuorum::Member;
 
 # How long the findings with these ids must last before they are reported.  A script may ask right
 # after a start, during an election or a short pause of a worker, and must not fail for that.
@@ -439,6 +441,22 @@ sub diagnose_incomplete
 	return cannot_tell($member, 'is not complete', $interrupted);
 }
 
+# The diagnosis of a member of which something is missing, from its PgQuorum::Remains; otherwise
+# nothing.  A supervisor may know what the member waits for.
+sub of_remains
+{
+	my ($remains) = @_;
+	my $name = $remains->{name};
+	my ($message, $hint) = $remains->explanation;
+	my $text = defined $message ? ucfirst("$message. $hint") : undef;
+	($text) = PgQuorum::Control::ask(PgQuorum::Member::home(), $name, 'explain')
+	  if $remains->{state} eq 'new';
+	return if !$text;
+	my @remedy = $remains->{state} eq 'unlinked' ? ("pg_quorum start --name $name", $name) : ();
+	my $finding = finding('cannot-start', 'critical', $text, @remedy);
+	return cannot_tell({ name => $name }, 'is not complete', $finding);
+}
+
 # Returns what of_server() does, with the findings of this machine added, and the worst first.
 # Within a severity those of the machine come first, as they may be the cause of the others.
 sub with_machine
@@ -460,7 +478,11 @@ sub with_machine
 		push(@findings, PgQuorum::Installation::check_configuration($member));
 
 		# Without a role, the server has not answered.
-		push(@findings, check_client_urls($member)) if $diagnosis->{role};
+		if ($diagnosis->{role})
+		{
+			push(@findings, check_client_urls($member));
+			push(@findings, PgQuorum::Installation::check_restart($member));
+		}
 
 		# If this member has the wrong address, the others only seem to be lost.
 		if (any { $_->{severity} eq 'critical' } @address_findings)

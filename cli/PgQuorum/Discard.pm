@@ -41,7 +41,7 @@ sub folder_for_copies
 		return $member->shown . '/discarded';
 	}
 	my $home = PgQuorum::Member::home();
-	return '/var/lib/pg_quorum/.discarded' if $home eq PgQuorum::Member::ROOTS_HOME;
+	return PgQuorum::Member::ROOTS_DATA . '/.discarded' if $home eq PgQuorum::Member::ROOTS_HOME;
 	return "$home/.discarded";
 }
 

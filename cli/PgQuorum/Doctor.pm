@@ -96,12 +96,28 @@ sub name_member
 	return;
 }
 
+# The diagnosis of the member that the options mean, or of what is left of it
+sub diagnose
+{
+	my ($option) = @_;
+	my $member = PgQuorum::Choose::find_launched($option);
+	if (!$member)
+	{
+		my $remains = PgQuorum::Choose::remains($option);
+		my $incomplete = PgQuorum::Diagnosis::of_remains($remains);
+		return $incomplete if $incomplete;
+		$member = PgQuorum::Choose::usable_member($remains, 'look');
+	}
+	my $diagnosis = PgQuorum::Diagnosis::with_machine($member);
+	name_member($diagnosis, $member, $option);
+	return $diagnosis;
+}
+
 # Show the diagnosis of a member, and return the exit status.
 sub report
 {
-	my ($member, $option, $print_details) = @_;
-	my $diagnosis = PgQuorum::Diagnosis::with_machine($member);
-	name_member($diagnosis, $member, $option);
+	my ($option, $print_details) = @_;
+	my $diagnosis = diagnose($option);
 	if ($option->{json})
 	{
 		say_text(JSON::PP->new->canonical->pretty->space_before(0)->encode($diagnosis));
@@ -129,8 +145,8 @@ sub show_members
 # Scripts take any other status than 0 for a failure.
 sub status
 {
-	my ($member, $option) = @_;
-	my $status = report($member, $option, \&print_cluster);
+	my (undef, $option) = @_;
+	my $status = report($option, \&print_cluster);
 	exit($status == HAS_WARNINGS ? WORKS : $status);
 }
 
@@ -142,7 +158,7 @@ sub doctor
 {
 	my (undef, $option) = @_;
 	$examines = $$;
-	my $status = report(PgQuorum::Choose::member($option), $option, sub { say_line('Nothing is wrong.') if !@{ $_[0]{findings} } });
+	my $status = report($option, sub { say_line('Nothing is wrong.') if !@{ $_[0]{findings} } });
 	undef $examines;
 	exit $status;
 }

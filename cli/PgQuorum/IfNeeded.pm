@@ -29,6 +29,7 @@ use PgQuorum::History;
 use PgQuorum::Member;
 use PgQuorum::Membership;
 use PgQuorum::Peers;
+use PgQuorum::Remains;
 use PgQuorum::Roles;
 use PgQuorum::Serve;
 
@@ -62,11 +63,7 @@ sub is_stopped
 sub is_up_to_date
 {
 	my ($member) = @_;
-	return 0 if finds($member, qw(old-library unit default-cluster));
-	return $member->sql(<<'SQL') eq 't';
-SELECT pg_read_file('/proc/self/maps') !~ '/(postgres|pg_quorum\.so)[^/\n]*\(deleted\)'
-	AND NOT EXISTS (SELECT FROM pg_settings WHERE pending_restart)
-SQL
+	return !finds($member, qw(old-library restart unit default-cluster));
 }
 
 sub has_console_mode
@@ -226,6 +223,7 @@ sub lacks_member
 	return 0 if PgQuorum::Choose::find_launched($option);
 	my $roots_home = defined $ENV{PG_QUORUM_HOME} ? undef : PgQuorum::Member::ROOTS_HOME;
 	my @names = map { PgQuorum::Member::names($_) } PgQuorum::Member::home(), $roots_home // ();
+	push(@names, PgQuorum::Remains::undescribed_names()) if !@names || defined $option->{name};
 	return none { $_ eq ($option->{name} // $_) } @names;
 }
 

@@ -14,13 +14,15 @@ use warnings;
 use PgQuorum::Common;
 use PgQuorum::DefaultCluster;
 use PgQuorum::Finding 'finding';
+use PgQuorum::Remains;
+use PgQuorum::ServerLog;
 use PgQuorum::Unit;
 
 # Does the member start with the machine, whatever is done to postgresql.service?
 sub check_unit
 {
 	my ($member) = @_;
-	return if !PgQuorum::Unit::can_use_systemd();
+	return if !PgQuorum::Unit::can_use_systemd() || PgQuorum::Unit::is_replaced($member);
 	my $unit = PgQuorum::Unit::unit_name($member);
 	my $file = PgQuorum::Unit::unit_file($member);
 	my $is_enabled = PgQuorum::Unit::is_enabled($unit);
@@ -95,25 +97,35 @@ sub check_configuration
 	return finding('cannot-start', 'warning', $text);
 }
 
-# For a member that is stopped: is there a reason why "start" would not help?
+# For a member that answers: does its server run other programs or settings than a new one would?
+# Nothing restarts a member that stands alone when apt has replaced PostgreSQL.
+sub check_restart
+{
+	my ($member) = @_;
+	my $answer = $member->try_sql(<<'SQL') // return;
+SELECT pg_read_file('/proc/self/maps') ~ '/(postgres|pg_quorum\.so)[^/\n]*\(deleted\)',
+	(SELECT string_agg(name, ', ') FROM pg_settings WHERE pending_restart)
+SQL
+	my ($is_replaced, $settings) = split(/\|/, $answer);
+	my @causes;
+	push(@causes, 'it runs programs that an upgrade has replaced') if $is_replaced eq 't';
+	push(@causes, "it has new values of $settings") if $settings;
+	return if !@causes;
+	my $text = 'This member wants a restart: ' . join(', and ', @causes) . '.';
+	return finding('restart', 'advice', $text, 'pg_quorum restart', $member->{name});
+}
+
+# For a member that is stopped: has its last start failed?
 sub check_start
 {
 	my ($member) = @_;
 	my $failure = join(' ', split(' ', $member->start_failure));
-	return if $member->exists && $failure eq '';
-	my $log = $member->log_file;
+	return if $failure eq '';
+	my $log = PgQuorum::ServerLog::last_file($member);
 	my $problem =
-	  $member->exists
-	  ? "The last start has failed ($failure). See $log, remove the cause, and start the member."
-	  : "There is no instance in \"$member->{data}\". Mount its disk, if it has one.";
-
-	# Each of these first steps fails unless the data is elsewhere.
-	my $way_out =
-		"If it cannot be mended, run \"pg_quorum replace $member->{name}\" on a member that works, "
-	  . 'and only after that "pg_quorum destroy" and "pg_quorum join" here. '
-	  . 'If no other member is left, keep its files, and use "pg_quorum create --restore FILE" '
-	  . 'with another name.';
-	return finding('cannot-start', 'critical', "$problem $way_out");
+	  "The last start has failed ($failure). See $log, remove the cause, and start the member.";
+	return finding('cannot-start', 'critical',
+		"$problem " . PgQuorum::Remains::way_out($member->{name}));
 }
 
 1;

@@ -3,7 +3,7 @@
 # Its description and its certificates are in a folder that bears its name, below
 # /etc/pg_quorum, or below ~/.pg_quorum for a user who is not root.  Where Debian's
 # tools for clusters are installed, root uses them, so that the instance appears in
-# pg_lsclusters.
+# pg_lsclusters, unless the member stands alone (Standalone.pm).
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -20,13 +20,17 @@ use File::Spec;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Control;
 use PgQuorum::DefaultCluster;
 use PgQuorum::Files;
+use PgQuorum::ServerLog;
 use PgQuorum::Sizes;
+use PgQuorum::Standalone;
 use PgQuorum::Unit;
 
 use constant DEFAULT_PORT => 5440;
 use constant ROOTS_HOME   => '/etc/pg_quorum';
+use constant ROOTS_DATA   => '/var/lib/pg_quorum';
 
 # Settings for an instance that does nothing else.
 my %settings = (
@@ -34,6 +38,7 @@ my %settings = (
 	authentication_timeout   => '10s',
 	autovacuum_naptime       => '5min',
 	jit                      => 'off',
+	logging_collector        => 'off',
 	ssl                      => 'on');
 
 # With these roles, the member takes the roles of "pg_quorum role" from its cluster.
@@ -111,6 +116,12 @@ sub read_description
 	return %line;
 }
 
+# The name of a member as one of Debian's clusters.  The units of systemd do not accept a hyphen.
+sub cluster_name { my ($name) = @_; return 'quorum_' . $name =~ s/\W/_/gr }
+
+# Where the folder of a member that stands alone is, without --data
+sub default_place { my ($name) = @_; return (home() eq ROOTS_HOME ? ROOTS_DATA : home()) . "/$name" }
+
 # The description of a new member.  Nothing is written before save().
 sub describe
 {
@@ -119,16 +130,23 @@ sub describe
 	$self->{bin} = File::Spec->rel2abs($self->{bin} // newest_postgres());
 	fail("folder \"$self->{bin}\" has no program postgres", 'For --bin, give what "pg_config --bindir" prints.') if !-x "$self->{bin}/postgres";
 	$self->{version} = version_of($self->{bin});
-	if ($> == 0)
+	if ($self->{standalone})
+	{
+		# The line has the name, by which the folder is known without its link.
+		$self->{standalone} = $self->{name};
+		$self->{place} = File::Spec->rel2abs($self->{data} // default_place($self->{name}));
+		$self->{data} = $self->file('data');
+		$self->{user} = $> == 0 ? PgQuorum::Standalone::USER : getpwuid($>);
+	}
+	elsif ($> == 0)
 	{
 		$self->{user} = 'postgres';
 		fail('the user "postgres" does not exist', 'Install PostgreSQL first.') unless defined getpwnam('postgres');
-		# the units of systemd do not accept a hyphen
-		$self->{cluster} = 'quorum_' . $self->{name} =~ s/\W/_/gr if -x '/usr/bin/pg_createcluster' && $self->{bin} =~ m{^/usr/lib/postgresql/};
+		$self->{cluster} = cluster_name($self->{name}) if -x '/usr/bin/pg_createcluster' && $self->{bin} =~ m{^/usr/lib/postgresql/};
 	}
 	else { $self->{user} = getpwuid($>) }
 	$self->{data} //= $self->{cluster} ? "/var/lib/postgresql/$self->{version}/$self->{cluster}" :
-	  $> == 0 ? "/var/lib/pg_quorum/$self->{name}" : $self->file('data');
+	  $> == 0 ? ROOTS_DATA . "/$self->{name}" : $self->file('data');
 	$self->{data} = File::Spec->rel2abs($self->{data});
 	return $self;
 }
@@ -169,8 +187,10 @@ sub file { my ($self, $name) = @_; return $self->folder . "/$self->{name}/$name"
 sub save
 {
 	my ($self) = @_;
-	make_folder(home() . "/$self->{name}", 0755);
-	write_file($self->file('member'), join('', map { "$_ = $self->{$_}\n" } grep { defined $self->{$_} } qw(address port version bin user cluster data)), 0644);
+	my $place = $self->{place} // home() . "/$self->{name}";
+	$self->{place} ? PgQuorum::Standalone::make_place($self) : make_folder($place, 0755);
+	write_file("$place/member", join('', map { "$_ = $self->{$_}\n" } grep { defined $self->{$_} } qw(address port version bin user cluster standalone data)), 0644);
+	PgQuorum::Standalone::link_to($self, $place) if $self->{place};
 	return;
 }
 
@@ -255,7 +275,7 @@ sub make
 {
 	my ($self, %own) = @_;
 	# it may have been started with the machine, without its settings
-	$self->exists ? $self->stop : $self->initdb;
+	$self->exists ? $self->pause : $self->initdb;
 	$self->set_stage('settings');
 	$self->configure(%own);
 	PgQuorum::Unit::install($self);
@@ -272,7 +292,8 @@ sub initdb
 		PgQuorum::DefaultCluster::keep($self);
 		# with --datadir, pg_createcluster would give this to root, and Patroni could make no folder in it
 		make_folder(dirname($self->{data}), 0755, $self->{user}) if dirname($self->{data}) eq "/var/lib/postgresql/$self->{version}";
-		run(undef, undef, 'pg_createcluster', '--port', $self->{port}, '--datadir', $self->{data}, $self->{version}, $self->{cluster}, '--',
+		my @start_conf = $self->is_supervised ? qw(--start-conf manual) : ();
+		run(undef, undef, 'pg_createcluster', @start_conf, '--port', $self->{port}, '--datadir', $self->{data}, $self->{version}, $self->{cluster}, '--',
 			'--locale=C.UTF-8', '--encoding=UTF8', '--data-checksums');
 		# initdb has synced the contents of the data folder, but pg_createcluster syncs nothing
 		my $config = $self->config_folder;
@@ -409,29 +430,13 @@ sub control
 	return ($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', $self->log_file, '-w', '-m', 'fast', $action);
 }
 
-# The lines of a server's log that say why it has not started, or ''
-sub cause_of_failure
-{
-	my ($log) = @_;
-	my $details = qr/(?:.*\b(?:DETAIL|HINT): .*\n)*/;
-	my ($fatal) = $log =~ /\b((?:FATAL|PANIC): .*\n$details)/;
-	return '' if !$fatal;
-
-	# Why a socket has failed stands only in the line before the warning about it.
-	my ($socket) = $log =~ /\b(LOG: .*\n)$details.*\bWARNING: .*\n.*\bFATAL: /;
-
-	# The same holds for what is wrong in a configuration file.
-	my ($setting) = $log =~ /\b(LOG: .*\n)$details.*\bFATAL: +configuration file /;    # no error of SQL: the server's log
-	return ($socket // $setting // '') . $fatal;
-}
-
 # Why the configuration files would keep the server from starting, in one line, or ''
 sub configuration_error
 {
 	my ($self) = @_;
 	my ($status, $output) = capture($self->{user}, undef, "$self->{bin}/postgres", '-C', 'port', '-D', $self->config_folder);
 	return '' if $status == 0;
-	return join(' ', split(' ', cause_of_failure($output)));
+	return join(' ', split(' ', PgQuorum::ServerLog::cause_in($output)));
 }
 
 # Why the last start has failed, for "doctor"; '' if it has not.
@@ -444,22 +449,60 @@ sub forget_start_failure
 	return;
 }
 
-sub start
+# After a start that has failed: returns the cause, and keeps it for "doctor".  Before the start,
+# the log had $logged bytes.  $output stands in if the log has no cause.
+sub note_start_failure
+{
+	my ($self, $logged, $output) = @_;
+	my $cause = PgQuorum::ServerLog::cause_since($self, $logged) || $output;
+	replace_files({ name => $self->file('start-failure'), content => $cause, mode => 0600 });    # unchecked: the disk may be full
+	return $cause;
+}
+
+sub fail_to_start
+{
+	my ($self, $cause) = @_;
+	return fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . PgQuorum::ServerLog::last_file($self) . '".');
+}
+
+# Does a process with --foreground run the server?  See Control.pm.
+sub is_supervised { my ($self) = @_; return PgQuorum::Control::has_supervisor($self->folder, $self->{name}) }
+sub ask_supervisor { my ($self, $request) = @_; return PgQuorum::Control::ask($self->folder, $self->{name}, $request) }
+
+# Mend what would keep the server from starting.  Returns false if it runs.
+sub prepare_start
 {
 	my ($self) = @_;
 	$self->must_be_made;
+	PgQuorum::Standalone::take_files($self) if $self->{standalone};
 	PgQuorum::Certificates::install($self);
-	return if $self->is_running;
+	return 0 if $self->is_running;
 	$self->remove_stale_lock;
+	return 1;
+}
+
+# Have the server started by whoever is in charge of it.  Returns what capture() does.
+sub request_start
+{
+	my ($self) = @_;
+	my ($answer) = $self->ask_supervisor('start');
+	delete $self->{pause};
+	return ($answer eq 'ok' ? 0 : 1, $answer) if defined $answer;
+	return PgQuorum::Unit::must_use_systemd($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
+}
+
+sub start
+{
+	my ($self) = @_;
+	return if !$self->prepare_start;
 	my $logged = -s $self->log_file || 0;
-	my ($status, $output) = PgQuorum::Unit::must_use_systemd($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
+	my ($status, $output) = $self->request_start;
 	# Debian's unit ignores the exit status of the program that starts the server
 	return $self->forget_start_failure if $status == 0 && $self->is_running;
-	my (undef, $log) = capture($self->{user}, undef, 'tail', '-c', '+' . ($logged + 1), $self->log_file);    # unchecked: it only adds to the error
-	my $cause = cause_of_failure($log) || $output;
-	replace_files({ name => $self->file('start-failure'), content => $cause, mode => 0600 });    # unchecked: the disk may be full
-	fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . $self->log_file . '".');
-	return;
+	my $cause = $self->note_start_failure($logged, PgQuorum::Unit::debians_refusal($self) // $output);
+	# systemd is not to show a member as active whose supervisor has no server
+	PgQuorum::Unit::stop($self) if $self->is_supervised && PgQuorum::Unit::must_use_systemd($self);
+	return $self->fail_to_start($cause);
 }
 
 sub stop
@@ -468,7 +511,17 @@ sub stop
 	# a start that has timed out may have succeeded later
 	$self->forget_start_failure if -e $self->file('start-failure') && $self->is_running;
 	PgQuorum::Unit::stop($self) if PgQuorum::Unit::must_use_systemd($self);
+	$self->ask_supervisor('stop');
 	run($self->control('stop')) if $self->is_running;
+	return;
+}
+
+# Stop the server for a start() that follows.  A supervisor stays, and starts it if this command ends first.
+sub pause
+{
+	my ($self) = @_;
+	(undef, $self->{pause}) = $self->ask_supervisor('pause');
+	$self->stop if !$self->{pause} || $self->is_running;
 	return;
 }
 
@@ -487,13 +540,31 @@ sub settle
 sub remove_instance
 {
 	my ($self) = @_;
-	my @folders = ($self->{data}, $self->{cluster} ? $self->config_folder : ());
-	$self->stop;
+	$self->pause;
 	capture(undef, undef, 'pg_dropcluster', $self->{version}, $self->{cluster}) if $self->{cluster};    # unchecked: it fails at the half of a cluster
-	# pg_createcluster hands its folder to the user late
-	run(scalar getpwuid((lstat($_))[4]), undef, 'find', $_, '-mindepth', 1, '-delete') for grep { files_in($_) } @folders;
-	rmdir($self->config_folder) or $!{ENOENT} or fail('could not remove "' . $self->config_folder . "\": $!") if $self->{cluster};
-	sync_paths(grep { -d } map { ($_, dirname($_)) } @folders);
+	empty_folder($self->{data});
+	$self->remove_settings;
+	return;
+}
+
+# pg_createcluster hands its folder to the user late, so this acts as the owner.
+sub empty_folder
+{
+	my ($folder) = @_;
+	run(user_name((lstat($folder))[4]), undef, 'find', $folder, '-mindepth', 1, '-delete') if files_in($folder);
+	sync_paths(grep { -d } $folder, dirname($folder));
+	return;
+}
+
+# Remove Debian's folder with the settings, if the member has one.
+sub remove_settings
+{
+	my ($self) = @_;
+	return if !$self->{cluster};
+	my $folder = $self->config_folder;
+	empty_folder($folder);
+	rmdir($folder) or $!{ENOENT} or fail("could not remove \"$folder\": $!");
+	sync_paths(grep { -d } dirname($folder));
 	return;
 }
 
@@ -502,19 +573,32 @@ sub remove_instance
 sub remove
 {
 	my ($self) = @_;
+	$self->stop;
 	if ($self->exists || $self->has_debris || $self->stage eq 'destroy')
 	{
-		$self->stop;
+		# one of Traces.pm gets a description, so that a repeated command finds the stage
+		$self->save if !-e $self->file('member');
 		$self->set_stage('destroy');
 		$self->remove_instance;
+	}
+	elsif (!$self->is_only_named || !-e $self->file('member'))
+	{
+		$self->remove_settings if -e $self->config_folder . '/pg_quorum.conf';
 	}
 	sync_paths(dirname($self->{data})) if rmdir($self->{data});
 	PgQuorum::Unit::remove($self);
 	PgQuorum::DefaultCluster::release($self);
-	remove_folder($self->file($_)) for grep { $_ ne 'member' } files_in($self->file(''));
-	sync_paths($self->file(''));
-	remove_folder($self->file(''));
-	sync_paths(home());
+
+	# A link without a description may lead to a folder that is not the member's.
+	my $is_link = -l PgQuorum::Standalone::link_of($self);
+	if (!$is_link || -e $self->file('member'))
+	{
+		remove_folder($self->file($_)) for grep { !/^(?:member|lost\+found)\z/ } files_in($self->file(''));
+		sync_paths(grep { -d } $self->file(''));
+	}
+	$is_link ? PgQuorum::Standalone::remove_place($self) : remove_folder($self->file(''));
+	PgQuorum::Control::clear_up($self->folder, $self->{name});
+	sync_paths(grep { -d } home());
 	return;
 }
 

@@ -409,7 +409,7 @@ sub renew_and_restart
 		hosts => \@hosts);
 
 	# Unlike a reload, a restart ends the sessions that began with other certificates.
-	$member->stop;
+	$member->pause;
 	if ($move->{is_needed})
 	{
 		move_settings($member, $address, @{ $move->{ip_change} });

@@ -525,7 +525,7 @@ sub make_contact_known
 		fail('the cluster has a member whose name or address has unusual characters',
 			$initial_cluster);
 	}
-	$member->stop;
+	$member->pause;
 	$member->set_own_settings(
 		'pg_quorum.initial_cluster' => $initial_cluster,
 		'pg_quorum.initial_cluster_state' => 'existing');

@@ -106,7 +106,7 @@ sub restart
 	my $error = !$option->{force} && $member->is_running && $member->configuration_error;
 	fail("the member would not start again: $error", 'Correct its configuration first.') if $error;
 	in_turn($member, { %$option, needs_turn => 1 }, sub {
-			$member->stop;
+			$member->pause;
 			$member->start;
 			my $was_locked = $member->try_sql(q{SELECT true FROM pg_roles WHERE rolname = 'quorum_peer' AND NOT rolcanlogin});
 			$member->settle;

@@ -79,8 +79,13 @@ CREATE EXTENSION pg_quorum_join;
 SELECT quorum_join.accept_token('$digest', $key);
 COMMIT;
 SQL
-	return fingerprint(PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) . ".$password";
+	return own_fingerprint($member) . ".$password";
 }
+
+sub own_fingerprint { my ($member) = @_; return fingerprint(PgQuorum::Remote::certificates_in(read_file($member->file('tls/ca.crt'), $member->{user}))) }
+
+# Has a member with the same authority as this one made the token?
+sub is_of_authority { my ($member, $token) = @_; return -e $member->file('tls/ca.crt') && index($token, own_fingerprint($member) . '.') == 0 }
 
 # Nobody can join through this member until there is another token.  Without that, somebody
 # who has the token would get the new keys with it.  The schema goes whoever has made it:
@@ -98,7 +103,7 @@ SQL
 
 # Take what a new member needs from a running one at this host and port: the authority,
 # and the list of the members, which is returned.  Can be repeated.  The request has the
-# token, and says whether the member is to stay a learner.
+# token, and says whether the member is to stay a learner, and whether it has that authority.
 sub ask_admission
 {
 	my ($member, $host, $port, $request) = @_;
@@ -115,7 +120,7 @@ sub ask_admission
 	# what an interrupted attempt has left must not replace these files later
 	PgQuorum::Certificates::install($member);
 	# Anybody may have sent the text.  Only the bytes that have the fingerprint are trusted.
-	write_file("$tls/ca.crt", certificate_text($server->{authority}), 0600, $member->{user});
+	write_file("$tls/ca.crt", certificate_text($server->{authority}), 0600, $member->{user}) if !$request->{keeps_authority};
 
 	local $ENV{PGPASSWORD} = $password;
 	my $question = 'SELECT quorum_join.admit(' . join(', ', map { PgQuorum::Member::quote($_) } $member->{name}, $member->conninfo)

@@ -3,10 +3,12 @@
 # A server belongs to the unit of whatever has started it, and ends with that unit.  So a command
 # that a timer or an agent runs must not start the server itself, but asks systemd to.
 #
-# The unit runs "pg_quorum start", which also clears up after a power cut.  Its name is
-# pg_quorum-NAME.service, unless the member is one of Debian's clusters.  Then it has the name that
-# Debian's tools expect, postgresql@VERSION-CLUSTER.service, and so hides Debian's template.  That
-# would tie it to postgresql.service, which the users of Patroni stop and disable.
+# The unit pg_quorum-NAME.service runs the member's supervisor (Foreground.pm).  A member that is one
+# of Debian's clusters is run by Debian's tools instead.  Its unit has the name that these expect,
+# postgresql@VERSION-CLUSTER.service, and so hides Debian's template.  That would tie it to
+# postgresql.service, which the users of Patroni stop and disable.
+#
+# No unit has a copy of a setting, so none is out of date after the operator has changed one.
 #
 # Unless a comment says otherwise, a failure of systemctl or of a write ends the command.
 #
@@ -31,21 +33,32 @@ use constant PACKAGED => '/usr/bin/pg_quorum';
 # Where "systemctl enable" links the units that start with the machine
 use constant ENABLED_FOLDER => UNIT_FOLDER . '/multi-user.target.wants';
 
-# Restart the server if its postmaster is killed or crashes, but not after a stop by pg_ctl or a
-# start that has failed.  PostgreSQL itself copes if the kernel kills any other of its processes.
-my $RESTART_LINES = <<'UNIT';
-RestartForceExitStatus=SIGKILL SIGABRT SIGSEGV SIGBUS
-RestartSec=1
-OOMPolicy=continue
-UNIT
+# The exit status of a supervisor whose failure may pass, as EX_TEMPFAIL of sysexits.h
+use constant TRY_AGAIN => 75;
 
-# What a cluster keeps of Debian's template.  The variable keeps pg_ctlcluster from calling systemd.
-my $DEBIAN_LINES = <<'UNIT';
-Environment=_SYSTEMCTL_SKIP_REDIRECT=1
-ExecStartPre=/bin/rm -f /run/%n.stopped
-ExecReload=/usr/bin/pg_ctlcluster %i reload
-OOMScoreAdjust=-900
-UNIT
+# At each boot and each "systemctl daemon-reload", this reads the settings of Debian's clusters
+# that have our unit.  Like the unit, it works without this command.  A link to /dev/null in the
+# second folder hides the one of "systemctl enable".
+use constant GENERATOR => '/etc/systemd/system-generators/pg_quorum';
+my $GENERATOR_TEXT = <<'SH';
+#!/bin/sh
+# Written by pg_quorum.  A member starts with the machine only if its start.conf says "auto", and
+# after the volume of its data is mounted.
+for file in /etc/systemd/system/postgresql@*-quorum_*.service; do
+	[ -f "$file" ] || continue
+	unit=${file##*/}
+	instance=${unit#*@}
+	instance=${instance%.service}
+	folder=/etc/postgresql/${instance%%-*}/${instance#*-}
+	if grep -Eqs '^[[:space:]]*(manual|disabled)' "$folder/start.conf"; then
+		mkdir -p "$2/multi-user.target.wants"
+		ln -s /dev/null "$2/multi-user.target.wants/$unit"
+	fi
+	data=$(pg_conftool --short "$folder/postgresql.conf" show data_directory) || continue
+	mkdir -p "$1/$unit.d"
+	printf '[Unit]\nRequiresMountsFor="%s"\n' "$data" | sed 's/%/%%/g' >"$1/$unit.d/data.conf"
+done
+SH
 
 # Does systemd run, and may this process manage its units?
 sub can_use_systemd
@@ -91,36 +104,98 @@ sub escape_percent
 	return $text =~ s/%/%%/gr;
 }
 
-# The contents of unit_file()
+# The lines for a member that is run by its supervisor.  SIGINT also is the fast shutdown of a
+# server that the unit of an earlier release has started.
+sub supervisor_lines
+{
+	my ($member, $program) = @_;
+	return <<"UNIT";
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+ExecStart="$program" start --foreground --name $member->{name}
+KillSignal=SIGINT
+RestartForceExitStatus=${\ TRY_AGAIN} SIGKILL SIGABRT SIGSEGV SIGBUS
+RestartSec=5
+UNIT
+}
+
+# The lines for one of Debian's clusters, which follow Debian's template.
+#
+# The command starts the server if it is installed, since it also clears up after a power cut.  Its
+# status is ignored: pg_ctlcluster fails if a recovery takes long, and the server must go on.  The
+# variable keeps pg_ctlcluster from calling systemd.
+#
+# The file "upgrade" tells debian/pg-quorum-common.postinst that dpkg has stopped the member, and
+# not the operator.
+sub debian_lines
+{
+	my ($member, $program) = @_;
+	my $start = qq{test -x "\$\$0" && exec "\$\$0" start --name $member->{name}};
+	my $package = "postgresql-$member->{version}";
+	my $is_upgraded = qq{dpkg-query --status $package | grep -q "^Status:.* half-configured"};
+	return <<"UNIT";
+RequiresMountsFor=/etc/postgresql/%I
+
+[Service]
+Type=forking
+PIDFile=/run/postgresql/%i.pid
+Environment=_SYSTEMCTL_SKIP_REDIRECT=1 PGCTLTIMEOUT=3600
+ExecStartPre=/bin/rm -f /run/%n.upgrade
+ExecStart=-/bin/sh -c '$start; exec pg_ctlcluster %i start' "$program"
+ExecReload=/usr/bin/pg_ctlcluster %i reload
+ExecStop=-/usr/bin/pg_ctlcluster -m fast %i stop
+ExecStopPost=-/bin/sh -c '$is_upgraded && touch /run/%n.upgrade'
+KillSignal=SIGINT
+RestartForceExitStatus=SIGKILL SIGABRT SIGSEGV SIGBUS
+RestartSec=1
+OOMScoreAdjust=-900
+UNIT
+}
+
+# The contents of unit_file().  A killed process is started again, but not one that was stopped or
+# has failed to start.  PostgreSQL itself copes if the kernel kills any other of its processes.
 sub unit_text
 {
 	my ($member) = @_;
 	my $program = escape_percent(own_program());
-	my $data = escape_percent($member->{data});
 	my $home = escape_percent($member->folder);
-	my $debian_lines = has_debian_unit($member) ? $DEBIAN_LINES : '';
-
-	# pg_ctlcluster fails if a recovery takes long, and the server must go on with it.
-	my $ignore_status = has_debian_unit($member) ? '-' : '';
+	my $lines =
+	  has_debian_unit($member)
+	  ? debian_lines($member, $program)
+	  : supervisor_lines($member, $program);
 	return <<"UNIT";
 [Unit]
 Description=Member $member->{name} of a pg_quorum cluster
-After=network-online.target
+After=network-online.target remote-fs.target
 Wants=network-online.target
-RequiresMountsFor="$data"
-
-[Service]
-Type=forking
-PIDFile=$data/postmaster.pid
-Environment="PG_QUORUM_HOME=$home" PGCTLTIMEOUT=3600
-ExecStart=$ignore_status"$program" start --name $member->{name}
-ExecStop="$program" stop --name $member->{name}
+${lines}Environment="PG_QUORUM_HOME=$home"
 TimeoutSec=1h
 KillMode=mixed
-$debian_lines$RESTART_LINES
+OOMPolicy=continue
+
 [Install]
 WantedBy=multi-user.target
 UNIT
+}
+
+# The units of this command, each with the "name" and "home" of its member, and its "path".  That
+# of one of Debian's clusters also has "version" and "cluster".
+sub all
+{
+	my @units;
+	for my $path (grep { -f } glob(UNIT_FOLDER . '/{pg_quorum-*,postgresql@*-quorum_*}.service'))
+	{
+		my $text = read_file($path);
+		my ($name) = $text =~ /^ExecStart=.* --name ([\w.-]+)/m;
+		my ($home) = $text =~ /^Environment="PG_QUORUM_HOME=(.*?)"/m;
+		next if !defined $name || !defined $home;
+		my %unit = (name => $name, home => $home =~ s/%%/%/gr, path => $path);
+		@unit{qw(version cluster)} = $path =~ m{/postgresql@(\d+)-(\w+)\.service\z};
+		push(@units, \%unit);
+	}
+	return @units;
 }
 
 # Must the unit be written?  It may be missing, be that of an earlier release, or run a command that
@@ -131,11 +206,29 @@ sub is_outdated
 	my ($member) = @_;
 	my $file = unit_file($member);
 	return 1 if !-e $file;
+	return 1 if has_debian_unit($member) && -f $file && !-e GENERATOR;
 	my $text = read_file($file);
-	my ($program) = $text =~ /^ExecStart=-?"(.*?)"/m;
+	my ($program) = $text =~ /^ExecStart=(?:.*' )?-?"(.*?)"/m;
 	return 1 if defined $program && $program ne PACKAGED && own_program() eq PACKAGED;
 	return 1 if defined $program && !-x ($program =~ s/%%/%/gr);
-	return $text =~ /^Type=oneshot$/m ? 1 : 0;
+	return $text =~ m{^(?:Type=oneshot|PIDFile=.*/postmaster\.pid)$}m ? 1 : 0;
+}
+
+# Does a supervisor of the operator's choice run the member?  Then it needs no unit of ours.
+sub is_replaced
+{
+	my ($member) = @_;
+	return !-e unit_file($member) && $member->is_supervised;
+}
+
+# Why Debian's tools do not start the member, or undef.  They tell that only to the journal.
+sub debians_refusal
+{
+	my ($member) = @_;
+	my $file = $member->config_folder . '/start.conf';
+	return if !has_debian_unit($member) || !-e $file;
+	return if read_file($file, $member->{user}) !~ /^\s*disabled/m;
+	return "\"$file\" says \"disabled\"";
 }
 
 sub is_enabled
@@ -161,10 +254,15 @@ sub remove_drop_in
 sub install
 {
 	my ($member) = @_;
-	return if !can_use_systemd();
+	return if !can_use_systemd() || is_replaced($member);
 	my $unit = unit_name($member);
 	my $is_outdated = is_outdated($member);
 	return if !$is_outdated && is_enabled($unit);
+	if (has_debian_unit($member))
+	{
+		make_folder(dirname(GENERATOR), oct(755));
+		write_file(GENERATOR, $GENERATOR_TEXT, oct(755));
+	}
 	write_file(unit_file($member), unit_text($member), oct(644)) if $is_outdated;
 	remove_drop_in($member);
 
@@ -183,6 +281,7 @@ sub remove
 	my $file = unit_file($member);
 	return if !-e $file;
 	systemctl('disable', unit_name($member));
+	remove_file(GENERATOR) if -e GENERATOR && !grep { $_->{cluster} && $_->{path} ne $file } all();
 	remove_file($file);
 	systemctl('daemon-reload') if can_use_systemd();
 	return;
@@ -228,8 +327,9 @@ sub stop
 	my $unit = unit_name($member);
 	systemctl('stop', $unit);
 
-	# This keeps debian/pg-quorum-common.postinst from starting it.
-	write_file("/run/$unit.stopped", '', oct(644)) if has_debian_unit($member);
+	# For the unit of 1.3.0, this keeps debian/pg-quorum-common.postinst from starting it.
+	my $is_of_1_3 = has_debian_unit($member) && is_outdated($member);
+	write_file("/run/$unit.stopped", '', oct(644)) if $is_of_1_3;
 	return;
 }
 

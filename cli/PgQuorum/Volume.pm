@@ -13,6 +13,7 @@ package PgQuorum::Volume;
 
 use strict;
 use warnings;
+use Cwd 'abs_path';
 use List::Util qw(max min);
 use PgQuorum::Common;
 
@@ -77,6 +78,24 @@ sub scarce_inodes
 	rmdir($probe) or warning("could not remove \"$probe\": $!");
 	return if $free_with_probe == $free;
 	return $free;
+}
+
+# The mount points in a file such as /etc/fstab
+sub mount_points_in
+{
+	my ($table) = @_;
+	my @points = -r $table ? read_file($table) =~ m{^\h*[^#\s]\S*\h+(/\S+)}mg : ();
+	s/\\([0-7]{3})/chr(oct($1))/ge for @points;
+	return map { s{/+\z}{}r } @points;
+}
+
+# The mount points of /etc/fstab that would hold this path, and are not mounted
+sub absent_above
+{
+	my ($path) = @_;
+	my @above = grep { index("$path/", "$_/") == 0 } mount_points_in('/etc/fstab');
+	my %is_mounted = map { ($_ => 1) } @above ? mount_points_in('/proc/self/mounts') : ();
+	return grep { !$is_mounted{ abs_path($_) // $_ } } @above;
 }
 
 1;

@@ -222,12 +222,13 @@ sub start
 	redirect_to($output) or PgQuorum::Terminal::give_up('could not redirect the output');
 	local %ENV =
 	  environment(%{ $program->{env} }, PG_QUORUM_LAUNCHER_FD => make_inheritable($events));
+	delete $ENV{PG_QUORUM_LAUNCHER_FD} if $program->{is_plain};
 
 	# The launcher may have been killed before setpriv has asked for the signal at its death.
 	my $script = "[ \$PPID = $launcher_pid ] || exit 1\n$program->{script}";
 	my @setpriv = (
 		'setpriv',
-		PgQuorum::Common::setpriv_options($program->{user}),
+		PgQuorum::Common::setpriv_options($program->{user}, $program->{is_plain}),
 		qw(--no-new-privs --pdeathsig QUIT --));
 	return PgQuorum::Terminal::become(@setpriv, 'sh', '-c', $script, 'pg_quorum',
 		@{ $program->{arguments} });
@@ -440,6 +441,8 @@ sub describe_status
 # These are optional:
 #
 #   always_restart    if true, an end with status 0 is a failure too
+#   is_plain          if true, the server is no stand-in for etcd: it keeps PostgreSQL's ways,
+#                     reports no events, and has all groups of its user
 #   explain_failure   is called after a failure, and returns its cause or undef
 #   is_volume_full    returns whether the checkpoint of a fast shutdown would fail
 #   rewrite_line      is called with each line of the output, and returns the text for the log

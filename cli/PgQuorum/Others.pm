@@ -1,0 +1,100 @@
+# PgQuorum::Others - what is known of the other machines, before a member founds or joins a cluster.
+#
+# Containers hand the token on in a file, on a volume that they share (--token-file).  A machine
+# that waits for it, and so has no member, says that by a "note": the file TOKEN.waiting.ADDRESS.
+# A refused connection would not tell as much, since containers all start at the same moment.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Others.pm
+
+package PgQuorum::Others;
+
+use strict;
+use warnings;
+use File::Basename 'dirname';
+use PgQuorum::Address;
+use PgQuorum::Common;
+use PgQuorum::Remote;
+
+sub note_of
+{
+	my ($token_file, $host) = @_;
+	return "$token_file.waiting." . lc($host);
+}
+
+sub write_token
+{
+	my ($token_file, $token) = @_;
+	make_folder(dirname($token_file), oct(755));
+	write_file($token_file, "$token\n", oct(600));
+	return;
+}
+
+# Say that the machine with this address has no member, or take that back.
+sub set_waiting
+{
+	my ($token_file, $address, $is_waiting) = @_;
+	my $note = note_of($token_file, $address);
+	if ($is_waiting && !-e $note)
+	{
+		make_folder(dirname($note), oct(755));
+		write_file($note, '', oct(600));
+	}
+	remove_file($note) if !$is_waiting && -e $note;
+	return;
+}
+
+# The addresses of --others, each as [HOST, PORT], without that of this member
+sub addresses_in
+{
+	my ($option, $own_port) = @_;
+	my @words = grep { $_ ne '' } split(/[\s,]+/, $option->{others} // '');
+	my @addresses;
+	for my $word (@words)
+	{
+		my ($host, $port) = PgQuorum::Address::parse_argument($word);
+		$port //= $own_port;
+		next if $port == $own_port && PgQuorum::Address::is_same_host($host, $option->{address} // '');
+		push(@addresses, [ $host, $port ]);
+	}
+	return @addresses;
+}
+
+# Returns why the machine at this address may have a member, or nothing if it has none.
+sub doubt_about
+{
+	my ($host, $port, $token_file) = @_;
+	return if defined $token_file && -e note_of($token_file, $host);
+
+	my $address = PgQuorum::Address::with_port($host, $port);
+	my ($ips, $problem) = PgQuorum::Address::look_up($host);
+	my $is_refused = 0;
+	for my $ip (@$ips)
+	{
+		my $socket = PgQuorum::Address::open_socket(
+			PeerHost => $ip,
+			PeerPort => $port,
+			Timeout => PgQuorum::Remote::CONNECT_SECONDS);
+		return "a server runs at $address" if $socket;
+		$is_refused ||= $!{ECONNREFUSED};
+		$problem = "$!";
+	}
+	return "$host has not said that it waits for the token" if defined $token_file;
+	return if $is_refused;
+	return "$address does not answer ($problem)";
+}
+
+# For "create": the signs that the other machines have a cluster, or may have, each as a clause
+sub traces
+{
+	my ($option, $own_port) = @_;
+	my $token_file = $option->{'token-file'};
+	my @traces = map { doubt_about(@$_, $token_file) } addresses_in($option, $own_port);
+	push(@traces, "\"$token_file\" has the token of a cluster")
+	  if defined $token_file && -s $token_file;
+	return @traces;
+}
+
+1;

@@ -1,0 +1,245 @@
+# PgQuorum::Remains - what there is of a member, and what a command may do with that.
+#
+# A member's files can be on several volumes, and each can be away.  So missing data never means
+# that the member is not made yet: only the absence of every trace does.  gather() collects the
+# facts once, and finds one of these states:
+#
+#   new           there is no trace, or only a description with which nothing was made
+#   begun         "create", "join" or "destroy" has not finished
+#   whole         it has its description, its settings and its data
+#   unlinked      the folder of a member that stands alone is there, but nothing leads to it
+#   unmounted     there is no trace, but a volume that would have one is not mounted
+#   no_data       it has a description, and may have served, but its data is missing
+#   no_settings   it has its data, but Debian's folder with its settings is missing
+#   no_folder     its description is missing, while its link, its keys or its instance is there
+#   stray         there are only traces that are not in the way of a new member, such as its unit
+#   elsewhere     there is no trace here, but other machines have a cluster, or may have one
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Remains.pm
+
+package PgQuorum::Remains;
+
+use strict;
+use warnings;
+use File::Spec;
+use List::Util qw(first uniq);
+use PgQuorum::Common;
+use PgQuorum::Control;
+use PgQuorum::Member;
+use PgQuorum::Others;
+use PgQuorum::Standalone;
+use PgQuorum::Traces;
+use PgQuorum::Unit;
+use PgQuorum::Volume;
+
+# The verdict, by the state and the kind of the command.  "look" is for "status" and "doctor", and
+# "clear" for "stop" and "destroy".
+#
+#   make     make a member; with an earlier authority, only in the cluster that has the same
+#   use      go on with the member as it is
+#   link     link its folder, and use it
+#   refuse   end with the explanation
+my @KINDS = qw(create join look clear other);
+#<<<
+my %VERDICTS = (
+	#                   create join   look   clear  other
+	new         => [ qw(make   make   use    use    use)    ],
+	begun       => [ qw(use    use    use    use    use)    ],
+	whole       => [ qw(use    use    use    use    use)    ],
+	unlinked    => [ qw(link   link   use    link   link)   ],
+	unmounted   => [ qw(refuse refuse refuse refuse refuse) ],
+	no_data     => [ qw(refuse make   use    use    refuse) ],
+	no_settings => [ qw(refuse refuse use    use    refuse) ],
+	no_folder   => [ qw(refuse refuse use    use    refuse) ],
+	stray       => [ qw(refuse make   use    use    refuse) ],
+	elsewhere   => [ qw(refuse make   refuse refuse refuse) ]);
+#>>>
+
+sub verdict
+{
+	my ($self, $kind) = @_;
+	my $column = first { $KINDS[$_] eq $kind } 0 .. $#KINDS;
+	return $VERDICTS{ $self->{state} }[$column];
+}
+
+# The names of the members that have traces or a waiting supervisor, but no description
+sub undescribed_names
+{
+	my $home = PgQuorum::Member::home();
+	my @names = map { $_->{name} } PgQuorum::Traces::all();
+	push(@names, PgQuorum::Member::names(PgQuorum::Member::ROOTS_DATA))
+	  if $> == 0 && $home eq PgQuorum::Member::ROOTS_HOME;
+	push(@names, PgQuorum::Control::supervised_names($home));
+	return grep { !-e "$home/$_/member" } uniq(sort @names);
+}
+
+# ---------------------------------------------------------------------------
+# The facts
+
+# Returns the object for a member that has a description.  Its fields:
+#
+#   name, state
+#   member    a PgQuorum::Member; undef if nothing describes one
+#   problem   for a state in which something is missing, a clause that says what
+#   remedy    then also sentences on how that may come back
+sub of_member
+{
+	my ($class, $member) = @_;
+	my $self = bless { name => $member->{name}, member => $member }, $class;
+	my $stage = $member->stage;
+	return $self->in_state('new') if $member->is_only_named;
+	return $self->in_state('begun') if $stage && $stage ne 'start';
+	if (!$member->exists)
+	{
+		my $moved = 'If the folder has moved, correct "data" in "' . $member->file('member') . '".';
+		return $self->in_state(
+			'no_data',
+			"there is no instance in \"$member->{data}\"",
+			'Mount its disk, if it has one.' . ($member->{standalone} ? '' : " $moved"));
+	}
+	my $settings = $member->config_folder;
+	if ($member->{cluster} && !-e "$settings/postgresql.conf")
+	{
+		return $self->in_state(
+			'no_settings',
+			"there are no settings in \"$settings\"",
+			'Mount their disk, if they have one, or restore that folder.');
+	}
+	return $self->in_state($stage ? 'begun' : 'whole');
+}
+
+sub in_state
+{
+	my ($self, $state, $problem, $remedy) = @_;
+	@$self{qw(state problem remedy)} = ($state, $problem, $remedy);
+	return $self;
+}
+
+# The folder of a member that stands alone, if it has this member's description and no link.  A link
+# that leads nowhere is replaced only if --data asks for that: the usual place may have an old copy.
+sub unlinked_place
+{
+	my ($name, $option) = @_;
+	my $link = PgQuorum::Member::home() . "/$name";
+	return if -e $link && !-l $link;
+	return if -l $link && !$option->{data};
+	my $place = File::Spec->rel2abs($option->{data} || PgQuorum::Member::default_place($name));
+	return if !-f "$place/member";
+	my %description = PgQuorum::Member::read_description("$place/member");
+	return ($description{standalone} // '') eq $name ? $place : undef;
+}
+
+# Set the state of a member without a description from its traces.  $planned is the member that a
+# command would make, or undef.
+sub judge_traces
+{
+	my ($self, $planned, @traces) = @_;
+	my $folder = PgQuorum::Member::home() . "/$self->{name}";
+	$self->{member} //= PgQuorum::Traces::member_from($self->{name}, $traces[0]);
+	if (-l $folder && !-e "$folder/member")
+	{
+		return $self->in_state(
+			'no_folder',
+			'its folder "' . readlink($folder) . '" is missing or empty',
+			"Mount its disk, if it has one. If the folder has moved, run \"ln -sfn FOLDER $folder\".");
+	}
+
+	my @places = $planned ? ($planned->{data}, $planned->{place} // ()) : ();
+	my $obstacle = first {
+		my $trace = $_;
+		index($trace->{path}, "$folder/") == 0 || grep { $_ eq ($trace->{data} // '') } @places;
+	} @traces;
+	my $path = ($obstacle // $traces[0])->{path};
+	return $self->in_state(
+		$obstacle ? 'no_folder' : 'stray',
+		"\"$folder/member\" is missing, although \"$path\" is left of it",
+		'Mount its disk, if it has one, or restore that folder.');
+}
+
+# Returns the object for a name in this user's home.  For "create" and "join", $plan returns the
+# member that they would make; it gets the described one, or undef.
+sub gather
+{
+	my ($class, $name, $option, $plan) = @_;
+	my $self = bless { name => $name, state => 'new' }, $class;
+	if (-e PgQuorum::Member::home() . "/$name/member")
+	{
+		$self = $class->of_member(PgQuorum::Member->find($name));
+		return $self if $self->{state} ne 'new';
+	}
+	elsif (defined($self->{place} = unlinked_place($name, $option)))
+	{
+		return $self->in_state(
+			'unlinked',
+			"this machine does not know its folder \"$self->{place}\"",
+			"\"pg_quorum start --name $name\" takes it up.");
+	}
+
+	my $planned = $self->{planned} = $plan && $plan->($self->{member});
+	my @traces = PgQuorum::Traces::of_name($name);
+	return $self->judge_traces($planned, @traces) if @traces;
+	return $self if !$planned;
+
+	my @paths = ($planned->folder, $planned->{place} // $planned->{data});
+	if (my ($mount_point) = map { PgQuorum::Volume::absent_above($_) } @paths)
+	{
+		return $self->in_state(
+			'unmounted',
+			"\"$mount_point\" is in /etc/fstab, but is not mounted",
+			'Mount it, or remove its line there.');
+	}
+	my @elsewhere = $option->{founds} ? PgQuorum::Others::traces($option, $planned->{port}) : ();
+	return $self if !@elsewhere;
+	return $self->in_state(
+		'elsewhere',
+		join('; ', @elsewhere),
+		'If no machine has a member, start those that are down, and remove an old file of the token.');
+}
+
+# ---------------------------------------------------------------------------
+# The conclusions
+
+# Sentences for a member that cannot be mended.  Each first step fails unless the data is elsewhere.
+sub way_out
+{
+	my ($name) = @_;
+	return
+		"If it cannot be mended, run \"pg_quorum replace $name\" on a member that works, "
+	  . "and only after that \"pg_quorum destroy --name $name\" and \"pg_quorum join\" here. "
+	  . 'If no other member is left, keep its files, and use "pg_quorum create --restore FILE" '
+	  . 'with another name.';
+}
+
+# Returns a message and a hint about what is missing; nothing if the state has no such problem.
+sub explanation
+{
+	my ($self) = @_;
+	my ($name, $state, $problem, $remedy) = @$self{qw(name state problem remedy)};
+	return if !defined $problem;
+	return ("member \"$name\" cannot be made: $problem", $remedy) if $state eq 'unmounted';
+	if ($state eq 'elsewhere')
+	{
+		return ("member \"$name\" founds no cluster, because there may be one: $problem",
+				"To get into that cluster, run \"pg_quorum replace $name\" on a member that works, "
+			  . "and then \"pg_quorum join\" here. $remedy");
+	}
+	$remedy .= ' ' . way_out($name) if $state ne 'unlinked';
+	return ("member \"$name\" is not complete: $problem", $remedy);
+}
+
+# Carry out the verdict "link".  Returns the member.
+sub link_folder
+{
+	my ($self) = @_;
+	my $link = bless { name => $self->{name} }, 'PgQuorum::Member';
+	PgQuorum::Standalone::link_to($link, $self->{place});
+	my $member = PgQuorum::Member->find($self->{name});
+	PgQuorum::Standalone::take_files($member);
+	PgQuorum::Unit::install($member) if $member->is_made;
+	return $member;
+}
+
+1;
