@@ -73,6 +73,13 @@ sub find_launched
 	return $running[0];
 }
 
+# The name becomes a part of file names.
+sub is_name
+{
+	my ($name) = @_;
+	return scalar($name =~ /^\w[\w.-]{0,199}\z/);
+}
+
 # The name that the options mean, if no member with a description fits them; otherwise undef
 sub undescribed_name
 {
@@ -86,7 +93,8 @@ sub undescribed_name
 	my @names = PgQuorum::Remains::undescribed_names();
 	if (defined $wanted)
 	{
-		my $is_known = (any { $_ eq $wanted } @names) || PgQuorum::Traces::of_name($wanted);
+		my $is_known = any { $_ eq $wanted } @names;
+		$is_known ||= PgQuorum::Remains->gather($wanted, {})->{state} ne 'new' if is_name($wanted);
 		return $is_known ? $wanted : undef;
 	}
 	if (@names > 1)
@@ -260,9 +268,7 @@ sub new_name
 	my ($option) = @_;
 	my $name = $option->{name};
 	fail('the member needs a name', 'Add --name, for example --name n1.') if !defined $name;
-
-	# The name becomes a part of file names.
-	if ($name !~ /^\w[\w.-]{0,199}\z/)
+	if (!is_name($name))
 	{
 		fail("\"$name\" cannot be the name of a member",
 			'Use at most 200 letters, digits, dots, hyphens and underscores.');

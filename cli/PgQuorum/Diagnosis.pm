@@ -441,6 +441,14 @@ sub diagnose_incomplete
 	return cannot_tell($member, 'is not complete', $interrupted);
 }
 
+# For a member that is stopped: has "create" or "join" more to do than to start it?
+sub check_stage
+{
+	my ($member, $diagnosis) = @_;
+	return if !$member->stage || !has_finding($diagnosis, 'stopped');
+	return finding('interrupted', 'warning', 'A command for this member was interrupted. Repeat it.');
+}
+
 # The diagnosis of a member of which something is missing, from its PgQuorum::Remains; otherwise
 # nothing.  A supervisor may know what the member waits for.
 sub of_remains
@@ -467,6 +475,7 @@ sub with_machine
 
 	my $diagnosis = is_incomplete($member) ? diagnose_incomplete($member) : of_server($member);
 	my @findings = (check_library($member, $diagnosis), check_one_machine($diagnosis));
+	push(@findings, check_stage($member, $diagnosis));
 	if ($member->is_made && !$member->is_launched)
 	{
 		my @address_findings = check_address($member, $diagnosis);

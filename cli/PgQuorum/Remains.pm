@@ -159,6 +159,15 @@ sub judge_traces
 		'Mount its disk, if it has one, or restore that folder.');
 }
 
+# The mount points without their volume, in the places where this member would be
+sub absent_volumes
+{
+	my ($name, $planned) = @_;
+	my $place =
+	  $planned ? $planned->{place} // $planned->{data} : PgQuorum::Member::default_place($name);
+	return map { PgQuorum::Volume::absent_above($_) } PgQuorum::Member::home(), $place;
+}
+
 # Returns the object for a name in this user's home.  For "create" and "join", $plan returns the
 # member that they would make; it gets the described one, or undef.
 sub gather
@@ -181,10 +190,8 @@ sub gather
 	my $planned = $self->{planned} = $plan && $plan->($self->{member});
 	my @traces = PgQuorum::Traces::of_name($name);
 	return $self->judge_traces($planned, @traces) if @traces;
-	return $self if !$planned;
 
-	my @paths = ($planned->folder, $planned->{place} // $planned->{data});
-	if (my ($mount_point) = map { PgQuorum::Volume::absent_above($_) } @paths)
+	if (my ($mount_point) = absent_volumes($name, $planned))
 	{
 		return $self->in_state(
 			'unmounted',
@@ -219,7 +226,7 @@ sub explanation
 	my ($self) = @_;
 	my ($name, $state, $problem, $remedy) = @$self{qw(name state problem remedy)};
 	return if !defined $problem;
-	return ("member \"$name\" cannot be made: $problem", $remedy) if $state eq 'unmounted';
+	return ("member \"$name\" may be on a missing volume: $problem", $remedy) if $state eq 'unmounted';
 	if ($state eq 'elsewhere')
 	{
 		return ("member \"$name\" founds no cluster, because there may be one: $problem",

@@ -169,7 +169,12 @@ sub path
 {
 	my ($self, $path) = @_;
 	croak "$self->{name} has no power" unless $self->is_on;
-	return "/proc/$self->{init}/root$path";
+	my $root = "/proc/$self->{init}/root";
+
+	# The link of a member that stands alone would lead to this machine's files.
+	my ($link, $rest) = $path =~ m{\A(/etc/pg_quorum/[^/]+)(/.*)};
+	my $target = defined $link ? readlink("$root$link") : undef;
+	return defined $target ? "$root$target$rest" : "$root$path";
 }
 
 sub read_file { my ($self, $path) = @_; return Hosts::System::read_file($self->path($path)) }
