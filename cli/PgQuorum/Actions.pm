@@ -223,7 +223,8 @@ sub destroy
 	my ($member, $option) = @_;
 	if (!-e $member->file('member') && !defined $option->{name})
 	{
-		fail("only remains of member \"$member->{name}\" are here; \"pg_quorum doctor\" shows them",
+		fail(
+			"only remains of member \"$member->{name}\" are here; \"pg_quorum doctor\" shows them",
 			"To remove them, add --name $member->{name}.");
 	}
 	my @plan =

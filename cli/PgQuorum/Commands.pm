@@ -116,7 +116,9 @@ our %OPTIONS = (
 	json => { help => 'print JSON' },);
 
 # Texts that several commands share
-my %help_for_new_member = (name => 'the name of the new member', data => 'where to keep the data; with --standalone, the whole member');
+my %help_for_new_member = (
+	name => 'the name of the new member',
+	data => 'where to keep the data; with --standalone, the whole member');
 my $where_it_listens =
   "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';

@@ -446,7 +446,8 @@ sub check_stage
 {
 	my ($member, $diagnosis) = @_;
 	return if !$member->stage || !has_finding($diagnosis, 'stopped');
-	return finding('interrupted', 'warning', 'A command for this member was interrupted. Repeat it.');
+	return finding('interrupted', 'warning',
+		'A command for this member was interrupted. Repeat it.');
 }
 
 # The diagnosis of a member of which something is missing, from its PgQuorum::Remains; otherwise

@@ -41,7 +41,10 @@ use constant { LOOK_SECONDS => 1, RETRY_SECONDS => 5 };
 my @children;
 
 # A command can be repeated after this.
-END { $_->signal('TERM') for grep { $_->poll } @children }
+END
+{
+	$_->signal('TERM') for grep { $_->poll } @children;
+}
 
 sub new
 {

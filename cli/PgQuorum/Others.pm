@@ -56,7 +56,8 @@ sub addresses_in
 	{
 		my ($host, $port) = PgQuorum::Address::parse_argument($word);
 		$port //= $own_port;
-		next if $port == $own_port && PgQuorum::Address::is_same_host($host, $option->{address} // '');
+		next
+		  if $port == $own_port && PgQuorum::Address::is_same_host($host, $option->{address} // '');
 		push(@addresses, [ $host, $port ]);
 	}
 	return @addresses;

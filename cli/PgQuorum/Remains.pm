@@ -144,11 +144,13 @@ sub judge_traces
 		return $self->in_state(
 			'no_folder',
 			'its folder "' . readlink($folder) . '" is missing or empty',
-			"Mount its disk, if it has one. If the folder has moved, run \"ln -sfn FOLDER $folder\".");
+			"Mount its disk, if it has one. If the folder has moved, run \"ln -sfn FOLDER $folder\"."
+		);
 	}
 
 	my @places = $planned ? ($planned->{data}, $planned->{place} // ()) : ();
-	my $obstacle = first {
+	my $obstacle = first
+	{
 		my $trace = $_;
 		index($trace->{path}, "$folder/") == 0 || grep { $_ eq ($trace->{data} // '') } @places;
 	} @traces;
@@ -164,7 +166,9 @@ sub absent_volumes
 {
 	my ($name, $planned) = @_;
 	my $place =
-	  $planned ? $planned->{place} // $planned->{data} : PgQuorum::Member::default_place($name);
+		$planned
+	  ? $planned->{place} // $planned->{data}
+	  : PgQuorum::Member::default_place($name);
 	return map { PgQuorum::Volume::absent_above($_) } PgQuorum::Member::home(), $place;
 }
 
@@ -203,7 +207,8 @@ sub gather
 	return $self->in_state(
 		'elsewhere',
 		join('; ', @elsewhere),
-		'If no machine has a member, start those that are down, and remove an old file of the token.');
+		'If no machine has a member, start those that are down, and remove an old file of the token.'
+	);
 }
 
 # ---------------------------------------------------------------------------
@@ -226,11 +231,13 @@ sub explanation
 	my ($self) = @_;
 	my ($name, $state, $problem, $remedy) = @$self{qw(name state problem remedy)};
 	return if !defined $problem;
-	return ("member \"$name\" may be on a missing volume: $problem", $remedy) if $state eq 'unmounted';
+	return ("member \"$name\" may be on a missing volume: $problem", $remedy)
+	  if $state eq 'unmounted';
 	if ($state eq 'elsewhere')
 	{
-		return ("member \"$name\" founds no cluster, because there may be one: $problem",
-				"To get into that cluster, run \"pg_quorum replace $name\" on a member that works, "
+		return (
+			"member \"$name\" founds no cluster, because there may be one: $problem",
+			"To get into that cluster, run \"pg_quorum replace $name\" on a member that works, "
 			  . "and then \"pg_quorum join\" here. $remedy");
 	}
 	$remedy .= ' ' . way_out($name) if $state ne 'unlinked';

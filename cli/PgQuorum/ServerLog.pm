@@ -35,7 +35,7 @@ sub append
 		my $is_full = (-s $path // 0) >= FULL_BYTES;
 		rename($path, "$path.old") if $is_full;    # unchecked: the file then only grows
 		sysopen(my $out, $path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, oct(600)) or return;
-		write_all($out, $text);    # unchecked: the standard error has the lines too
+		write_all($out, $text);                    # unchecked: the standard error has the lines too
 		return close($out);
 	};
 	PgQuorum::Common::with_rights_of($member->{user}, $append);

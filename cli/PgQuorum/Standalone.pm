@@ -58,8 +58,7 @@ sub require_roots_folder
 		my ($mode, $owner) = (stat($path))[ STAT_MODE, STAT_OWNER ];
 		my $is_open = $mode & S_IWOTH && !($mode & S_ISVTX);
 		next if $owner == 0 && !$is_open;
-		fail(
-			"other users than root can change \"$path\", so it cannot hold the member's folder",
+		fail("other users than root can change \"$path\", so it cannot hold the member's folder",
 			'Give it to root alone, or name another folder with --data.');
 	}
 	return;
@@ -73,7 +72,8 @@ sub make_place
 	my @strangers = grep { $_ ne 'lost+found' } files_in($place);
 	if (@strangers && !is_same_file($place, link_of($member)) && !-e "$place/member")
 	{
-		fail("folder \"$place\" is not empty", 'Name a folder that does not exist yet with --data.');
+		fail("folder \"$place\" is not empty",
+			'Name a folder that does not exist yet with --data.');
 	}
 	require_roots_folder($place);
 	add_user() if $> == 0;

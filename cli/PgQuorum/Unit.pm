@@ -162,7 +162,7 @@ sub unit_text
 	my $program = escape_percent(own_program());
 	my $home = escape_percent($member->folder);
 	my $lines =
-	  has_debian_unit($member)
+		has_debian_unit($member)
 	  ? debian_lines($member, $program)
 	  : supervisor_lines($member, $program);
 	return <<"UNIT";

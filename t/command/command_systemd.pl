@@ -32,8 +32,8 @@ sub server
 sub follows
 {
 	my ($unit, $what) = @_;
-	return is(property($unit, 'ActiveState') . ' ' . property($unit, 'MainPID'),
-		'active ' . server(), $what);
+	my $group = $host->must('cat /proc/' . server() . '/cgroup');
+	return like(property($unit, 'ActiveState') . " $group", qr{\Aactive .*/\Q$unit\E$}ms, $what);
 }
 
 # systemd ends what a unit leaves behind, as it does for a timer.
@@ -55,7 +55,7 @@ sub survives_kill
 	$bed->wait_until(
 		'another server',
 		sub {
-			server() ne $killed
+			server() !~ /^(?:|$killed)$/
 			  && property($unit, 'MainPID') !~ /^(?:0|$killed)$/
 			  && property($unit, 'ActiveState') eq 'active';
 		});
@@ -67,13 +67,20 @@ sub survives_kill
 $host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
 my $unit = 'pg_quorum-n1.service';
 $host->pg_quorum('create', $host->own_options, '--bin', '/srv/bin', '--data', '/srv/my data');
-follows($unit, 'the server is the main process of the unit');
+follows($unit, 'the server runs in the unit');
 is($host->must("systemctl is-enabled $unit"), 'enabled', 'which starts with the machine');
 my $before = server();
+my $supervisor = property($unit, 'MainPID');
 from_agent('restart');
 isnt(server(), $before, 'an agent restarts the member');
 follows($unit, 'which outlives the agent');
 survives_kill($unit);
+is(property($unit, 'MainPID'), $supervisor, 'one supervisor has done all that');
+$host->must("kill -KILL $supervisor");
+ok( $bed->wait_until(
+		'another supervisor',
+		sub { property($unit, 'MainPID') !~ /^(?:0|$supervisor)$/ }),
+	'which systemd starts again if it is killed');
 
 # Other users
 $bed->wait_until('the cluster', sub { ($host->run([qw(pg_quorum status)]))[0] == 0 });
@@ -90,6 +97,32 @@ like(
 
 $host->pg_quorum('stop');
 is(property($unit, 'ActiveState'), 'inactive', 'a stop ends the unit');
+
+# The data moves, and its volume is late.
+$host->must(q{sed -i 's,^data = .*,data = /srv/moved,' /etc/pg_quorum/n1/member});
+isnt(($host->run("systemctl start $unit"))[0], 0, 'the unit fails without the data');
+$host->must(q{sed -i 's,/srv/my data,/srv/moved,' '/srv/my data/pg_quorum.conf'});
+$host->must('mv "/srv/my data" /srv/moved');
+$bed->wait_until('the next try', sub { property($unit, 'ActiveState') eq 'active' });
+follows($unit, 'and starts by itself when that is in its new place');
+$host->pg_quorum('stop');
+
+# The unit of 1.3.0 has started the server, which has a client.
+my $program = $host->must('command -v pg_quorum');
+$host->write_file("/etc/systemd/system/$unit", <<"UNIT");
+[Service]
+Type=forking
+PIDFile=/srv/moved/postmaster.pid
+ExecStart="$program" start --name n1
+ExecStop="$program" stop --name n1
+UNIT
+$host->must("systemctl daemon-reload && systemctl start $unit");
+my $client = $host->session;
+$client->query('SELECT 1;');
+$host->pg_quorum('restart');
+is(property($unit, 'Type'), 'notify', 'a restart brings it under the supervisor');
+follows($unit, 'where it runs');
+$host->pg_quorum('stop');
 
 # The unit of the releases is active although no server runs.
 $host->write_file("/etc/systemd/system/$unit",

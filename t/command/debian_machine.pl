@@ -55,6 +55,39 @@ $host->must("cd /tmp && dpkg-repack -d-Znone postgresql-$version && dpkg -i post
 ok(runs(), 'it runs after an upgrade of PostgreSQL');
 $host->must('pg_quorum stop && dpkg -i /root/pg-quorum-common_*.deb');
 ok(!runs(), 'no package starts a member that the command has stopped');
+$host->must("pg_quorum start && pg_ctlcluster $version quorum_n1 stop");
+$host->must("dpkg -i /tmp/postgresql-*.deb /root/pg-quorum-common_*.deb");
+ok(!runs(), "nor one that Debian's tools have stopped");
+
+my $start_conf = "/etc/postgresql/$version/quorum_n1/start.conf";
+$host->must("echo manual >$start_conf");
+$host->reboot;
+ok(!runs(), 'with "manual", it does not start with the machine');
+$host->must("echo disabled >$start_conf");
+like(
+	($host->run('pg_quorum start'))[2],
+	qr/start\.conf" says "disabled"/,
+	'with "disabled", not at all');
+
+$host->must("echo auto >$start_conf && dpkg -r pg-quorum-common");
+$host->reboot;
+ok(runs(), 'it starts without the package of the command');
+my $client = $host->session;
+$client->query('SELECT 1;');
+$host->must("systemctl stop $unit && dpkg -i /root/pg-quorum-common_*.deb");
+ok(!runs(), 'and stops while it has a client');
+
+$host->must(<<"SHELL");
+set -e
+mv /var/lib/postgresql/$version/quorum_n1 /srv/moved
+pg_conftool $version quorum_n1 set data_directory /srv/moved
+sed -i 's,^data = .*,data = /srv/moved,' /etc/pg_quorum/n1/member
+pg_quorum start
+systemctl daemon-reload
+SHELL
+is($host->must("systemctl is-active $unit"), 'active', 'its data can move');
+like($host->must("systemctl show -p RequiresMountsFor $unit"), qr{/srv/moved}, 'as systemd knows');
+$host->pg_quorum('stop');
 
 $host->must(
 	'systemctl mask postgresql && : >' . $host->data_dir . '/postmaster.pid && sync -f /srv');
@@ -130,5 +163,28 @@ is($host->sql('SELECT 1'), 1, 'so the member goes on');
 $host->pg_quorum(qw(destroy --yes));
 is($host->read_file($rules), "$first_rules$own_rule\n", 'the rule goes with the member');
 is($host->must("find /etc/systemd -name '*quorum*'"), '', 'and so does the unit');
+
+# ---- A member that stands alone
+
+$host->must("rm -r /etc/postgresql/$version/shop");
+$host->pg_quorum('create', $host->own_options, '--standalone');
+sub server { return $host->must('head -n 1 /etc/pg_quorum/n1/data/postmaster.pid') }
+my $server = server();
+unlike($host->must('pg_lsclusters'), qr/quorum/, "it is none of Debian's clusters");
+$host->must("cd /tmp && dpkg-repack -d-Znone postgresql-$version && dpkg -i postgresql-*.deb");
+is(server(), $server, 'an upgrade of PostgreSQL does not stop it');
+$host->must(causes('restart', doctor())->{command});
+unlike(doctor(), qr/"restart"/, 'it wants one restart');
+$host->reboot;
+ok(runs(), 'and starts with the machine');
+
+# ---- With the settings of PostgreSQL's RPM packages
+
+$host->must(q{pg_quorum psql -c 'ALTER SYSTEM SET logging_collector = on' && pg_quorum stop});
+$host->must("echo 'hostssl all app all scram' >>/etc/pg_quorum/n1/data/pg_hba.conf");
+like(
+	($host->run('pg_quorum start'))[2],
+	qr{"scram".*Its log is ".*/data/log/}s,
+	'a start that fails names its cause, and the log that has it');
 
 done_testing();
