@@ -70,8 +70,11 @@ sub undescribed_names
 {
 	my $home = PgQuorum::Member::home();
 	my @names = map { $_->{name} } PgQuorum::Traces::all();
-	push(@names, PgQuorum::Member::names(PgQuorum::Member::ROOTS_DATA))
-	  if $> == 0 && $home eq PgQuorum::Member::ROOTS_HOME;
+	if ($home eq PgQuorum::Member::ROOTS_HOME)
+	{
+		my @folders = PgQuorum::Member::names(PgQuorum::Member::ROOTS_DATA);
+		push(@names, grep { defined unlinked_place($_, {}) } @folders);
+	}
 	push(@names, PgQuorum::Control::supervised_names($home));
 	return grep { !-e "$home/$_/member" } uniq(sort @names);
 }
