@@ -173,6 +173,13 @@ sub revokes_earlier_authorities
 	return $option->{'earlier-authorities'};
 }
 
+sub is_in_foreground
+{
+	my ($option) = @_;
+	return $option->{foreground};
+}
+
+my $foreground_has_no_end = [ \&is_in_foreground, 'with --foreground', 'if-needed' ];
 my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonymous' ];
 
 # The commands, in the order of the help
@@ -210,7 +217,7 @@ our @COMMANDS = (
 			qw(address port client-url anonymous bin standalone foreground token-file others),
 			qw(restore bump revision if-needed)
 		],
-		ignores => [$anonymous_needs_url],
+		ignores => [ $anonymous_needs_url, $foreground_has_no_end ],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::create',
@@ -225,7 +232,7 @@ our @COMMANDS = (
 			qw(address port client-url anonymous bin standalone foreground token-file),
 			qw(learner if-needed)
 		],
-		ignores => [$anonymous_needs_url],
+		ignores => [ $anonymous_needs_url, $foreground_has_no_end ],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::join_cluster',
@@ -288,6 +295,7 @@ our @COMMANDS = (
 		summary => 'start the member',
 		not_etcd => $hint_to_run_as_etcd,
 		options => [qw(foreground if-needed)],
+		ignores => [$foreground_has_no_end],
 		run => 'Actions::start',
 	},
 	{

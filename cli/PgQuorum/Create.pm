@@ -306,6 +306,9 @@ sub make_joining_member
 	$request->{keeps_authority} = require_own_cluster($member, $token);
 	reserve_member($member, $option, 'a further one');
 	my $initial_cluster = PgQuorum::Trust::ask_admission($member, $host, $port, $request);
+
+	# From now on, "create" must not take the member for its own (Remains.pm).
+	write_file($member->file('admitted'), '', oct(644));
 	make_certificate($member, $option);
 	$member->make(
 		'pg_quorum.initial_cluster' => $initial_cluster,
@@ -513,6 +516,7 @@ sub join_cluster
 	copy_prefixes($member, $host, $port) if $member->stage;
 	$member->set_up;
 	$member->set_stage('');
+	remove_file($member->file('admitted')) if -e $member->file('admitted');
 
 	require_named_cluster($member, $option, $host, $port) if $was_made;
 	$member->await_leader(LEADER_WAIT_SECONDS);

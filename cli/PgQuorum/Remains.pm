@@ -13,6 +13,7 @@
 #   no_settings   it has its data, but Debian's folder with its settings is missing
 #   no_folder     its description is missing, while its link, its keys or its instance is there
 #   stray         there are only traces that are not in the way of a new member, such as its unit
+#   admitted      a cluster has admitted it, and "join" has not finished
 #   elsewhere     there is no trace here, but other machines have a cluster, or may have one
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -55,6 +56,7 @@ my %VERDICTS = (
 	no_settings => [ qw(refuse refuse use    use    refuse) ],
 	no_folder   => [ qw(refuse refuse use    use    refuse) ],
 	stray       => [ qw(refuse make   use    use    refuse) ],
+	admitted    => [ qw(refuse use    use    use    use)    ],
 	elsewhere   => [ qw(refuse make   refuse refuse refuse) ]);
 #>>>
 
@@ -164,6 +166,27 @@ sub judge_traces
 		'Mount its disk, if it has one, or restore that folder.');
 }
 
+# For a command that "founds" a cluster with this member: set the state if there may be another.
+sub judge_others
+{
+	my ($self, $option, $member) = @_;
+	return $self if !$option->{founds};
+	if (-e $member->file('admitted'))
+	{
+		return $self->in_state(
+			'admitted',
+			'was begun by "pg_quorum join"',
+			"Repeat that. To give up this member, run \"pg_quorum destroy --name $self->{name}\".");
+	}
+	my @traces = $member->is_made ? () : PgQuorum::Others::traces($option, $member->{port});
+	return $self if !@traces;
+	return $self->in_state(
+		'elsewhere',
+		join('; ', @traces),
+		'If no machine has a member, start those that are down, and remove an old file of the token.'
+	);
+}
+
 # The mount points without their volume, in the places where this member would be
 sub absent_volumes
 {
@@ -184,6 +207,7 @@ sub gather
 	if (-e PgQuorum::Member::home() . "/$name/member")
 	{
 		$self = $class->of_member(PgQuorum::Member->find($name));
+		return $self->judge_others($option, $self->{member}) if $self->{state} eq 'begun';
 		return $self if $self->{state} ne 'new';
 	}
 	elsif (defined($self->{place} = unlinked_place($name, $option)))
@@ -205,13 +229,7 @@ sub gather
 			"\"$mount_point\" is in /etc/fstab, but is not mounted",
 			'Mount it, or remove its line there.');
 	}
-	my @elsewhere = $option->{founds} ? PgQuorum::Others::traces($option, $planned->{port}) : ();
-	return $self if !@elsewhere;
-	return $self->in_state(
-		'elsewhere',
-		join('; ', @elsewhere),
-		'If no machine has a member, start those that are down, and remove an old file of the token.'
-	);
+	return $self->judge_others($option, $planned);
 }
 
 # ---------------------------------------------------------------------------
@@ -236,6 +254,7 @@ sub explanation
 	return if !defined $problem;
 	return ("member \"$name\" may be on a missing volume: $problem", $remedy)
 	  if $state eq 'unmounted';
+	return ("member \"$name\" $problem", $remedy) if $state eq 'admitted';
 	if ($state eq 'elsewhere')
 	{
 		return (

@@ -28,7 +28,7 @@ Hosts::Debian::provide_packages($host->path('/root'));
 $host->must('dpkg -i /root/*.deb');
 
 sub doctor { return ($host->run('pg_quorum doctor --json'))[1] }
-sub runs { return ($host->run('pg_isready -p 5440'))[0] == 0 }
+sub runs { return ($host->run('pg_isready -h 127.0.0.1 -p 5440'))[0] == 0 }
 
 # The port that Debian's programs choose
 sub default_port { return (($host->run('pg_isready'))[1] =~ /:(\d+)/)[0] }

@@ -143,7 +143,7 @@ $n2->must([ 'pg_quorum', 'join', $n2->own_options, '--standalone', $n1->address 
 $job{n2}->stop('TERM');
 is(server($n2), '', 'it also runs a member that a later command has made');
 
-$n1->must([ 'pg_ctl', '-D', $n1->member_file->{data}, 'stop' ], user => 'pg_quorum');
+$n1->must('runuser -u pg_quorum -- pg_ctl -D /etc/pg_quorum/n1/data stop');
 is($job{n1}->finish, 0, 'it ends if another program stops the server');
 
 done_testing();

@@ -131,6 +131,16 @@ $other->must('sed -i /LABEL=quorum/d /etc/fstab');
 
 $other->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
 my @join = ('pg_quorum', 'join', $other->own_options, qw(--bin /srv/bin), $host->address);
+$other->must('mkdir -p /var/lib/pg_quorum && touch /var/lib/pg_quorum/n2.new');
+like(
+	join(' ', $other->run([ @join, '--learner' ], stdin => $host->token)),
+	qr/^1 .*could not create folder/s,
+	'"join" fails after its admission');
+like(
+	outcome($other, 'create', $other->own_options, qw(--if-needed --bin /srv/bin)),
+	qr/^1 .*begun by "pg_quorum join"/s,
+	'and "create" does not take its place');
+$other->must('rm /var/lib/pg_quorum/n2.new');
 $other->must([ @join, '--learner' ], stdin => $host->token);
 $other->must('pg_quorum stop && rm -r /var/lib/pg_quorum/n2');
 like(
