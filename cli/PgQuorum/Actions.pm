@@ -221,12 +221,6 @@ sub restart
 sub destroy
 {
 	my ($member, $option) = @_;
-	if (!-e $member->file('member') && !defined $option->{name})
-	{
-		fail(
-			"only remains of member \"$member->{name}\" are here; \"pg_quorum doctor\" shows them",
-			"To remove them, add --name $member->{name}.");
-	}
 	my @plan =
 	  ("Member \"$member->{name}\" and all of its data in $member->{data} will be removed.");
 	my $other_members = $member->try_sql('SELECT count(*) FROM quorum.members '

@@ -105,8 +105,10 @@ sub of_member
 			"there is no instance in \"$member->{data}\"",
 			'Mount its disk, if it has one.' . ($member->{standalone} ? '' : " $moved"));
 	}
+
+	# A server that runs has read its settings, and can still make a backup.
 	my $settings = $member->config_folder;
-	if ($member->{cluster} && !-e "$settings/postgresql.conf")
+	if ($member->{cluster} && !-e "$settings/postgresql.conf" && !$member->is_running)
 	{
 		return $self->in_state(
 			'no_settings',
