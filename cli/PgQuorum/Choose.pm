@@ -130,7 +130,7 @@ sub usable_member
 sub member
 {
 	my ($option) = @_;
-	return find_launched($option) // usable_member(remains($option), 'other');
+	return find_launched($option) // usable_member(remains($option), 'look');
 }
 
 # Take the lock for a member's name.  Its file is beside the member's folder, which may not exist.

@@ -450,14 +450,13 @@ sub check_stage
 		'A command for this member was interrupted. Repeat it.');
 }
 
-# The diagnosis of a member of which something is missing, from its PgQuorum::Remains; otherwise
+# The diagnosis of a member whose server cannot be asked, from its PgQuorum::Remains; otherwise
 # nothing.  A supervisor may know what the member waits for.
 sub of_remains
 {
 	my ($remains) = @_;
 	my $name = $remains->{name};
-	my ($message, $hint) = $remains->explanation;
-	my $text = defined $message ? ucfirst("$message. $hint") : undef;
+	my $text = $remains->verdict('look') eq 'refuse' ? $remains->in_sentences : undef;
 	($text) = PgQuorum::Control::ask(PgQuorum::Member::home(), $name, 'explain')
 	  if $remains->{state} eq 'new';
 	return if !$text;

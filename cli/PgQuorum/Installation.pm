@@ -115,10 +115,12 @@ SQL
 	return finding('restart', 'advice', $text, 'pg_quorum restart', $member->{name});
 }
 
-# For a member that is stopped: has its last start failed?
+# For a member that is stopped: is there a reason why "start" would not help?
 sub check_start
 {
 	my ($member) = @_;
+	my $missing = PgQuorum::Remains->of_member($member)->in_sentences;
+	return finding('cannot-start', 'critical', $missing) if defined $missing;
 	my $failure = join(' ', split(' ', $member->start_failure));
 	return if $failure eq '';
 	my $log = PgQuorum::ServerLog::last_file($member);

@@ -180,10 +180,10 @@ sub look
 	}
 
 	# Only a person may decide that data which is missing is lost.
-	if (my ($message, $hint) = $remains->explanation)
+	if (my $text = $remains->in_sentences)
 	{
 		$self->set_waiting(0);
-		$self->wait_because(ucfirst("$message. $hint"));
+		$self->wait_because($text);
 		return 0;
 	}
 	return 0 if $command eq 'join' && !$self->has_token($remains);

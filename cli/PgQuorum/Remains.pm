@@ -36,8 +36,8 @@ use PgQuorum::Traces;
 use PgQuorum::Unit;
 use PgQuorum::Volume;
 
-# The verdict, by the state and the kind of the command.  "look" is for "status" and "doctor", and
-# "clear" for "stop" and "destroy".
+# The verdict, by the state and the kind of the command.  "look" is for those that change nothing,
+# such as "backup", and "clear" for "stop" and "destroy".
 #
 #   make     make a member; with an earlier authority, only in the cluster that has the same
 #   use      go on with the member as it is
@@ -50,12 +50,12 @@ my %VERDICTS = (
 	new         => [ qw(make   make   use    use    use)    ],
 	begun       => [ qw(use    use    use    use    use)    ],
 	whole       => [ qw(use    use    use    use    use)    ],
-	unlinked    => [ qw(link   link   use    link   link)   ],
+	unlinked    => [ qw(link   link   refuse link   link)   ],
 	unmounted   => [ qw(refuse refuse refuse refuse refuse) ],
-	no_data     => [ qw(refuse make   use    use    refuse) ],
+	no_data     => [ qw(refuse make   refuse use    refuse) ],
 	no_settings => [ qw(refuse refuse use    use    refuse) ],
-	no_folder   => [ qw(refuse refuse use    use    refuse) ],
-	stray       => [ qw(refuse make   use    use    refuse) ],
+	no_folder   => [ qw(refuse refuse refuse use    refuse) ],
+	stray       => [ qw(refuse make   refuse use    refuse) ],
 	admitted    => [ qw(refuse use    use    use    use)    ],
 	elsewhere   => [ qw(refuse make   refuse refuse refuse) ]);
 #>>>
@@ -105,10 +105,8 @@ sub of_member
 			"there is no instance in \"$member->{data}\"",
 			'Mount its disk, if it has one.' . ($member->{standalone} ? '' : " $moved"));
 	}
-
-	# A server that runs has read its settings, and can still make a backup.
 	my $settings = $member->config_folder;
-	if ($member->{cluster} && !-e "$settings/postgresql.conf" && !$member->is_running)
+	if ($member->{cluster} && !-e "$settings/postgresql.conf")
 	{
 		return $self->in_state(
 			'no_settings',
@@ -266,6 +264,14 @@ sub explanation
 	}
 	$remedy .= ' ' . way_out($name) if $state ne 'unlinked';
 	return ("member \"$name\" is not complete: $problem", $remedy);
+}
+
+# The same as one text, or undef
+sub in_sentences
+{
+	my ($self) = @_;
+	my ($message, $hint) = $self->explanation;
+	return defined $message ? ucfirst("$message. $hint") : undef;
 }
 
 # Carry out the verdict "link".  Returns the member.
