@@ -24,7 +24,7 @@
  * have shut it out, or are new and empty.
  */
 #define SHUT_OUT_ADVICE \
-	"If the other machines were reinstalled, this member may have the only copy of the data: " \
+	"If the other machines have lost their data, this member may have the only copy of the data: " \
 	"stop the members there, and run \"pg_quorum recover\" here.  " \
 	"Only if they have the data and work without this member, it needs \"pg_quorum destroy\" and \"pg_quorum join\"."
 
