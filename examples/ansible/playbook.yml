@@ -9,11 +9,18 @@
     package_folder: "{{ playbook_dir }}/../../build/packages"
     packages: ["postgresql-{{ postgres_version }}-quorum", pg-quorum-common]
     member_options: >-
-      --if-needed --name {{ inventory_hostname }} --address {{ address }}
+      --if-needed --standalone --name {{ inventory_hostname }} --address {{ address }}
       --client-url https://{{ address }}:2379
+    others: >-
+      {{ ansible_play_hosts | difference([inventory_hostname])
+         | map('extract', hostvars, 'ansible_host') | join(',') }}
+    create_options: "{{ member_options }} {{ '--others ' ~ others if others else '' }}"
+    # What "doctor" has found on this machine
+    findings: "{{ (doctor.stdout | from_json).findings | map(attribute='id') | list }}"
     # The machines that have a member.  The others join through the first of them.
     members: "{{ ansible_play_hosts | intersect(groups.member_made | default([])) | sort }}"
     first: "{{ (members + ansible_play_hosts) | first }}"
+    patroni_seconds: 180
 
   tasks:
     - name: Check the variables, and that no machine is left out
@@ -59,20 +66,26 @@
         deb: /var/cache/{{ item }}.deb
       loop: "{{ packages }}"
 
+    # Any remains of a member yield a diagnosis.  No other error may pass for an empty machine.
     - name: Look for a member
-      ansible.builtin.find:
-        paths: /etc/pg_quorum/{{ inventory_hostname }}
-        patterns: [member, member.crt, unfinished]
-        recurse: true
-      register: found
+      ansible.builtin.command: pg_quorum doctor --json --name {{ inventory_hostname }}
+      register: doctor
+      changed_when: false
+      failed_when: not doctor.stdout and 'there is no member' not in doctor.stderr
 
     - name: Sort the machines by what they have
       ansible.builtin.group_by:
-        key: "member_{{ 'missing' if not files else 'made' if is_made else 'begun' }}"
-      vars:
-        files: "{{ found.files | map(attribute='path') | map('basename') | list }}"
-        is_made: "{{ 'member.crt' in files and 'unfinished' not in files }}"
+        key: >-
+          member_{{ 'missing' if not doctor.stdout else
+                    'begun' if 'interrupted' in findings else 'made' }}
       changed_when: false
+
+    # "create" takes up a volume that a reinstalled machine has kept, and refuses if data is missing.
+    - name: Require the data of the members that exist
+      ansible.builtin.command: pg_quorum create {{ create_options }}
+      when: inventory_hostname in members and 'cannot-start' in findings
+      register: result
+      changed_when: result.stdout_lines[-1:] == ['changed']
 
     - name: Start the members that exist
       ansible.builtin.command: pg_quorum start --if-needed
@@ -81,7 +94,7 @@
       changed_when: result.stdout_lines[-1:] == ['changed']
 
     - name: Make a cluster, unless a machine has a member
-      ansible.builtin.command: pg_quorum create {{ member_options }}
+      ansible.builtin.command: pg_quorum create {{ create_options }}
       when: inventory_hostname == first
       register: result
       changed_when: result.stdout_lines[-1:] == ['changed']
@@ -144,3 +157,51 @@
         name: patroni
         enabled: true
         state: "{{ 'reloaded' if configuration.changed else 'started' }}"
+
+    - name: Wait for the database of each machine
+      ansible.builtin.uri:
+        url: http://{{ address }}:8008/health
+        use_proxy: false
+      register: health
+      until: health.status == 200
+      retries: "{{ patroni_seconds | int // 3 }}"
+      delay: 3
+      ignore_errors: true
+
+    - name: Wait for a primary
+      ansible.builtin.uri:
+        url: http://{{ address }}:8008/cluster
+        use_proxy: false
+      when: health is succeeded
+      register: cluster
+      until: >-
+        cluster.json.members | default([]) | selectattr('role', '==', 'leader')
+        | selectattr('state', '==', 'running') | list | length > 0
+      retries: "{{ patroni_seconds | int // 3 }}"
+      delay: 3
+      ignore_errors: true
+
+    - name: Explain a failure
+      when: health is failed or cluster is failed
+      block:
+        - name: Look for a cluster of Debian on Patroni's port
+          ansible.builtin.command: pg_lsclusters --no-header
+          register: debian
+          changed_when: false
+
+        - name: Read the state and the log of Patroni
+          ansible.builtin.command: systemctl status patroni --lines 20 --full
+          register: unit
+          changed_when: false
+          failed_when: false
+
+        - name: Fail with the cause
+          ansible.builtin.fail:
+            msg: "{{ [problem] + rivals + unit.stdout_lines }}"
+          vars:
+            problem: >-
+              {{ 'Patroni has no primary.' if health is succeeded else
+                 'Patroni runs no database here: ' ~ health.json.state | default(health.msg) }}
+            rivals: >-
+              {{ debian.stdout_lines | map('split') | selectattr(2, '==', '5432') | map(attribute=1)
+                 | map('regex_replace', '.+', "Debian's cluster \\g<0> has the port 5432.") | list }}

@@ -9,7 +9,7 @@
 #   healthy         the advice leads to a cluster without findings
 #   boot            a member starts with its machine
 #   neighbour       pg_dumpall dumps the database
-#   repeat          the playbook changes nothing twice, and makes no second cluster
+#   repeat          the playbook changes nothing twice; neither it nor the page makes a second cluster
 #   command         the commands of the page and the routine succeed
 #
 # Besides the variables of Rounds.pm:

@@ -28,6 +28,15 @@ sub commands
 	return transcript($section);
 }
 
+# The variables that the page has the operator set on a host
+sub variables
+{
+	my ($host) = @_;
+	my %value = (NAME => $host->name, ADDRESS => $host->address);
+	my ($options) = $text =~ /^ +# MEMBER="(.*)"$/m or croak 'the page does not set MEMBER';
+	return (%value, MEMBER => $options =~ s/\$(\w+)/$value{$1}/gr);
+}
+
 # Run the commands of a section, whose standard output must contain what the page shows.
 #
 #   roles   the hosts that stand for n1, n2 and n3

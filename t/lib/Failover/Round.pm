@@ -19,9 +19,6 @@ use Failover::Troubles;
 
 use constant STEPS => 3;
 
-# Patroni demotes within loop_wait and retry_timeout, and its key expires after this TTL.
-use constant TTL => 30;
-
 # Draw a name from a table.  If the round's "cases" name some of its entries, take these in turn.
 sub draw
 {
@@ -55,7 +52,7 @@ sub do_routine
 		$site->await_replicas;
 		require_reign($site, $reign);
 	}
-	sleep(TTL);
+	sleep(Failover::Site::TTL);
 	return require_reign($site, $reign);
 }
 

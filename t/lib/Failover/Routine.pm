@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use Failover::Page;
 use Failover::Setups;
+use Failover::Upgrades;
 use Hosts::Debian;
 
 # A step that types this line on any machine
@@ -96,10 +97,11 @@ sub replace_machine
 	my ($site, $dice, $lost) = @_;
 	my $member = $dice->one_of($site->others($lost));
 	my $query = 'SELECT cluster_id FROM quorum.status';
-	my $cluster = $member->sql($query);
+	my $cluster = $site->ask_member($member, $query);
 	$site->reinstall($lost);
 	$site->{has_playbook} ? $site->run_playbook : add_by_page($site, $lost, $member);
-	$site->wrong('repeat', 'the machine is in another cluster') if $lost->sql($query) ne $cluster;
+	$site->wrong('repeat', 'the machine is in another cluster')
+	  if $site->ask_member($lost, $query) ne $cluster;
 	return shut_out($site, $dice);
 }
 
@@ -123,6 +125,14 @@ sub upgrade_postgresql
 	return;
 }
 
+sub upgrade_replicas
+{
+	my ($site) = @_;
+	Failover::Upgrades::change_over($site);
+	Failover::Upgrades::upgrade_slowly($site, $site->others($site->await_primary->{host}));
+	return;
+}
+
 # By name: the weight and the function
 our %STEPS = (
 	restart => [ 1, anywhere('pg_quorum restart') ],
@@ -139,6 +149,7 @@ our %STEPS = (
 	shut_out => [ 2, \&shut_out ],
 	replace_machine => [ 2, \&replace_machine ],
 	upgrade => [ 1, \&upgrade ],
+	upgrade_replicas => [ 2, \&upgrade_replicas ],
 	upgrade_postgresql => [ 1, \&upgrade_postgresql ]);
 
 1;

@@ -53,7 +53,7 @@ sub start_patroni_with
 	return;
 }
 
-sub start_etcd
+sub configure_etcd
 {
 	my ($site) = @_;
 	my $peers = join(',', map { $_->name . '=http://' . $_->address . ':2380' } $site->hosts);
@@ -66,8 +66,15 @@ ETCD_ADVERTISE_CLIENT_URLS=http://\$ADDRESS:2379
 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 END
 install -d -o etcd /var/lib/etcd
-systemctl enable --now --no-block etcd
 SHELL
+	return;
+}
+
+sub start_etcd
+{
+	my ($site) = @_;
+	configure_etcd($site);
+	$site->type($_, 'systemctl enable --now --no-block etcd') for $site->hosts;
 	$site->type($_, 'systemctl start etcd') for $site->hosts;
 	return;
 }
@@ -141,6 +148,22 @@ sub from_etcd
 	return;
 }
 
+# For Page::follow(): make members as clusters of Debian, with the options that release 1.2.0 has.
+sub without_standalone
+{
+	s/ --others \S+//;
+	return s/\$MEMBER/\${MEMBER#--standalone }/;
+}
+
+sub among_debians_clusters
+{
+	my ($site) = @_;
+	install_packages($site, $_) for $site->hosts;
+	Failover::Page::follow($site, 'Make the members', edit => \&without_standalone);
+	Failover::Page::follow($site, 'Start Patroni');
+	return;
+}
+
 # Only with what release 1.2.0 has.  The files get the names that "pg_quorum client" would choose.
 sub by_hand
 {
@@ -148,7 +171,8 @@ sub by_hand
 	my $enable =
 	  "SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()";
 	Failover::Page::follow($site, 'Install the packages');
-	Failover::Page::follow($site, 'Make the members', edit => sub { s/auth on/psql -c "$enable"/ });
+	my $edit = sub { s/auth on/psql -c "$enable"/ || without_standalone() };
+	Failover::Page::follow($site, 'Make the members', edit => $edit);
 	$site->type($_, <<'SHELL') for $site->hosts;
 set -e
 user=patroni-$NAME
@@ -172,6 +196,7 @@ our %SETUPS = (
 	page => [ 3, \&by_page ],
 	playbook => [ 3, \&by_playbook ],
 	etcd => [ 2, \&from_etcd ],
+	clusters => [ 1, \&among_debians_clusters ],
 	hand => [ 1, \&by_hand ]);
 
 1;

@@ -11,6 +11,7 @@ package Failover::Site;
 
 use strict;
 use warnings;
+use Failover::Page;
 use Failover::Witness;
 use File::Basename 'dirname';
 use Hosts;
@@ -21,8 +22,10 @@ use Timeout 'happens_within';
 
 use constant PACKAGES => '/run/bed/packages';
 
-# Six times Patroni's TTL
-use constant PATIENCE => 180;
+# Patroni demotes within loop_wait and retry_timeout, and its key expires after this TTL.
+use constant TTL => 30;
+
+use constant PATIENCE => 6 * TTL;
 
 my $example = dirname(__FILE__) . '/../../../examples/ansible';
 
@@ -93,7 +96,7 @@ sub reinstall
 sub attempt
 {
 	my ($self, $host, $line, %args) = @_;
-	my %env = (NAME => $host->name, ADDRESS => $host->address);
+	my %env = Failover::Page::variables($host);
 	my ($status, $output, $errors) = $host->run("cd; $line", %args, env => \%env);
 	$self->note($host->name . "# $line    (status $status)", $args{quiet} ? () : $output, $errors);
 	return ($status, $output);
@@ -108,11 +111,26 @@ sub type
 	return $output;
 }
 
-# Run the playbook, and return the number of its changes.  In place of ssh, Ansible gets a script
-# that enters the host.  That begins a session too, and so gets its own share of the processors.
-sub run_playbook
+# The result of SQL on the member of a host, or undef
+sub ask_member
 {
-	my ($self) = @_;
+	my (undef, $host, $query) = @_;
+	my ($status, $output) = $host->run([ qw(pg_quorum psql -XAtc), $query ]);
+	return $status == 0 ? $output : undef;
+}
+
+sub is_standalone
+{
+	my (undef, $host) = @_;
+	return -l $host->path('/etc/pg_quorum/' . $host->name);
+}
+
+# Run the playbook with these further variables, and return its status and its output.  In place of
+# ssh, Ansible gets a script that enters the host.  That begins a session too, and so gets its own
+# share of the processors.
+sub attempt_playbook
+{
+	my ($self, @further) = @_;
 	my $inventory = Hosts::System::read_file("$example/inventory.ini");
 	for my $host ($self->hosts)
 	{
@@ -131,6 +149,7 @@ sub run_playbook
 		'postgres_version=' . Hosts::Debian::version(),
 		'ansible_python_interpreter=/usr/bin/python3',
 		'ansible_user=root',
+		@further,
 		map { "${_}_password=change-me" } qw(superuser replication restapi));
 	my @environment =
 	  qw(HOME=/run/bed LANG=C.UTF-8 ANSIBLE_PIPELINING=1 ANSIBLE_SSH_TRANSFER_METHOD=piped);
@@ -140,8 +159,16 @@ sub run_playbook
 	my $status = $job->finish(900);
 	$self->note("the playbook    (status $status)",
 		grep { !/^(?:ok|skipping|$)/ } split(/\n/, $job->output));
+	return ($status, $job->output);
+}
+
+# The same for a run that must succeed.  Returns the number of its changes.
+sub run_playbook
+{
+	my ($self) = @_;
+	my ($status, $output) = $self->attempt_playbook;
 	$self->wrong('command', 'the playbook has failed') if $status != 0;
-	return sum0($job->output =~ /\bchanged=(\d+)/g);
+	return sum0($output =~ /\bchanged=(\d+)/g);
 }
 
 # Switch a machine on, or reboot it.  Its member must start with it.
@@ -150,7 +177,8 @@ sub boot
 	my ($self, $host) = @_;
 	$self->note($host->name . ($host->is_on ? ' reboots' : ' gets power'));
 	$host->is_on ? $host->reboot : $host->power_on;
-	return if $host->{has_lost_member} || $host->must('pg_lsclusters') =~ /quorum_.* online/;
+	return if $host->{has_lost_member};
+	return if happens_within(60, sub { $self->ask_member($host, 'SELECT 1') }, first_pause => 1);
 	return $self->wrong('boot', 'the member of ' . $host->name . ' has not started');
 }
 

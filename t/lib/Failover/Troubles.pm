@@ -32,7 +32,9 @@ my @FAULTS = (
 	\&isolate,
 	sub { $_[0]->cut_power($_[1]) },
 	sub { $_[0]->boot($_[1]) },
-	sub { $_[0]->attempt($_[1], 'systemctl kill --signal KILL "postgresql@*quorum*"') });
+	sub {
+		$_[0]->attempt($_[1], 'systemctl kill --signal KILL "postgresql@*quorum*" "pg_quorum-*"');
+	});
 
 # Faults and commands follow each other, before the members have noticed the last.
 sub bad_day
@@ -62,18 +64,24 @@ sub broken_member
 {
 	my ($site, $dice) = @_;
 	my $host = $dice->one_of($site->hosts);
-	$site->type($host, 'pg_quorum stop && rm ' . $host->data_dir . '/global/pg_control');
+	my $data = $site->is_standalone($host) ? '/etc/pg_quorum/$NAME/data' : $host->data_dir;
+	$site->type($host, "pg_quorum stop && rm $data/global/pg_control");
 	$host->{has_lost_member} = 1;
 	return $site->boot($host);
 }
 
-# A member has gone, and the operator repeats "create" on its machine.
+# A member has gone, and the operator repeats "create" on its machine: as on the page, which is
+# refused, and then without naming the others.
 sub second_create
 {
 	my ($site, $dice) = @_;
 	my $host = $dice->one_of($site->hosts);
+	my $others = join(',', map { $_->address } $site->others($host));
 	my ($create) = Failover::Page::commands('Make the members');
-	$site->type($host, $_) for 'pg_quorum destroy --yes', $create->{line};
+	$site->type($host, 'pg_quorum destroy --yes');
+	my ($status) = $site->attempt($host, $create->{line} =~ s/--others \K\S+/$others/r);
+	$site->wrong('repeat', '"create" has made a second cluster') if $status == 0;
+	$site->type($host, $create->{line} =~ s/--others \S+//r);
 	$host->{has_lost_member} = 1;
 	return;
 }
