@@ -52,7 +52,7 @@
 
     - name: Install PostgreSQL and Patroni
       ansible.builtin.apt:
-        name: ["postgresql-{{ postgres_version }}", patroni, python3-etcd, xz-utils]
+        name: ["postgresql-{{ postgres_version }}", patroni, python3-etcd, python3-idna, xz-utils]
 
     - name: Copy the packages of pg_quorum
       ansible.builtin.copy:
@@ -80,15 +80,9 @@
                     'begun' if 'interrupted' in findings else 'made' }}
       changed_when: false
 
-    # "create" takes up a volume that a reinstalled machine has kept, and refuses if data is missing.
-    - name: Require the data of the members that exist
-      ansible.builtin.command: pg_quorum create {{ create_options }}
-      when: inventory_hostname in members and 'cannot-start' in findings
-      register: result
-      changed_when: result.stdout_lines[-1:] == ['changed']
-
+    # This takes up a volume that a reinstalled machine has kept, and fails if data is missing.
     - name: Start the members that exist
-      ansible.builtin.command: pg_quorum start --if-needed
+      ansible.builtin.command: pg_quorum start --if-needed --name {{ inventory_hostname }}
       when: inventory_hostname in members
       register: result
       changed_when: result.stdout_lines[-1:] == ['changed']
