@@ -15,8 +15,6 @@
       {{ ansible_play_hosts | difference([inventory_hostname])
          | map('extract', hostvars, 'ansible_host') | join(',') }}
     create_options: "{{ member_options }} {{ '--others ' ~ others if others else '' }}"
-    # What "doctor" has found on this machine
-    findings: "{{ (doctor.stdout | from_json).findings | map(attribute='id') | list }}"
     # The machines that have a member.  The others join through the first of them.
     members: "{{ ansible_play_hosts | intersect(groups.member_made | default([])) | sort }}"
     first: "{{ (members + ansible_play_hosts) | first }}"
@@ -78,6 +76,9 @@
         key: >-
           member_{{ 'missing' if not doctor.stdout else
                     'begun' if 'interrupted' in findings else 'made' }}
+      vars:
+        diagnosis: "{{ doctor.stdout | default('{}', true) | from_json }}"
+        findings: "{{ diagnosis.findings | default([]) | map(attribute='id') | list }}"
       changed_when: false
 
     # This takes up a volume that a reinstalled machine has kept, and fails if data is missing.
@@ -191,11 +192,12 @@
 
         - name: Fail with the cause
           ansible.builtin.fail:
-            msg: "{{ [problem] + rivals + unit.stdout_lines }}"
+            msg: "{{ [problem, rivals] | select | list + unit.stdout_lines }}"
           vars:
             problem: >-
               {{ 'Patroni has no primary.' if health is succeeded else
                  'Patroni runs no database here: ' ~ health.json.state | default(health.msg) }}
             rivals: >-
-              {{ debian.stdout_lines | map('split') | selectattr(2, '==', '5432') | map(attribute=1)
-                 | map('regex_replace', '.+', "Debian's cluster \\g<0> has the port 5432.") | list }}
+              {% for row in debian.stdout_lines | map('split') if row[2] == '5432' -%}
+              Debian's cluster {{ row[1] }} has the port 5432.
+              {%- endfor %}

@@ -19,6 +19,7 @@ use Failover::Site;
 use Failover::Upgrades;
 use Hosts::Debian;
 use JSON::XS;
+use Manual 'text_of';
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Timeout 'eventually';
@@ -100,6 +101,9 @@ subtest 'both replicas upgrade PostgreSQL at once' => sub {
 subtest 'needrestart spares Patroni and the member' => sub {
 	plan(skip_all => 'needrestart is not installed') if !-x '/usr/sbin/needrestart';
 	my ($host) = @replicas;
+
+	# The packages of Hosts::Debian lack this file of the real ones.
+	$host->write_file('/etc/needrestart/conf.d/pg_quorum.conf', text_of('debian/needrestart/pg_quorum.conf'));
 	my $processes = 'systemctl show --property MainPID patroni pg_quorum-' . $host->name;
 	my $before = $host->must($processes);
 	my $output = $site->type($host, 'needrestart -l -r a 2>&1');
