@@ -103,7 +103,8 @@ subtest 'needrestart spares Patroni and the member' => sub {
 	my ($host) = @replicas;
 
 	# The packages of Hosts::Debian lack this file of the real ones.
-	$host->write_file('/etc/needrestart/conf.d/pg_quorum.conf', text_of('debian/needrestart/pg_quorum.conf'));
+	$host->write_file('/etc/needrestart/conf.d/pg_quorum.conf',
+		text_of('debian/needrestart/pg_quorum.conf'));
 	my $processes = 'systemctl show --property MainPID patroni pg_quorum-' . $host->name;
 	my $before = $host->must($processes);
 	my $output = $site->type($host, 'needrestart -l -r a 2>&1');
