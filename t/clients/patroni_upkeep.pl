@@ -48,6 +48,12 @@ sub starts
 	return [ map { $site->ask_member($_, 'SELECT pg_postmaster_start_time()') } @hosts ];
 }
 
+sub database_starts
+{
+	my %target = (on => 'host=/run/postgresql port=5432');
+	return [ map { $_->sql('SELECT pg_postmaster_start_time()', %target) } @hosts ];
+}
+
 sub patronis_files
 {
 	return [ map { $_->must('cat /etc/patroni/config.yml /etc/patroni/quorum/*') } @hosts ];
@@ -90,9 +96,11 @@ subtest 'both replicas upgrade PostgreSQL at once' => sub {
 	Failover::Page::follow($site, 'Unattended upgrades');
 	is($primary->must('apt-mark showhold'), 'patroni', 'Patroni is held');
 	my $starts = starts();
+	my $database_starts = database_starts();
 	Failover::Upgrades::upgrade_slowly($site, @replicas);
 	primary_has_stayed('the upgrade');
 	is_deeply(starts(), $starts, 'no member has stopped');
+	is_deeply(database_starts(), $database_starts, 'nor any database');
 	is_deeply(findings($_), ['advice restart'], 'doctor advises a restart on ' . $_->name)
 	  for @replicas;
 	is_deeply(findings($primary), [], 'and none on the third machine');
