@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Cwd 'abs_path';
 use Failover::Page;
 use Failover::Site;
 use Hosts::Debian;
@@ -28,12 +29,15 @@ my $site = Failover::Site->new(service => 'enable');
 my @hosts = $site->hosts;
 my ($n1, $n2, $n3) = @hosts;
 
-# A folder stands for the volume.  These hosts mount nothing when they boot.
+my $volumes = abs_path(PostgreSQL::Test::Utils::tempdir());
+
+# A folder outside of the host's disk stands for its volume.  These hosts mount nothing at a boot.
 sub add_volume
 {
 	my ($host) = @_;
-	$host->must([ qw(mkdir -p /srv/volume), MOUNT_POINT ]);
-	$host->append_file('/etc/fstab', '/srv/volume ' . MOUNT_POINT . " none bind,nofail\n");
+	my $volume = "$volumes/" . $host->name;
+	$host->must([ qw(install -d -m 755), $volume, MOUNT_POINT ]);
+	$host->append_file('/etc/fstab', "$volume " . MOUNT_POINT . " none bind,nofail\n");
 	return;
 }
 
@@ -46,11 +50,10 @@ sub mount_volume
 sub reinstall_but_keep_volume
 {
 	my ($host) = @_;
-	my $archive = '/run/bed/volume.tar';
-	$host->must('systemctl stop patroni && pg_quorum stop --yes');
-	Hosts::System::must(qw(tar --numeric-owner -cf), $archive, '-C', $host->path('/srv'), 'volume');
 	$site->reinstall($host);
-	Hosts::System::must(qw(tar --numeric-owner -xf), $archive, '-C', $host->path('/srv'));
+
+	# This user takes the number that the member's had.
+	$host->must('useradd --system newcomer');
 	return add_volume($host);
 }
 
