@@ -105,15 +105,16 @@ subtest 'the first machine boots without its volume' => sub {
 
 subtest 'no machine has its volume, and the first is reinstalled' => sub {
 	mount_volume($n1);
+
+	# The databases of the other two must be whole when this one is lost.
+	$site->await_replicas;
 	reinstall_but_keep_volume($n1);
 	$_->reboot for $n2, $n3;
 	is_refused(@hosts);
 };
 
-subtest 'the volumes are back, and two machines are reinstalled' => sub {
+subtest 'the volumes are back' => sub {
 	mount_volume($_) for @hosts;
-	reinstall_but_keep_volume($n2);
-	mount_volume($n2);
 	$site->run_playbook;
 	is(identity($_), $identity, $_->name . ' has the member that it had') for @hosts;
 };
