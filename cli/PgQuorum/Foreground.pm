@@ -31,6 +31,7 @@ use Fcntl qw(O_DIRECTORY O_RDONLY);
 use PgQuorum::Choose;
 use PgQuorum::Common;
 use PgQuorum::Control;
+use PgQuorum::DefaultCluster;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Procfs;
@@ -216,6 +217,15 @@ sub lock_data
 	return $folder;
 }
 
+# As "start" does.  In a container, that file is on no volume, and may be read-only.
+sub keep_default_cluster
+{
+	my ($member) = @_;
+	local $PgQuorum::Common::ON_FAILURE = sub { warning($_[0]) };
+	PgQuorum::DefaultCluster::keep($member);
+	return;
+}
+
 # Returns the last status of the server, as in $?.
 sub supervise
 {
@@ -226,6 +236,7 @@ sub supervise
 
 	# pg_ctlcluster would make this folder.
 	make_folder($member->socket_folder, oct(775), $member->{user}) if !-d $member->socket_folder;
+	keep_default_cluster($member);
 	my $copy_to_file = sub {
 		my ($line) = @_;
 		PgQuorum::ServerLog::append($member, $line);
