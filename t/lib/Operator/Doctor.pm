@@ -44,7 +44,7 @@ my %CONDITION = (
 sub ask
 {
 	my ($world, $machine) = @_;
-	my ($status, $output, $errors) = $machine->host->run('pg_quorum doctor --json');
+	my ($status, $output, $errors) = $machine->run('pg_quorum doctor --json');
 	my $diagnosis =
 	  eval { JSON::XS->new->decode($output) } // { sentence => "$output$errors", findings => [] };
 	my $text = join(

@@ -20,6 +20,7 @@ sub host { my ($self) = @_; return $self->{host} }
 sub name { my ($self) = @_; return $self->{host}->name }
 sub address { my ($self) = @_; return $self->{host}->address }
 sub is_on { my ($self) = @_; return $self->{host}->is_on }
+sub run { my ($self, $line) = @_; return $self->{host}->run($line) }
 
 # These two stay as they were while the server is down.
 sub has_member { my ($self) = @_; return $self->{has_member} && !$self->{lost} }
