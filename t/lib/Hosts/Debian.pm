@@ -77,11 +77,12 @@ sub psql
 		$self->psql_command(options => [qw(-v ON_ERROR_STOP=1)], %args, stdin => $sql));
 }
 
-# Returns when systemd has started all that is enabled.
+# Returns when systemd has started all that is enabled.  The line "first" is run before systemd.
 sub power_on
 {
-	my ($self) = @_;
+	my ($self, %args) = @_;
 	$self->SUPER::power_on(member => 0);
+	$self->must($args{first}) if $args{first};
 	my $machine = $self->{machine};
 	$machine->send_line('the network is ready');
 	wait_until('systemd', sub { !$machine->is_running || -e $self->path('/run/systemd/private') });

@@ -11,7 +11,8 @@
 #   settles     a member that boots with its volumes runs, and a majority of such members serves
 #   upgrade     an upgrade of PostgreSQL does not stop a member that stands alone
 #   whole       the advice of "pg_quorum doctor" leads to three voters that serve
-#   message     no command shows an error of Perl
+#   ends        each command ends ...
+#   message     ... without an error of Perl
 #
 # Copyright (c) 2026, pg_quorum developers
 #

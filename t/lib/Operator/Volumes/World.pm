@@ -141,6 +141,9 @@ sub record
 {
 	my ($self, $call) = @_;
 	my $output = $call->{output} =~ s/[\w-]{43}\.[\w-]{24}/TOKEN/gr;
+
+	# The tables of "join" would fill most of the transcript.
+	$output =~ s/^.*(?: \| |-\+-).*\n//mg;
 	$self->note("$call->{name}# $call->{line}    (status $call->{status})", $output);
 	$self->violation('message', "\"$call->{line}\" shows an error of Perl")
 	  if $output =~ / at \S+ line \d+[.,]/;
