@@ -40,7 +40,8 @@ sub replace
 	my ($world, $dice, $member, $other) = @_;
 	my $name = $member->name;
 	my $invitation =
-	  type($world, $other, $other->record_of($name) ? "pg_quorum replace $name" : 'pg_quorum token');
+	  type($world, $other,
+		$other->record_of($name) ? "pg_quorum replace $name" : 'pg_quorum token');
 	my $token = Operator::World::token_in($invitation->{output}) // return;
 	type($world, $member, 'pg_quorum destroy');
 	$member->lose_data;
@@ -55,7 +56,8 @@ sub is_told_to_join
 {
 	my ($diagnosis) = @_;
 	return 1 if $diagnosis->{sentence} =~ /there is no member/;
-	return any { $_->{text} =~ /"pg_quorum replace \w+".*"pg_quorum destroy.*"pg_quorum join/s }
+	return
+	  any { $_->{text} =~ /"pg_quorum replace \w+".*"pg_quorum destroy.*"pg_quorum join/s }
 	  @{ $diagnosis->{findings} };
 }
 

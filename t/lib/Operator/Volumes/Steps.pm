@@ -118,8 +118,7 @@ sub can_lose_data
 }
 
 our %STEPS = (
-	'a volume is late' =>
-	  { weight => 5, fits => \&has_its_volumes, cause => on_volumes('detach') },
+	'a volume is late' => { weight => 5, fits => \&has_its_volumes, cause => on_volumes('detach') },
 	'a volume is lost' =>
 	  { weight => 2, fits => \&can_lose_data, cause => on_volumes(qw(empty detach)) },
 	'a volume is replaced' =>

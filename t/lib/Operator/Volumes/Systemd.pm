@@ -163,7 +163,8 @@ sub making_line
 	my $options = '--if-needed ' . $self->options_for($name);
 	my ($first, @others) = map { $self->address($_) } $self->names;
 	return "pg_quorum join $options $first" if $name ne 'n1';
-	return "pg_quorum create $options" . ($self->asks_others ? ' --others ' . join(',', @others) : '');
+	return "pg_quorum create $options"
+	  . ($self->asks_others ? ' --others ' . join(',', @others) : '');
 }
 
 # From the first machine; empty if that has none to give
@@ -188,7 +189,8 @@ sub start_automation
 	my $token = (grep { $_ ne 'n1' } @names) ? $self->token : '';
 	for my $name (@names)
 	{
-		my @further = grep { $dice->chance(0.5) } map { "pg_quorum $_ --if-needed" } qw(start restart);
+		my @further =
+		  grep { $dice->chance(0.5) } map { "pg_quorum $_ --if-needed" } qw(start restart);
 		my $line = join('; ', $dice->shuffled($self->making_line($name), @further));
 		my $job = $self->host($name)
 		  ->start($line, stdin => '', merge => 1, env => { PG_QUORUM_TOKEN => $token });

@@ -50,7 +50,8 @@ sub is_gone
 sub is_whole
 {
 	my ($self) = @_;
-	return all { $_->serves && $_->members == $self->machines && $_->voters == $self->machines }
+	return
+	  all { $_->serves && $_->members == $self->machines && $_->voters == $self->machines }
 	  $self->machines;
 }
 
