@@ -12,7 +12,7 @@ package Operator::Volumes::Doctor;
 
 use strict;
 use warnings;
-use List::Util qw(any first);
+use List::Util 'first';
 use Operator::Doctor;
 use Operator::World;
 
@@ -34,16 +34,17 @@ sub type
 }
 
 # "replace" on a member that works, then "destroy" and "join" on the machine.  After a recovery the
-# cluster does not list the member, and its doctor advises a token.
+# cluster does not list the member, and its doctor advises a token.  $advice is the text that is followed.
 sub replace
 {
-	my ($world, $dice, $member, $other) = @_;
+	my ($world, $dice, $member, $other, $advice) = @_;
 	my $name = $member->name;
 	my $invitation =
 	  type($world, $other,
 		$other->record_of($name) ? "pg_quorum replace $name" : 'pg_quorum token');
 	my $token = Operator::World::token_in($invitation->{output}) // return;
-	type($world, $member, 'pg_quorum destroy');
+	my ($destroy) = "$advice $invitation->{output}" =~ /"(pg_quorum destroy.*?)"/;
+	type($world, $member, $destroy) if $destroy;
 	$member->lose_data;
 	$world->automate($dice, [$member]) if $world->site->asks_others && $dice->chance(0.5);
 	my ($line, $status, @texts) = $world->site->join_by_hand($name, $other->name, $token);
@@ -51,14 +52,13 @@ sub replace
 	return;
 }
 
-# Does the doctor say how to replace this member, or that the machine has none?
-sub is_told_to_join
+# The text in which the doctor says how to replace this member, or that the machine has none
+sub advice_to_join
 {
 	my ($diagnosis) = @_;
-	return 1 if $diagnosis->{sentence} =~ /there is no member/;
-	return
-	  any { $_->{text} =~ /"pg_quorum replace \w+".*"pg_quorum destroy.*"pg_quorum join/s }
-	  @{ $diagnosis->{findings} };
+	return $diagnosis->{sentence} if $diagnosis->{sentence} =~ /there is no member/;
+	return first { /"pg_quorum replace \w+".*"pg_quorum destroy.*"pg_quorum join/s }
+	  map { $_->{text} } @{ $diagnosis->{findings} };
 }
 
 # Follow one piece of advice.  Returns whether there was any.
@@ -66,12 +66,13 @@ sub follow
 {
 	my ($world, $dice, $asked, $diagnosis) = @_;
 	my $other = first { $_ != $asked } $dice->shuffled($world->serving);
+	my $advice = advice_to_join($diagnosis);
 	if (   $other
 		&& $world->is_gone($asked->name)
-		&& is_told_to_join($diagnosis)
+		&& $advice
 		&& $asked->{attempts}{join}++ < Operator::Doctor::ATTEMPTS)
 	{
-		replace($world, $dice, $asked, $other);
+		replace($world, $dice, $asked, $other, $advice);
 		return 1;
 	}
 	for my $finding (@{ $diagnosis->{findings} })
@@ -80,7 +81,7 @@ sub follow
 		next if $call->{on}{attempts}{ $call->{line} }++ >= Operator::Doctor::ATTEMPTS;
 		my ($replaced) = $call->{line} =~ /\Apg_quorum replace (\w+)/;
 		$replaced
-		  ? replace($world, $dice, $world->machine($replaced), $call->{on})
+		  ? replace($world, $dice, $world->machine($replaced), $call->{on}, $finding->{text})
 		  : type($world, $call->{on}, $call->{line});
 		return 1;
 	}
