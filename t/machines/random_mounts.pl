@@ -30,7 +30,11 @@ use Rounds;
 use Test::More;
 
 Hosts::Debian::require_support();
-Rounds::play_all(sub { Operator::Volumes::Round::play('Operator::Volumes::Systemd', @_) },
-	$ENV{PGQ_OPERATOR_JOBS} // 1, 1);
+
+# By default one round of each layout
+Rounds::play_all(
+	sub { Operator::Volumes::Round::play('Operator::Volumes::Systemd', @_) },
+	$ENV{PGQ_OPERATOR_JOBS} // 1,
+	2, 9, 10);
 
 done_testing();
