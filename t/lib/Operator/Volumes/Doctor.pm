@@ -1,7 +1,8 @@
 # Operator::Volumes::Doctor - follows "pg_quorum doctor" on a site, until the cluster is whole.
 #
 # Operator::Doctor reads the findings that have a command.  This adds the advice in words for a member
-# that has lost its data.  --yes stands for the answer to a question.
+# that has lost its data, also the hint of a "rejoin" that meets another authority.
+# --yes stands for the answer to a question.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -12,14 +13,14 @@ package Operator::Volumes::Doctor;
 
 use strict;
 use warnings;
-use List::Util 'first';
+use List::Util qw(any first);
 use Operator::Doctor;
 use Operator::World;
 
 # How often all machines are asked at most
 use constant PASSES => 20;
 
-my $ASKS = qr/\Apg_quorum (?:destroy|recover|rejoin|remove|renew|replace|revoke)\b/;
+my $ASKS = qr/\Apg_quorum (?:destroy|recover|rejoin|remove|renew|replace|revoke|stop)\b/;
 
 sub type
 {
@@ -28,6 +29,7 @@ sub type
 	my ($status, @texts) = $member->run($line);
 	my $call = { name => $member->name, line => $line, status => $status, output => "@texts" };
 	$world->record($call);
+	$member->{hint} = $call->{output} =~ /another authority.*("pg_quorum destroy.*)/s ? $1 : undef;
 	$world->accept_recovery($member) if $line =~ /\Apg_quorum recover/;
 	$world->accept_authority($member) if $line =~ /\Apg_quorum (?:renew --authority|revoke)/;
 	return $call;
@@ -61,18 +63,35 @@ sub advice_to_join
 	  map { $_->{text} } @{ $diagnosis->{findings} };
 }
 
+# Is the member told to recover beside others that it cannot ask, and have these lost their data?
+sub must_recover_alone
+{
+	my ($world, $asked, $diagnosis) = @_;
+	return 0 if any { $_ != $asked && !$world->is_gone($_->name) } $world->machines;
+	return
+	  any { $_->{text} =~ /stop the members there, and run "pg_quorum recover" here/ }
+	  @{ $diagnosis->{findings} };
+}
+
 # Follow one piece of advice.  Returns whether there was any.
 sub follow
 {
 	my ($world, $dice, $asked, $diagnosis) = @_;
 	my $other = first { $_ != $asked } $dice->shuffled($world->serving);
-	my $advice = advice_to_join($diagnosis);
+	my $advice = advice_to_join($diagnosis) // $asked->{hint};
 	if (   $other
 		&& $world->is_gone($asked->name)
 		&& $advice
 		&& $asked->{attempts}{join}++ < Operator::Doctor::ATTEMPTS)
 	{
 		replace($world, $dice, $asked, $other, $advice);
+		return 1;
+	}
+	if (must_recover_alone($world, $asked, $diagnosis)
+		&& $asked->{attempts}{alone}++ < Operator::Doctor::ATTEMPTS)
+	{
+		type($world, $_, 'pg_quorum stop') for grep { $_ != $asked && $_->runs } $world->machines;
+		type($world, $asked, 'pg_quorum recover');
 		return 1;
 	}
 	for my $finding (@{ $diagnosis->{findings} })
