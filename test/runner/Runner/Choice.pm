@@ -39,7 +39,8 @@ sub tap
 {
 	my (@catalog) = @_;
 	return map { named($_, @catalog) } glob($ENV{PROVE_TESTS}) if $ENV{PROVE_TESTS};
-	return grep { $_->{subject} && $_->{subject} !~ /^(?:clients|kubernetes|releases)$/ } @catalog;
+	my $apart = qr/^(?:clients|containers|kubernetes|releases)$/;
+	return grep { $_->{subject} && $_->{subject} !~ $apart } @catalog;
 }
 
 sub all_tests

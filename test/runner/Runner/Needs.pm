@@ -78,10 +78,26 @@ sub obstacle_to_hosts
 # Can this process make hosts as it is?  Before the packages are installed, Hosts.pm may not load.
 sub has_hosts { return succeeds($^X, qw(-It/lib -MHosts -e), 'exit(Hosts::obstacle() ? 1 : 0)') }
 
+sub obstacle_to_control_groups
+{
+	return !succeeds(qw(findmnt --types cgroup2 --options rw)) && 'there are no control groups';
+}
+
 sub obstacle_to_systemd
 {
 	return 'systemd is not installed' if !-x '/lib/systemd/systemd';
-	return !succeeds(qw(findmnt --types cgroup2 --options rw)) && 'there are no control groups';
+	return obstacle_to_control_groups();
+}
+
+sub image
+{
+	my ($options, @needs) = @_;
+	return {
+		command => [ 'scripts/build-image', @$options ],
+		lane => 'system',
+		obstacle => \&obstacle_to_control_groups,
+		needs => [ 'root', @needs ]
+	};
 }
 
 sub obstacle_to_simulator
@@ -137,6 +153,9 @@ my %NEEDS = (
 	'node-client' => client_programs('clients/node'),
 	'rust-client' => client_programs('clients/rust', 'protoc'),
 	console => client_programs('clients/console', 'browser'),
+
+	image => image([]),
+	'released-image' => image(['--release'], 'history'),
 
 	'newest-system' => {
 		command => [qw(test/suites/newest --prepare)],
