@@ -15,8 +15,7 @@ use warnings;
 use parent 'Operator::Volumes::Site';
 use Containers::Compose;
 use Containers::Engine 'docker';
-use File::Path 'remove_tree';
-use File::Temp;
+use File::Path qw(make_path remove_tree);
 use Hosts::System 'must';
 use Timeout 'happens_within';
 
@@ -32,7 +31,6 @@ sub new
 	my %option = (image => subject(), file => subject(), logs => $args{logs});
 	my $self = bless {
 		project => Containers::Compose->new("round$$", %option),
-		shelf => File::Temp->newdir,
 		dice => $args{dice},
 		calls => []
 	}, $class;
@@ -132,20 +130,21 @@ sub volumes
 
 sub is_needed { my (undef, $volume) = @_; return $volume ne 'token' }
 
-sub copy_out
+# Move all that is in a folder to another, which also gets its owner and mode.
+sub move_contents
 {
-	my ($self, $volume, $copy) = @_;
-	remove_tree("$self->{shelf}/$copy");
-	must(qw(cp -a), $self->{project}->volume_folder($volume), "$self->{shelf}/$copy");
+	my ($from, $to) = @_;
+	must('chown', "--reference=$from", $to);
+	must('chmod', "--reference=$from", $to);
+	must('find', $from, qw(-mindepth 1 -maxdepth 1 -exec mv -t), $to, '{}', '+');
 	return;
 }
 
-sub copy_in
+# A folder beside the volume's own, and so on its file system
+sub beside
 {
-	my ($self, $volume, $copy) = @_;
-	$self->empty(undef, $volume);
-	must(qw(cp -aT), "$self->{shelf}/$copy", $self->{project}->volume_folder($volume));
-	return;
+	my ($self, $volume, $purpose) = @_;
+	return $self->{project}->volume_folder($volume) . ".$purpose";
 }
 
 sub empty
@@ -162,21 +161,30 @@ sub back_up
 	my ($self, $name) = @_;
 	my $container = $self->container($name)->name;
 	docker('pause', $container);
-	$self->copy_out($_, "$_.backup") for $self->volumes($name);
+	for my $volume ($self->volumes($name))
+	{
+		my $backup = $self->beside($volume, 'backup');
+		remove_tree($backup);
+		must(qw(cp -a), $self->{project}->volume_folder($volume), $backup);
+	}
 	docker('unpause', $container);
 	return;
 }
 
 sub bring_back
 {
-	my ($self, undef, $volume) = @_;
-	return $self->copy_in($volume, "$volume.backup");
+	my ($self, $name, $volume) = @_;
+	$self->empty($name, $volume);
+	must(qw(cp -aT), $self->beside($volume, 'backup'), $self->{project}->volume_folder($volume));
+	return;
 }
 
+# The files must stay the same ones, since a member quarantines a copy of its data.
 sub detach
 {
 	my ($self, $name, $volume) = @_;
-	$self->copy_out($volume, "$volume.away");
+	make_path($self->beside($volume, 'away'));
+	move_contents($self->{project}->volume_folder($volume), $self->beside($volume, 'away'));
 	return $self->empty($name, $volume);
 }
 
@@ -186,7 +194,8 @@ sub attach
 	my ($self, $name, $volume) = @_;
 	my $was_on = !$self->{is_off}{$name};
 	$self->shut_down($name) if $was_on;
-	$self->copy_in($volume, "$volume.away");
+	$self->empty($name, $volume);
+	move_contents($self->beside($volume, 'away'), $self->{project}->volume_folder($volume));
 	$self->boot($name) if $was_on;
 	return;
 }
