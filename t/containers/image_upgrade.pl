@@ -1,6 +1,6 @@
 # The volumes of release 1.3.0 open whole with the present image, and its compose.yaml still works.
 #
-# Tier: all
+# Tier: soak
 # Needs: image, released-image
 #
 # Copyright (c) 2026, pg_quorum developers

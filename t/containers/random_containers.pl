@@ -2,7 +2,7 @@
 #
 # With PGQ_OPERATOR_RELEASE, it tests the image of "scripts/build-image --release" instead.
 #
-# Tier: all
+# Tier: soak
 # Needs: image
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -38,6 +38,9 @@ sub begin_round
 		local $SIG{__DIE__} = 'DEFAULT';
 		umask(022);
 		srand();
+
+		# After a failed test, Timeout.pm cuts all waits short.  An earlier round must not count.
+		Test::More->builder->is_passing(1);
 		untie(*STDOUT);
 		untie(*STDERR);
 		(open(STDOUT, '>', "$round->{logs}.txt") && open(STDERR, '>&', \*STDOUT))

@@ -28,7 +28,6 @@ use List::Util 'head';
 use Operator::Volumes::Doctor;
 use Operator::Volumes::Steps;
 use Operator::Volumes::World;
-use Test::More ();
 use Time::HiRes 'sleep';
 
 use constant { DAYS => 2, STEPS => 4 };
@@ -112,9 +111,6 @@ sub play_days
 sub play
 {
 	my ($class, $seed, $logs) = @_;
-
-	# The failure of an earlier round would shorten all waits of this one (Timeout.pm).
-	Test::More->builder->is_passing(1);
 	my $site = $class->new(logs => $logs, dice => Dice->new($seed, 'site'));
 	my $has_ended = eval { play_days($site, $seed); 1 };
 	my $error = $@;
