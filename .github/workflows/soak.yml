@@ -20,6 +20,7 @@ jobs:
           - simulate sim interleave fuzz
           - data cassert races
           - faults members hosts operator
+          - mounts containers
           - libraries polls crowd silence
           - year
           - power volumes pods command

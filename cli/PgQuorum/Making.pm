@@ -32,6 +32,7 @@ use PgQuorum::Commands;
 use PgQuorum::Common;
 use PgQuorum::Create;
 use PgQuorum::Launcher::Log;
+use PgQuorum::Member;
 use PgQuorum::Others;
 use PgQuorum::Unit;
 
@@ -69,7 +70,8 @@ sub give_up
 sub wait_because
 {
 	my ($self, $text) = @_;
-	PgQuorum::Launcher::Log::line(warn => $text) if $text ne $self->{explanation};
+	PgQuorum::Launcher::Log::line(warn => "waiting until this has passed: $text")
+	  if $text ne $self->{explanation};
 	$self->{explanation} = $text;
 	return;
 }
@@ -79,7 +81,8 @@ sub set_waiting
 	my ($self, $is_waiting) = @_;
 	my ($file, $address) = @{ $self->{option} }{qw(token-file address)};
 	return if $self->{command} ne 'join' || !defined $file || !defined $address;
-	PgQuorum::Others::set_waiting($file, $address, $is_waiting);
+	my $port = $self->{option}{port} // PgQuorum::Member::DEFAULT_PORT;
+	PgQuorum::Others::set_waiting($file, $address, $port, $is_waiting);
 	return;
 }
 

@@ -474,7 +474,12 @@ sub prepare_start
 {
 	my ($self) = @_;
 	$self->must_be_made;
-	PgQuorum::Standalone::take_files($self) if $self->{standalone};
+	if ($self->{standalone})
+	{
+		# the operator may have moved the folder
+		PgQuorum::Standalone::require_roots_folder($self->file(''));
+		PgQuorum::Standalone::take_files($self);
+	}
 	PgQuorum::Certificates::install($self);
 	return 0 if $self->is_running;
 	$self->remove_stale_lock;

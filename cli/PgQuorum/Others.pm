@@ -1,7 +1,7 @@
 # PgQuorum::Others - what is known of the other machines, before a member founds or joins a cluster.
 #
 # Containers hand the token on in a file, on a volume that they share (--token-file).  A machine
-# that waits for it, and so has no member, says that by a "note": the file TOKEN.waiting.ADDRESS.
+# that waits for it, and so has no member, says that by a "note": the file TOKEN.waiting.HOST.PORT.
 # A refused connection would not tell as much, since containers all start at the same moment.
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -20,8 +20,8 @@ use PgQuorum::Remote;
 
 sub note_of
 {
-	my ($token_file, $host) = @_;
-	return "$token_file.waiting." . lc($host);
+	my ($token_file, $host, $port) = @_;
+	return "$token_file.waiting." . lc($host) . ".$port";
 }
 
 sub write_token
@@ -35,8 +35,8 @@ sub write_token
 # Say that the machine with this address has no member, or take that back.
 sub set_waiting
 {
-	my ($token_file, $address, $is_waiting) = @_;
-	my $note = note_of($token_file, $address);
+	my ($token_file, $host, $port, $is_waiting) = @_;
+	my $note = note_of($token_file, $host, $port);
 	if ($is_waiting && !-e $note)
 	{
 		make_folder(dirname($note), oct(755));
@@ -67,7 +67,7 @@ sub addresses_in
 sub doubt_about
 {
 	my ($host, $port, $token_file) = @_;
-	return if defined $token_file && -e note_of($token_file, $host);
+	return if defined $token_file && -e note_of($token_file, $host, $port);
 
 	my $address = PgQuorum::Address::with_port($host, $port);
 	my ($ips, $problem) = PgQuorum::Address::look_up($host);
@@ -82,7 +82,7 @@ sub doubt_about
 		$is_refused ||= $!{ECONNREFUSED};
 		$problem = "$!";
 	}
-	return "$host has not said that it waits for the token" if defined $token_file;
+	return "$address has not said that it waits for the token" if defined $token_file;
 	return if $is_refused;
 	return "$address does not answer ($problem)";
 }

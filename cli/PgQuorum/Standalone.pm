@@ -59,7 +59,7 @@ sub require_roots_folder
 		my $is_open = $mode & S_IWOTH && !($mode & S_ISVTX);
 		next if $owner == 0 && !$is_open;
 		fail("other users than root can change \"$path\", so it cannot hold the member's folder",
-			'Give it to root alone, or name another folder with --data.');
+			'Give it to root alone, or choose another folder.');
 	}
 	return;
 }

@@ -133,6 +133,7 @@ sub ask_admission
 		});
 	my $reason = PgQuorum::Error::reason($answer);
 	$answer = 'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".'
+	  . ' Each new token, also that of "replace", ends the earlier one. "pg_quorum token --token-file FILE" renews one in a file.'
 	  if $reason eq 'wrong_password';
 	$answer = 'An older pg_quorum has made the token, and knows no learners. Make a new one.' if $reason eq 'undefined_function';
 	$answer .= "\nIts certificate has expired, or is not yet valid by the clock of this machine. Compare the clocks, and run \"pg_quorum doctor\" there."

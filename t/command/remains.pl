@@ -107,7 +107,9 @@ $host->must('mv /srv/volume /srv/moved');
 $host->pg_quorum(@create, qw(--data /srv/moved));
 is(value(), 'b', 'its folder can move');
 
-$host->pg_quorum('stop');
+$host->must('pg_quorum stop && chown postgres /srv/moved');
+like(outcome($host, 'start'), qr/^1 .*other users than root/s, 'but not to another user');
+$host->must('chown root /srv/moved');
 $host->must("mv /srv/moved /var/lib/pg_quorum/n1 && rm $folder && userdel pg_quorum");
 $host->must('chown -R 4711 /var/lib/pg_quorum/n1/{data,tls}');
 $host->must(causes('cannot-start', ($host->run('pg_quorum doctor --json'))[1])->{command});
