@@ -235,13 +235,22 @@ sub gather
 # ---------------------------------------------------------------------------
 # The conclusions
 
+# A recovery has removed the lost members already.
+sub how_to_invite
+{
+	my ($name) = @_;
+	return "run \"pg_quorum replace $name\" on a member that works "
+	  . '(or "pg_quorum token", if that does not list this one)';
+}
+
 # Sentences for a member that cannot be mended.  Each first step fails unless the data is elsewhere.
 sub way_out
 {
 	my ($name) = @_;
 	return
-		"If it cannot be mended, run \"pg_quorum replace $name\" on a member that works, "
-	  . "and only after that \"pg_quorum destroy --name $name\" and \"pg_quorum join\" here. "
+		'If it cannot be mended, '
+	  . how_to_invite($name)
+	  . ", and only after that \"pg_quorum destroy --name $name\" and \"pg_quorum join\" here. "
 	  . 'If no other member is left, keep its files, and use "pg_quorum create --restore FILE" '
 	  . 'with another name.';
 }
@@ -259,8 +268,9 @@ sub explanation
 	{
 		return (
 			"member \"$name\" founds no cluster, because there may be one: $problem",
-			"To get into that cluster, run \"pg_quorum replace $name\" on a member that works, "
-			  . "and then \"pg_quorum join\" here. $remedy");
+			'To get into that cluster, '
+			  . how_to_invite($name)
+			  . ", and then \"pg_quorum join\" here. $remedy");
 	}
 	$remedy .= ' ' . way_out($name) if $state ne 'unlinked';
 	return ("member \"$name\" is not complete: $problem", $remedy);

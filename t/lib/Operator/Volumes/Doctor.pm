@@ -35,8 +35,8 @@ sub type
 	return $call;
 }
 
-# "replace" on a member that works, then "destroy" and "join" on the machine.  After a recovery the
-# cluster does not list the member, and its doctor advises a token.  $advice is the text that is followed.
+# "replace" or "token" on a member that works, then "destroy" if that is advised, and "join" on the
+# machine.  $advice is the text that is followed.
 sub replace
 {
 	my ($world, $dice, $member, $other, $advice) = @_;
@@ -59,7 +59,7 @@ sub advice_to_join
 {
 	my ($diagnosis) = @_;
 	return $diagnosis->{sentence} if $diagnosis->{sentence} =~ /there is no member/;
-	return first { /"pg_quorum replace \w+".*"pg_quorum destroy.*"pg_quorum join/s }
+	return first { /"pg_quorum replace \w+".*"pg_quorum join/s }
 	  map { $_->{text} } @{ $diagnosis->{findings} };
 }
 
