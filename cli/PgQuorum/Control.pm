@@ -23,12 +23,16 @@ use strict;
 use warnings;
 use Fcntl qw(O_DIRECTORY O_RDONLY :flock);
 use IO::Select;
-use Socket qw(AF_UNIX SOCK_STREAM SOMAXCONN pack_sockaddr_un);
+use Socket qw(AF_UNIX SOCK_STREAM SOL_SOCKET SOMAXCONN SO_PEERCRED pack_sockaddr_un);
 use PgQuorum::Common;
 use PgQuorum::Files;
+use PgQuorum::Launcher::Procfs;
 
 # A command sends its request as soon as it is connected.
 use constant REQUEST_SECONDS => 2;
+
+# How long an answer may take.  A recovery and a last checkpoint have an hour, as in the unit.
+my %ANSWER_SECONDS = (start => 3600, stop => 3600, pause => 3600, explain => 10);
 
 sub folder_of
 {
@@ -50,7 +54,7 @@ sub receive_line
 	my $line = '';
 	while ($line !~ /\n\z/)
 	{
-		return if defined $seconds && !IO::Select->new($connection)->can_read($seconds);
+		return if !IO::Select->new($connection)->can_read($seconds);
 		my $count = sysread($connection, $line, 4096, length($line));
 		next if !defined $count && $!{EINTR};
 		return if !$count;
@@ -94,14 +98,35 @@ sub supervised_names
 	return grep { has_supervisor($home, $_) } @names;
 }
 
+# End the command if a signal has stopped the supervisor, which then would never answer.
+sub require_awake
+{
+	my ($connection, $name) = @_;
+	my $pid = unpack('i', getsockopt($connection, SOL_SOCKET, SO_PEERCRED));
+	my ($process) = PgQuorum::Launcher::Procfs::process_tree($pid);
+	return if !$process || $process->{state} ne 'T';
+	return fail("a signal has stopped the supervisor of member \"$name\"",
+		"Continue it with \"kill -CONT $pid\".");
+}
+
 # Returns the answer to a request, and the connection.  Returns nothing if there is no supervisor,
-# or if it ends without an answer.
+# or if it ends without an answer.  Ends the command if it stays silent.
 sub ask
 {
 	my ($home, $name, $request) = @_;
 	my $connection = connect_to($home, $name) // return;
+	require_awake($connection, $name);
 	send_line($connection, $request);
-	my $answer = receive_line($connection) // return;
+
+	my $seconds = $ANSWER_SECONDS{$request};
+	my $deadline = PgQuorum::Common::now() + $seconds;
+	while (!IO::Select->new($connection)->can_read(1))
+	{
+		require_awake($connection, $name);
+		fail("the supervisor of member \"$name\" has not answered in $seconds seconds")
+		  if PgQuorum::Common::now() > $deadline;
+	}
+	my $answer = receive_line($connection, REQUEST_SECONDS) // return;
 	return ($answer, $connection);
 }
 

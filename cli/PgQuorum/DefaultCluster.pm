@@ -16,6 +16,7 @@ package PgQuorum::DefaultCluster;
 use strict;
 use warnings;
 use List::Util 'max';
+use POSIX 'W_OK';
 use PgQuorum::Common;
 
 use constant RULES_FILE => '/etc/postgresql-common/user_clusters';
@@ -97,9 +98,16 @@ sub with_rule
 	return $text . $rule;
 }
 
+# In a container, the file is on no volume.  There, no other server needs a rule.
+sub is_read_only
+{
+	return !POSIX::access(RULES_FILE, W_OK) && $!{EROFS};
+}
+
 sub write_rule
 {
 	my ($rule) = @_;
+	return if is_read_only();
 	my $old = read_rules();
 	my $new = with_rule($old, $rule);
 	write_file(RULES_FILE, $new, oct(644)) if $new ne $old;
@@ -110,7 +118,7 @@ sub write_rule
 sub is_kept
 {
 	my ($member) = @_;
-	return 1 if !$member->{cluster};
+	return 1 if !$member->{cluster} || is_read_only();
 	my $rules = read_rules();
 	return with_rule($rules, needed_rule($member)) eq $rules;
 }

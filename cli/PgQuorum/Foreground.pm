@@ -4,9 +4,11 @@
 # stop and start that (Control.pm), so this process outlasts all that they do to the member.  For
 # "create" and "join", Making.pm first has the member made.
 #
-# It ends with status 0 after a signal, or if another program has stopped the server.  It fails if
-# the server cannot start or keeps crashing, unless a command has asked for that start, and so can
-# report it.
+# SIGHUP goes on to the server, which then reads its settings again.
+#
+# It ends with status 0 after a signal to stop, or if another program has stopped the server.  It
+# fails if the server cannot start or keeps crashing, unless a command has asked for that start, and
+# so can report it.
 #
 # An object has these fields:
 #
@@ -43,6 +45,8 @@ use PgQuorum::Unit;
 
 use constant HOME_OF_USER => 7;    # in the result of getpwnam()
 
+my $is_reload_due;
+
 sub log_line
 {
 	my ($text) = @_;
@@ -64,6 +68,7 @@ sub main
 		}
 		return;
 	};
+	local $SIG{HUP} = sub { $is_reload_due = 1 };
 	return PgQuorum::Launcher::Process::with_signal_handlers($supervise);
 }
 
@@ -197,6 +202,11 @@ sub poll_server
 			PgQuorum::Launcher::Systemd::report_ready();
 		}
 	}
+	if ($is_reload_due && $self->{is_ready})
+	{
+		$is_reload_due = 0;
+		kill('HUP', $pid);
+	}
 	$self->attend(0);
 	$self->answer_all(start => 'ok') if $self->{is_ready};
 	my $has_failed = $self->{making} && $self->{making}->failure;
@@ -217,15 +227,6 @@ sub lock_data
 	return $folder;
 }
 
-# As "start" does.  In a container, that file is on no volume, and may be read-only.
-sub keep_default_cluster
-{
-	my ($member) = @_;
-	local $PgQuorum::Common::ON_FAILURE = sub { warning($_[0]) };
-	PgQuorum::DefaultCluster::keep($member);
-	return;
-}
-
 # Returns the last status of the server, as in $?.
 sub supervise
 {
@@ -236,7 +237,7 @@ sub supervise
 
 	# pg_ctlcluster would make this folder.
 	make_folder($member->socket_folder, oct(775), $member->{user}) if !-d $member->socket_folder;
-	keep_default_cluster($member);
+	PgQuorum::DefaultCluster::keep($member);
 	my $copy_to_file = sub {
 		my ($line) = @_;
 		PgQuorum::ServerLog::append($member, $line);

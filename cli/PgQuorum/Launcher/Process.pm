@@ -84,8 +84,9 @@ sub with_signal_handlers
 {
 	my ($function) = @_;
 	my @stop_signals = qw(INT QUIT TERM);
-	my $is_under_nohup = ($SIG{HUP} // '') eq 'IGNORE';
-	push @stop_signals, 'HUP' if !$is_under_nohup;
+
+	# nohup or the caller may have given SIGHUP another meaning.
+	push @stop_signals, 'HUP' if ($SIG{HUP} || 'DEFAULT') eq 'DEFAULT';
 
 	local @SIG{@stop_signals} = (\&handle_stop_signal) x @stop_signals;
 	local @SIG{@IGNORED_SIGNALS} = ('IGNORE') x @IGNORED_SIGNALS;
