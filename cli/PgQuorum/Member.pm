@@ -23,6 +23,7 @@ use PgQuorum::Common;
 use PgQuorum::Control;
 use PgQuorum::DefaultCluster;
 use PgQuorum::Files;
+use PgQuorum::Nameless;
 use PgQuorum::ServerLog;
 use PgQuorum::Sizes;
 use PgQuorum::Standalone;
@@ -136,7 +137,7 @@ sub describe
 		$self->{standalone} = $self->{name};
 		$self->{place} = File::Spec->rel2abs($self->{data} // default_place($self->{name}));
 		$self->{data} = $self->file('data');
-		$self->{user} = $> == 0 ? PgQuorum::Standalone::USER : getpwuid($>);
+		$self->{user} = $> == 0 ? PgQuorum::Standalone::USER : user_name($>);
 	}
 	elsif ($> == 0)
 	{
@@ -144,7 +145,7 @@ sub describe
 		fail('the user "postgres" does not exist', 'Install PostgreSQL first.') unless defined getpwnam('postgres');
 		$self->{cluster} = cluster_name($self->{name}) if -x '/usr/bin/pg_createcluster' && $self->{bin} =~ m{^/usr/lib/postgresql/};
 	}
-	else { $self->{user} = getpwuid($>) }
+	else { $self->{user} = user_name($>) }
 	$self->{data} //= $self->{cluster} ? "/var/lib/postgresql/$self->{version}/$self->{cluster}" :
 	  $> == 0 ? ROOTS_DATA . "/$self->{name}" : $self->file('data');
 	$self->{data} = File::Spec->rel2abs($self->{data});
@@ -302,6 +303,7 @@ sub initdb
 	else
 	{
 		make_folder($self->{data}, 0700, $self->{user});
+		local %ENV = (%ENV, PgQuorum::Nameless::initdb_environment($self));
 		run($self->{user}, undef, $self->initdb_command($self->{data}));
 	}
 	return;
@@ -320,6 +322,9 @@ sub configure
 {
 	my ($self, %own) = @_;
 	my $folder = $self->config_folder;
+	# "peer" needs a name.  Without one, the mode of the socket admits only the member's user.
+	my $is_nameless = $self->{user} !~ /\D/;
+	$own{unix_socket_permissions} = '0700' if $is_nameless;
 	my %all = (
 		$self->basic_settings, PgQuorum::Sizes::for_clients(), %own,
 		port             => $self->{port},
@@ -336,9 +341,10 @@ sub configure
 	  unless $main =~ /^include = 'pg_quorum.conf'/m;
 	my $map = $self->{user} eq 'postgres' ? '' : ' map=owner';
 	write_file("$folder/pg_ident.conf", "owner $self->{user} postgres\n", 0640, $self->{user}) if $map;
+	my $superusers_method = $is_nameless ? 'trust' : "peer$map";
 	write_file("$folder/pg_hba.conf", <<"HBA", 0640, $self->{user});
 # type   database  user         address  method
-local    all       postgres              peer$map
+local    all       postgres              $superusers_method
 local    all       all                   peer
 # the other members, by their certificate
 hostssl  all       quorum_peer  all      cert

@@ -38,6 +38,7 @@ use PgQuorum::Files;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Owners;
 use PgQuorum::Launcher::Process;
+use PgQuorum::Nameless;
 use PgQuorum::Launcher::Resources;
 
 use constant FOLDER => 'pg_quorum';
@@ -396,17 +397,9 @@ sub initdb_environment
 	my $uid = $self->{uid} || NOBODY;
 	return preload_variable($self->shim) if defined getpwuid($uid);
 
-	my $nss_wrapper = first { -e } glob('/usr/{lib,lib64,lib/*-linux-*}/libnss_wrapper.so');
-	if (!$nss_wrapper)
-	{
-		fail(
-			"the user $uid has no name, which PostgreSQL needs for the first start",
-			'Install libnss-wrapper, or add the user to /etc/passwd.');
-	}
-	return (
-		preload_variable($self->shim, $nss_wrapper),
-		NSS_WRAPPER_PASSWD => $self->must_put('passwd', "quorum:x:$uid:65534::/:/bin/sh\n"),
-		NSS_WRAPPER_GROUP => $self->must_put('group', "nogroup:x:65534:\n"));
+	my $put = sub { return $self->must_put(@_) };
+	my ($nss_wrapper, %variables) = PgQuorum::Nameless::make_up_name($uid, $put);
+	return (preload_variable($self->shim, $nss_wrapper), %variables);
 }
 
 # Runs initdb, creates the extension, and syncs the files.  Its arguments are the new data
