@@ -1,5 +1,5 @@
-# A cluster of three members on one machine, to try it.  In production, each
-# member has a machine of its own.
+# A cluster of three members on one machine, with TLS and without published ports.  In
+# production, each member has a machine of its own.  compose.quickstart.yaml is for a first try.
 #
 #   docker compose up --detach --wait
 #   docker compose exec n1 pg_quorum psql
