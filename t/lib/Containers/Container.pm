@@ -14,6 +14,17 @@ use warnings;
 use Containers::Engine qw(docker try_docker);
 
 sub new { my ($class, $name) = @_; return bless { name => $name }, $class }
+
+# Start one in the background, with these words after "docker run".
+sub start
+{
+	my ($class, $name, @words) = @_;
+	docker(qw(run --detach --name), $name, @words);
+	return $class->new($name);
+}
+
+sub remove { my ($self) = @_; return docker(qw(rm --force --volumes), $self->name) }
+sub is_running { my ($self) = @_; return $self->fact('State.Running') eq 'true' }
 sub name { my ($self) = @_; return $self->{name} }
 
 # Run a line of the shell by "docker exec".  Returns the status, the output and the errors.
@@ -85,7 +96,8 @@ sub life
 sub output
 {
 	my ($self) = @_;
-	my (undef, @texts) = try_docker('logs', '--since', $self->fact('State.StartedAt'), $self->name);
+	my $started = docker('inspect', '--format', '{{json .State.StartedAt}}', $self->name);
+	my (undef, @texts) = try_docker('logs', '--since', $started =~ tr/"//dr, $self->name);
 	return join('', @texts);
 }
 

@@ -1,0 +1,102 @@
+# README's first screen, word for word, on the host of compose.quickstart.yaml, in Docker and Podman.
+# Nothing of it is open beyond the loopback, and compose.yaml stays closed.
+#
+# Tier: all
+# Needs: image
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/containers/image_first_try.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use Containers::Compose;
+use Containers::Engine qw(docker image on_host);
+use Manual qw(section text_of);
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Timeout 'eventually';
+
+my $screen = section(text_of('README.md'), 'Try it');
+my ($up, $psql, $etcdctl) = map { $screen =~ /^ {4}($_ .*?)(?: +#.*)?$/m } qw(docker psql etcdctl);
+my ($console) = $screen =~ /<(http:.*?)>/;
+my ($podman_up) = text_of('docs/start/containers.md') =~ /`(podman-compose .*?)`/;
+my @sql_ports = qw(5441 5442 5443);
+my @etcd_ports = qw(2379 22379 32379);
+
+# Type a line in the clone.  Returns its status, and then its output and errors.
+sub type
+{
+	my ($line) = @_;
+	return join(' ', on_host(qw(env -C /engine/present sh -c), $line));
+}
+
+sub sql { my ($port, $sql) = @_; return type("$psql -Atw -p $port -c \"$sql\"") }
+
+sub all_read
+{
+	my ($value) = @_;
+	return !grep { sql($_, "SELECT quorum.get('app/color')") !~ /^0 $value$/m } @sql_ports;
+}
+
+sub follow_screen
+{
+	append_to_file(
+		Containers::Engine::work_folder() . '/readme.sql',
+		join('', $screen =~ /^```sql\n(.*?)^```$/msg));
+	like(
+		type("$psql -w -v ON_ERROR_STOP=1 </work/readme.sql"),
+		qr/^0 .* green\n.*"type": "PUT", "key": "app\/color"/s,
+		'psql runs the examples');
+	ok(all_read('blue'), 'each port of SQL has the key');
+	like(type($etcdctl =~ s/2379/$_/r), qr/^0 app\/color\nblue$/m, "and so has port $_")
+	  for @etcd_ports;
+	like(type('etcdctl endpoint health --cluster'),
+		qr/^0 /, 'the members tell addresses that the host reaches');
+	like(type("curl -sSf $console"), qr/^0 .*<title>pg_quorum/s, 'the console is there');
+	my ($site) = $console =~ m{(http://[^/]+)};
+	my $headers = "-H 'Origin: $site' -H 'pg-quorum-console: 1'";
+	like(type(qq{curl -sSf $headers -d '{"key": "YQ=="}' $site/v3/kv/put}),
+		qr/^0 /, 'and may write');
+
+	my @addresses =
+	  map { /-> (\S+):\d+$/mg } map { docker('port', $_) } split(' ', docker(qw(ps -q)));
+	is("@addresses", join(' ', ('127.0.0.1') x 6), 'all ports are on the loopback');
+	return;
+}
+
+# Compose builds no image whose name it finds.
+Containers::Engine::start('present');
+docker('tag', image('present'), "pg_quorum-quickstart-$_") for Containers::Compose::names();
+my $began = time();
+like(type($up), qr/^0 /, $up);
+note('that took ' . (time() - $began) . ' s');
+follow_screen();
+
+my ($compose) = $up =~ /(.*) up/;
+like(type("$compose exec n1 pg_quorum doctor"), qr/^0 /, 'the doctor is content');
+like(type("$compose exec n1 etcdctl get app/color"), qr/^blue$/m, 'the host needs no etcdctl');
+like(type("$compose stop n1"), qr/^0 /, 'a member stops');
+eventually('the others take a write',
+	sub { sql(5442, "SELECT quorum.put('app/color', 'red')") =~ /^0 / });
+like(type("$compose down && $up"), qr/^0 /, 'new containers start');
+ok(all_read('red'), 'with the data');
+
+my $closed = Containers::Compose->new('closed')->up_and_wait;
+for my $container ($closed->containers)
+{
+	is(docker('port', $container->name), '', 'compose.yaml publishes nothing');
+	isnt(($container->run('psql -h 127.0.0.1 -p 5440 -U postgres -wl'))[0], 0, 'and trusts nobody');
+}
+
+Containers::Engine::start_podman('present');
+docker('tag', image('present'), "pg_quorum-quickstart_$_") for Containers::Compose::names();
+like(type($podman_up), qr/^0 /, $podman_up);
+eventually("port $_ answers", sub { sql($_, 'SELECT quorum.read_barrier()') =~ /^0 / })
+  for @sql_ports;
+follow_screen();
+
+done_testing();
