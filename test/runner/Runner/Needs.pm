@@ -154,6 +154,11 @@ my %NEEDS = (
 	'rust-client' => client_programs('clients/rust', 'protoc'),
 	console => client_programs('clients/console', 'browser'),
 
+	'arm64-packages' =>
+	  { command => [qw(scripts/build-arm64 --unpack)], lane => 'programs', is_download => 1 },
+	arm64 =>
+	  { command => ['scripts/build-arm64'], lane => 'programs', needs => ['arm64-packages'] },
+
 	image => image([]),
 	'released-image' => image(['--release'], 'history'),
 
