@@ -39,8 +39,11 @@
 #define pg_write_barrier()				barrier_write()
 #define pg_memory_barrier()				barrier_full()
 
+/* On arm64, PostgreSQL's SpinLockInit() is an atomic, which memory.c lacks */
+#undef SpinLockInit
 #undef SpinLockAcquire
 #undef SpinLockRelease
+#define SpinLockInit(lock)				(*(lock) = 0)
 #define SpinLockAcquire(lock)			lock_acquire(lock)
 #define SpinLockRelease(lock)			lock_release(lock)
 
