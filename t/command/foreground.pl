@@ -93,18 +93,18 @@ stays($n1, 'recover --yes --force');
 stays($n2, 'rejoin --yes');
 ok(serves($n2), 'the cluster is whole again');
 
-my $supervisor = $n1->must('ps -o ppid= -p ' . server($n1)) =~ tr/ //dr;
 sql($n1, q{ALTER SYSTEM SET work_mem = '5MB'});
-$n1->must("kill -HUP $supervisor");
+$job{n1}->signal('HUP');
 ok($bed->wait_until('a reload', sub { sql($n1, 'SHOW work_mem') eq '5MB' }),
 	'SIGHUP reaches the server');
 
-$n1->must("kill -STOP $supervisor");
+my $supervisor = $n1->must('ps -o ppid= -p ' . server($n1)) =~ tr/ //dr;
+$job{n1}->signal('STOP');
 like(
 	join(' ', $n1->run('pg_quorum restart')),
 	qr/^1 .*kill -CONT $supervisor/s,
 	'a command does not wait for a supervisor that a signal has stopped');
-$n1->must("kill -CONT $supervisor");
+$job{n1}->signal('CONT');
 
 my $killed = server($n1);
 $n1->must("kill -KILL $killed");

@@ -59,8 +59,8 @@ sub follow_screen
 	like(type("curl -sSf $console"), qr/^0 .*<title>pg_quorum/s, 'the console is there');
 	my ($site) = $console =~ m{(http://[^/]+)};
 	my $headers = "-H 'Origin: $site' -H 'pg-quorum-console: 1'";
-	like(type(qq{curl -sSf $headers -d '{"key": "YQ=="}' $site/v3/kv/put}),
-		qr/^0 /, 'and may write');
+	my $txn = '{"success": [{"request_put": {"key": "YQ=="}}]}';
+	like(type("curl -sSf $headers -d '$txn' $site/v3/kv/txn"), qr/^0 /, 'and may write');
 
 	my @addresses =
 	  map { /-> (\S+):\d+$/mg } map { docker('port', $_) } split(' ', docker(qw(ps -q)));

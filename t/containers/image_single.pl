@@ -148,6 +148,6 @@ my %refusal = (
 	'no instance that this image has made' =>
 	  [ @password, qw(--volume /work/scripts:/var/lib/postgresql/data), $image ]);
 like(ending(@{ $refusal{$_} }), qr/^1 .*\Q$_\E/s, "it refuses: $_") for sort keys %refusal;
-ok(-e "$work/scripts/1.sql", 'and has kept the files');
+ok(-O "$work/scripts/1.sql", 'and has left those files alone');
 
 done_testing();
