@@ -20,7 +20,7 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
 	build/counters build/paces build/rulings build/start_decisions build/timeofday.so build/slowdisk.so build/names.so \
-	build/failing.so build/badsector.so build/statfs.so build/diskgate
+	build/failing.so build/badsector.so build/statfs.so build/diskgate build/volatile_disk
 
 vpath %.c tools
 vpath %.h tools
@@ -45,6 +45,9 @@ build/counters: counters.c Makefile | build
 		-L"$$($(PG_CONFIG) --libdir)" -lpq
 
 build/linearize: linearize.c search.c history.c history.h Makefile | build
+	$(CC) $(PGQ_CFLAGS) -o $@ $(filter %.c,$^)
+
+build/volatile_disk: volatile_disk.c write_cache.c write_cache.h Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $(filter %.c,$^)
 
 build/make_history: make_history.c Makefile | build

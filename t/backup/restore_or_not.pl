@@ -16,7 +16,7 @@ use Hosts;
 use HostServers qw(be_patient pg_ctl);
 use Test::More;
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my ($n1, $n2, $n3) = $bed->cluster(3);
 be_patient($n1, $n2, $n3);
 my $data = $n2->data_dir;

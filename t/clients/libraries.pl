@@ -33,7 +33,7 @@ my $obstacle = Hosts::obstacle();
 my @drivers = drivers(sub { $obstacle // missing("libraries/$_[0]") });
 my (@workers, @jobs);
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my ($n1, $n2, $n3) = $bed->cluster(3);
 my ($direct, $pooled, $pooler_host) = map { $bed->add($_) } qw(direct pooled pooler);
 

@@ -27,7 +27,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my $seed = fault_seed();
 my $round = $ENV{PGQ_POWER_ROUND};
 my $all = ($ENV{PGQ_SOAK} || defined $round) && ($ENV{PGQ_CASES} || '.');

@@ -24,7 +24,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my $seed = fault_seed();
 my $all = $ENV{PGQ_SOAK} && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");

@@ -19,7 +19,7 @@ use Hosts::Debian;
 use Test::More;
 
 Hosts::Debian::require_support();
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my $host = $bed->add('n1', class => 'Hosts::Debian');
 my $version = Hosts::Debian::version();
 my $unit = "postgresql\@$version-quorum_n1.service";

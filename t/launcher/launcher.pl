@@ -20,7 +20,7 @@ use Launched;
 use Socket 'SOCK_DGRAM';
 use Test::More;
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my $host = $bed->add('n1');
 
 sub launch { my ($flags, %args) = @_; return Launched->start($host, $flags, %args) }

@@ -14,6 +14,7 @@
 #   Hosts::Network   the bridge and its faults; the bed has these methods too
 #   Hosts::Names     the name server; likewise
 #   Hosts::Host      a machine: commands, files, power, addresses, clock
+#   Hosts::Disk      a disk whose power can fail
 #   Hosts::Debian    a machine that boots with systemd, and installs packages
 #   Hosts::Member    the command pg_quorum and SQL; a host has these methods too
 #   Hosts::Slow      a narrow link and a slow disk; likewise
@@ -33,6 +34,7 @@ use parent qw(Hosts::Network Hosts::Names);
 use Carp;
 use File::Path 'make_path';
 use File::Temp 'tempdir';
+use Hosts::Disk;
 use Hosts::Host;
 use Hosts::Job;
 use Hosts::System 'must';
@@ -72,10 +74,16 @@ sub obstacle
 #   disks        folder for the images of the disks (default: in memory)
 #   slow_disks   'flushes' permits delay_flushes(), and 'writes' stall_disk() too.  Each
 #                such system call then takes a detour through another process.
+#   volatile_disks
+#                hosts can boot again after a power cut.  Each write to a disk then takes such
+#                a detour too.
 sub new
 {
 	my ($class, %args) = @_;
-	if (my $obstacle = obstacle() // ($args{slow_disks} && Hosts::Slow::obstacle()))
+	my $obstacle = obstacle();
+	$obstacle //= Hosts::Slow::obstacle() if $args{slow_disks};
+	$obstacle //= Hosts::Disk::obstacle() if $args{volatile_disks};
+	if ($obstacle)
 	{
 		Test::More::plan(skip_all => $obstacle) if $INC{'Test/More.pm'};
 		croak $obstacle;
@@ -92,6 +100,7 @@ sub new
 		? tempdir(DIR => File::Spec->rel2abs($args{disks}), CLEANUP => 1)
 		: '/run/bed',
 		slow_disks => $args{slow_disks},
+		volatile_disks => $args{volatile_disks},
 		hosts => [],
 		last_number => 0
 	}, $class;

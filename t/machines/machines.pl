@@ -20,7 +20,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my $cluster = HostCluster->new($bed, $bed->cluster(3));
 
 # A function that calls a method of its host.

@@ -22,7 +22,7 @@ use Timeout 'eventually';
 # Patroni acts every ten seconds, and its keys live for thirty.
 use constant LONG => 300;
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my @machines = map { $bed->add("n$_") } 1 .. 3;
 my $app = $bed->add('app');
 my ($primary, @others) = @machines;

@@ -39,7 +39,7 @@ my $longest = $episodes->longest(600);
 # Longer than any episode leaves a living session without a quorum.
 use constant TTL => 180;
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 diag("PGQ_FAULT_SEED=$seed PGQ_FAULT_MEMBERS=$size");
 my $cluster = HostCluster->by_names($bed, $size);
 my $proxy = $cluster->add_proxy;

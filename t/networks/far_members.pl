@@ -19,7 +19,7 @@ use Test::More;
 
 Psql::keep_all_sessions();
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my $cluster = HostCluster->by_names($bed, 3);
 
 for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')

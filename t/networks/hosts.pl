@@ -17,7 +17,7 @@ use Certificates 'certificate_command';
 use Test::More;
 use Time::HiRes 'time';
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my ($one, $two) = map { $bed->add($_) } qw(one two);
 my $six = $bed->add('six', family => 6);
 
@@ -155,18 +155,13 @@ $one->set_clock(0);
 my $boot = $two->must('cat /proc/sys/kernel/random/boot_id');
 $open = dial($one, $two->ipv4, 'echo');
 answer($open);
-$two->must(
-	'cd /srv; echo old >changed; echo kept >synced; sync changed synced .; touch /dev/shm/mark');
-$two->must('cd /srv; echo new | dd of=changed conv=notrunc; echo lost >unsynced');
+$two->must('touch /dev/shm/mark');
 $two->power_cut;
 ok(!$echo->is_running, 'a power cut ends the processes');
 like($one->must("ss -Htn dst @{[ $two->ipv4 ]}"), qr/^ESTAB/m, 'and tells nobody');
 $two->power_on;
 is(answer($open), 'closed', 'the new kernel knows no old connection');
-is($two->read_file('/srv/synced'), "kept\n", 'synced data stays');
-is($two->read_file('/srv/changed') . ($two->read_file('/srv/unsynced') // ''),
-	"old\n", 'unsynced data is gone');
-is($two->must('ls /dev/shm'), '', 'and shared memory');
+is($two->must('ls /dev/shm'), '', 'shared memory is gone');
 isnt($two->must('cat /proc/sys/kernel/random/boot_id'), $boot, 'the boot id is new');
 
 # The other tests on hosts show this too.

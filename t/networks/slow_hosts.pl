@@ -16,7 +16,7 @@ use Hosts;
 use Test::More;
 use Time::HiRes 'time';
 
-my $bed = Hosts->new(slow_disks => 'writes');
+my $bed = Hosts->new(slow_disks => 'writes', volatile_disks => 1);
 my ($slow, $other) = map { $bed->add($_) } qw(slow other);
 
 sub duration

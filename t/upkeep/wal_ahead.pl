@@ -26,7 +26,7 @@ Psql::keep_all_sessions();
 note('PGQ_FAULT_SEED=' . fault_seed());
 srand(fault_seed());
 
-my $bed = Hosts->new;
+my $bed = Hosts->new(volatile_disks => 1);
 my ($host) = $bed->cluster(1);
 be_patient($host);
 

@@ -35,7 +35,7 @@ my $example = dirname(__FILE__) . '/../../../examples/ansible';
 sub new
 {
 	my ($class, %args) = @_;
-	my $self = bless { %args, bed => Hosts->new(logs => $args{logs}) }, $class;
+	my $self = bless { %args, bed => Hosts->new(logs => $args{logs}, volatile_disks => 1) }, $class;
 	mkdir(PACKAGES);
 	Hosts::Debian::provide_packages(PACKAGES);
 	$self->prepare($self->{bed}->add("n$_", class => 'Hosts::Debian')) for 1 .. 3;

@@ -20,7 +20,7 @@ use constant { POOLER_PORT => 6432, PASSWORD => 'only-for-this-test' };
 sub new
 {
 	my ($class) = @_;
-	my $bed = Hosts->new;
+	my $bed = Hosts->new(volatile_disks => 1);
 	$bed->add("n$_")->set_size(2) for 1 .. 3;
 	my @members = $bed->cluster(3);
 	my $proxy = make_proxy($bed->add('proxy'), @members);

@@ -94,8 +94,8 @@ sub power_on
 sub reboot
 {
 	my ($self) = @_;
-	$self->must('systemctl start shutdown.target && sync -f /srv');
-	$self->power_cut;
+	$self->must('systemctl start shutdown.target');
+	$self->switch_off;
 	$self->power_on;
 	return;
 }

@@ -17,8 +17,11 @@ use warnings;
 use parent qw(Hosts::Member Hosts::Slow);
 use Carp;
 use Cwd 'abs_path';
+use Dice;
+use FaultSeed 'fault_seed';
 use File::Basename 'dirname';
 use File::Path 'make_path';
+use Hosts::Disk;
 use Hosts::Job;
 use Hosts::Network;
 use Hosts::System;
@@ -59,6 +62,7 @@ sub format_disk
 {
 	my ($self, $size) = @_;
 	unlink($self->{disk});
+	delete $self->{has_lost_disk};
 	Hosts::System::must(
 		qw(mkfs.ext4 -q -b 4096 -J size=16 -E),
 		'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
@@ -200,6 +204,13 @@ sub power_on
 {
 	my ($self, %args) = @_;
 	croak "$self->{name} has power" if $self->is_on;
+	croak "$self->{name} can boot after a power cut only in a bed with volatile_disks"
+	  if $self->{has_lost_disk};
+	if ($self->{bed}{volatile_disks})
+	{
+		my $dice = Dice->new(fault_seed(), 'disk of', $self->{name}, ++$self->{boots});
+		$self->{volatile_disk} = Hosts::Disk->new($self->{disk}, $dice);
+	}
 
 	# Process ids differ between hosts and boots, or a stale pid file would soon name a living process.
 	my $first_pid = 1000 + $self->{bed}{boots}++ * 1900 % 30000;
@@ -207,7 +218,9 @@ sub power_on
 		[
 			qw(unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc bash),
 			"$here/boot",
-			@{$self}{qw(name disk logs clock)},
+			$self->{name},
+			$self->loop_file,
+			@{$self}{qw(logs clock)},
 			-e $clock_library ? $clock_library : '',
 			Hosts::Network::ipv4(Hosts::Network::GATEWAY),
 			Hosts::Network::ipv6(Hosts::Network::GATEWAY),
@@ -231,14 +244,57 @@ sub power_on
 	return;
 }
 
-# The host sends nothing more, and loses what it has not flushed to its disk.
-sub power_cut
+# The Hosts::Disk of this boot
+sub volatile_disk
 {
 	my ($self) = @_;
+	return $self->{volatile_disk} // croak "$self->{name} has no volatile disk that runs";
+}
+
+sub loop_file
+{
+	my ($self) = @_;
+	return $self->{volatile_disk} ? $self->{volatile_disk}->file : $self->{disk};
+}
+
+# The host sends nothing more.  Its disk keeps what it has flushed, and a random part of the rest.
+# The options are those of Hosts::Disk::lose_power(), and /var/log/power.log tells the outcome.
+# In a bed without volatile_disks, the host is lost with its disk.
+sub power_cut
+{
+	my ($self, %how) = @_;
+	$self->link_down;
+	my @stopped = $self->stop_processes;
+	if (my $disk = $self->{volatile_disk})
+	{
+		my $outcome = $disk->lose_power($self->path('/srv'), %how);
+		Hosts::System::write_file("$self->{logs}/power.log", "cut $self->{boots}, $outcome\n", '>>');
+	}
+	else
+	{
+		$self->{has_lost_disk} = 1;
+	}
+	$self->end_machine(@stopped);
+	return;
+}
+
+# The host ends at once too, but all that it has written is on its disk.
+sub switch_off
+{
+	my ($self) = @_;
+	$self->link_down;
+	my @stopped = $self->stop_processes;
+	Hosts::System::must(qw(sync -f), $self->path('/srv'));
+	$self->end_machine(@stopped);
+	return;
+}
+
+# Kill the processes, which must be stopped, and release the disk without another write.
+sub end_machine
+{
+	my ($self, @stopped) = @_;
 	open(my $disk, '<', $self->path('/srv'))
 	  or croak "could not open the disk of $self->{name}: $!";
-	Hosts::System::must(qw(ip link set), $self->cable, 'down');
-	my @stopped = $self->stop_processes;
 	my $flags = pack('L', NO_LOG_FLUSH);
 	ioctl($disk, SHUTDOWN, $flags) or croak "could not shut down the disk of $self->{name}: $!";
 	close($disk);
@@ -250,9 +306,10 @@ sub power_cut
 		sub { kill('CONT', @{ $self->{parents} }); !$self->{machine}->is_running }, 60)
 	  or croak "$self->{name} does not end";
 	wait_until("the release of the disk of $self->{name}",
-		sub { Hosts::System::must('losetup', '--associated', $self->{disk}) eq '' }, 60)
+		sub { Hosts::System::must('losetup', '--associated', $self->loop_file) eq '' }, 60)
 	  or croak "the disk of $self->{name} is still in use";
-	delete @{$self}{qw(machine frozen stopped parents)};
+	$self->{volatile_disk}->remove if $self->{volatile_disk};
+	delete @{$self}{qw(machine frozen stopped parents volatile_disk)};
 	return;
 }
 

@@ -31,7 +31,7 @@ sub new
 	my ($class, %args) = @_;
 	my $self = bless {
 		%args,
-		bed => Hosts->new(logs => $args{logs}),
+		bed => Hosts->new(logs => $args{logs}, volatile_disks => 1),
 		ledger => Operator::Ledger->new,
 		files => tempdir(),
 		roles => [],
