@@ -63,8 +63,12 @@ sub format_disk
 	my ($self, $size) = @_;
 	unlink($self->{disk});
 	delete $self->{has_lost_disk};
+
+	# The checksums of ext4's superblock and journal cover several sectors.  If those are torn, it
+	# refuses to mount, although its journal has all that it needs.
+	my @features = $self->{bed}{volatile_disks} ? ('-O', '^metadata_csum,uninit_bg') : ();
 	Hosts::System::must(
-		qw(mkfs.ext4 -q -b 4096 -J size=16 -E),
+		'mkfs.ext4', @features, qw(-q -b 4096 -J size=16 -E),
 		'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
 		$self->{disk}, $size // '4G');
 	return;
