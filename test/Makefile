@@ -20,7 +20,7 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
 	build/counters build/paces build/rulings build/start_decisions build/timeofday.so build/slowdisk.so build/names.so \
-	build/failing.so build/badsector.so build/statfs.so build/diskgate build/volatile_disk
+	build/failing.so build/badsector.so build/statfs.so build/renames.so build/diskgate build/volatile_disk
 
 vpath %.c tools
 vpath %.h tools
@@ -63,7 +63,8 @@ build/paces build/rulings build/start_decisions: Makefile | build
 build/proxy build/diskgate: build/%: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
-build/timeofday.so build/slowdisk.so build/names.so build/failing.so build/badsector.so build/statfs.so: build/%.so: %.c Makefile | build
+build/timeofday.so build/slowdisk.so build/names.so build/failing.so build/badsector.so build/statfs.so \
+		build/renames.so: build/%.so: %.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -fPIC -shared -o $@ $< -ldl
 
 build:

@@ -77,10 +77,8 @@ is(kinds($torn), 'ab', 'a write is torn, and the flushed one below it is whole')
 like($torn, qr/ab.*ba/, 'it is not only cut short');
 is(after_cut(\&flush_and_write), $torn, 'a seed repeats the cut');
 isnt(after_cut(\&flush_and_write, seed => 2), $torn, 'another seed tears elsewhere');
-like(
-	after_cut(\&flush_and_write, sector_bytes => 8 * SECTOR),
-	qr/\A(?:a{8}|b{8})+\z/,
-	'larger sectors stay whole');
+like(after_cut(\&flush_and_write, sector_bytes => 8 * SECTOR),
+	qr/\A(?:a{8}|b{8})+\z/, 'larger sectors stay whole');
 
 my $two_writes = sub { my ($file) = @_; fill($file, $_) for qw(a b) };
 is(kinds(join('', map { after_cut($two_writes, seed => $_, percent => 100) } 1 .. 8)),
@@ -162,12 +160,13 @@ $bed->wait_until('the failure', sub { $host->volatile_disk->has_failed });
 syswrite(STDOUT, 'stuck on ' . $host->must('mountpoint --fs-devno /srv') . "\n");
 sleep;
 PERL
-my $test = Hosts::Job->new([ $^X, "-I$FindBin::RealBin/../lib", '-MHosts', '-e', $program ],
-	merge => 1);
+my $test =
+  Hosts::Job->new([ $^X, "-I$FindBin::RealBin/../lib", '-MHosts', '-e', $program ], merge => 1);
 ok($test->hear(qr/^stuck on .*\n/m), 'a test has a process that waits for a flush');
 my ($device) = $test->output =~ /^stuck on (\S+)/m;
 my $in_use = sequence_number($device);
 $test->stop('KILL');
-eventually('its loop device is released when it is killed', sub { sequence_number($device) != $in_use });
+eventually('its loop device is released when it is killed',
+	sub { sequence_number($device) != $in_use });
 
 done_testing();

@@ -41,7 +41,8 @@ my %LAST_WORK = (
 	'in a writeback after a commit' => [ COMMIT . '; ' . WRITE_BACK, 2 ]);
 
 # The moments that lose or tear the most come most often.
-my @MOMENTS = (sort(keys %LAST_WORK), 'early in a writeback', ('in a writeback after a commit') x 2);
+my @MOMENTS =
+  (sort(keys %LAST_WORK), 'early in a writeback', ('in a writeback after a commit') x 2);
 
 # Why there can be no such disks here, or undef.
 sub obstacle
@@ -129,7 +130,7 @@ sub lose_power
 sub remove
 {
 	my ($self) = @_;
-	$self->{job}->finish;
+	$self->{job}->stop('KILL');
 	Hosts::System::must(qw(umount --no-canonicalize --internal-only --lazy), $self->{file});
 	unlink($self->{file}) or croak "could not remove \"$self->{file}\": $!";
 	return;

@@ -68,7 +68,8 @@ sub format_disk
 	# refuses to mount, although its journal has all that it needs.
 	my @features = $self->{bed}{volatile_disks} ? ('-O', '^metadata_csum,uninit_bg') : ();
 	Hosts::System::must(
-		'mkfs.ext4', @features, qw(-q -b 4096 -J size=16 -E),
+		'mkfs.ext4', @features,
+		qw(-q -b 4096 -J size=16 -E),
 		'lazy_itable_init=1,lazy_journal_init=1,nodiscard',
 		$self->{disk}, $size // '4G');
 	return;
@@ -272,7 +273,8 @@ sub power_cut
 	if (my $disk = $self->{volatile_disk})
 	{
 		my $outcome = $disk->lose_power($self->path('/srv'), %how);
-		Hosts::System::write_file("$self->{logs}/power.log", "cut $self->{boots}, $outcome\n", '>>');
+		Hosts::System::write_file("$self->{logs}/power.log", "cut $self->{boots}, $outcome\n",
+			'>>');
 	}
 	else
 	{

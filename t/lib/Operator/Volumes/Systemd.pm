@@ -47,7 +47,9 @@ sub new
 {
 	my ($class, %args) = @_;
 	my $dice = $args{dice};
-	my $self = bless { logs => $args{logs}, bed => Hosts->new(logs => $args{logs}, volatile_disks => 1) }, $class;
+	my $self =
+	  bless { logs => $args{logs}, bed => Hosts->new(logs => $args{logs}, volatile_disks => 1) },
+	  $class;
 	$self->{layout} = $dice->one_of(layouts());
 	croak "there is no layout \"$self->{layout}\"" if !$LAYOUT{ $self->{layout} };
 	@$self{qw(point folder)} = draw_place($self->{layout}, $dice);
