@@ -23,7 +23,7 @@ jobs:
           - mounts containers
           - libraries polls crowd silence
           - year
-          - power volumes pods command
+          - power cuts volumes pods command
           - prefixes access isolation releases
           - etcd settings takeover
           - signals runbooks
