@@ -57,6 +57,12 @@ extern void nghttp2_option_set_max_outbound_queue_size(nghttp2_option *option,
 													   size_t val)
 			__attribute__((weak));
 
+/* The same for nghttp2 1.57, and older ones to which a distribution added it */
+extern void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option,
+													   uint64_t burst,
+													   uint64_t rate)
+			__attribute__((weak));
+
 /* ---------- what comes ---------- */
 
 /*
@@ -302,8 +308,9 @@ make_callbacks(void)
 	/* nghttp2 would reject the :authority that etcd's clients send */
 	nghttp2_option_set_no_http_messaging(options, 1);
 	nghttp2_option_set_no_closed_streams(options, 1);
-	nghttp2_option_set_stream_reset_rate_limit(options, RESET_BURST,
-											   RESETS_PER_SECOND);
+	if (nghttp2_option_set_stream_reset_rate_limit != NULL)
+		nghttp2_option_set_stream_reset_rate_limit(options, RESET_BURST,
+												   RESETS_PER_SECOND);
 
 	/* nghttp2 would end a connection where QUEUE_HIGH only stops reading it */
 	if (nghttp2_option_set_max_outbound_queue_size != NULL)

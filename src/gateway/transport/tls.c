@@ -691,8 +691,8 @@ char *
 tls_peer_user(const Tls *tls)
 {
 	X509	   *certificate;
-	X509_NAME  *subject;
-	X509_NAME_ENTRY *entry = NULL;
+	const X509_NAME *subject;
+	const X509_NAME_ENTRY *entry = NULL;
 	unsigned char *name = NULL;
 	int			at = -1;
 	int			len;

@@ -18,6 +18,7 @@
 
 #include "util/clock.h"
 #include "member/state/phase.h"
+#include "peer.pb-c.h"
 #include "raft.h"
 #include "storage/storage.h"
 #include "store/writer.h"
@@ -239,7 +240,7 @@ typedef struct Worker
 	uint64		founders;		/* founding.c: the set of the founding members'
 								 * instances; 0: not all are connected */
 	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
-	struct Quorum__EtcdPosition *etcd_position; /* likewise */
+	Quorum__EtcdPosition *etcd_position;	/* likewise */
 	bool		founded_otherwise;	/* with other members of etcd */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;

@@ -192,7 +192,10 @@ prepare_context(void *context, void *data, CRYPTO_EX_DATA *all_data, int index,
 	SSL_CTX_set_security_level(context, SECURITY_LEVEL);
 	SSL_CTX_set_cert_verify_callback(context, verify_chain, NULL);
 	SSL_CTX_set_client_hello_cb(context, offer_curves, NULL);
-	X509_STORE_set_check_issued(SSL_CTX_get_cert_store(context), is_issuer);
+
+	/* from OpenSSL 4 on, the certificates of this callback are const */
+	X509_STORE_set_check_issued(SSL_CTX_get_cert_store(context),
+								(X509_STORE_CTX_check_issued_fn) is_issuer);
 }
 
 void

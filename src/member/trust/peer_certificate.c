@@ -37,7 +37,7 @@
 static bool
 has_common_name(X509 *certificate, const char *wanted)
 {
-	X509_NAME  *subject = X509_get_subject_name(certificate);
+	const X509_NAME *subject = X509_get_subject_name(certificate);
 	unsigned char *name = NULL;
 	int			last = -1;
 	int			next;

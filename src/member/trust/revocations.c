@@ -57,8 +57,8 @@ ClientCertificate
 revocations_identify(X509 *certificate)
 {
 	ClientCertificate result = {0};
-	X509_NAME  *subject;
-	X509_NAME_ENTRY *entry = NULL;
+	const X509_NAME *subject;
+	const X509_NAME_ENTRY *entry = NULL;
 	unsigned char *name = NULL;
 	int			at = -1;
 	int			len;
