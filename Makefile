@@ -18,7 +18,8 @@
 #   make COVERAGE=1       with gcov's counters; only for COVERAGE=1 scripts/test
 #   make LLVM=1           also build bitcode for inlining (needs clang)
 #   make CC=clang         with another compiler than that of PostgreSQL
-#   make WERROR=          do not treat warnings as errors
+#   make WERROR=-Werror   treat warnings as errors, as ASSERT and FAULT_POINTS do
+#   make WEBSOCKETS=no    without wslay; libraries.mk has this and other choices
 #
 # The consensus core in raft/ is compiled into the module; it also has a
 # Makefile of its own, which needs no PostgreSQL.
@@ -31,7 +32,10 @@
 #-------------------------------------------------------------------------
 
 PG_CONFIG ?= pg_config
-WERROR ?= -Werror
+# Another compiler has other warnings, which must not stop a user's build.
+WERROR ?= $(if $(ASSERT)$(FAULT_POINTS),-Werror)
+
+include libraries.mk
 
 PROTO = $(sort $(wildcard proto/*.proto))
 PROTO_C = $(PROTO:proto/%.proto=proto/build/%.pb-c.c)
@@ -40,13 +44,11 @@ PROTO_OBJS = $(PROTO_C:.c=.o)
 
 # The wildcards tolerate empty folders, so that a partial tree still builds.
 CORE_OBJS = $(patsubst %.c,%.o,$(sort $(wildcard raft/*.c)))
-HOST_OBJS = $(patsubst %.c,%.o,$(filter-out src/shim/%,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c src/*/*/*/*.c))))
+HOST_OBJS = $(patsubst %.c,%.o,$(filter-out src/shim/% $(UNUSED_SOURCES),$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c src/*/*/*/*.c))))
 OBJS = $(CORE_OBJS) $(PROTO_OBJS) $(HOST_OBJS) build/console_files.o
 CONSOLE = $(sort $(wildcard $(addprefix console/,*.html *.css *.svg *.js views/*.js)))
 
-include llhttp.mk
 LLHTTP_CFLAGS = $(CFLAGS)
-PG_CPPFLAGS += $(LLHTTP_CPPFLAGS)
 
 ifneq ($(strip $(HOST_OBJS)),)
 MODULE_big = pg_quorum
@@ -83,7 +85,7 @@ ifneq ($(strip $(PROTO)),)
 SHLIB_LINK += -lprotobuf-c
 endif
 ifneq ($(wildcard src/gateway/*.c),)
-SHLIB_LINK += -lnghttp2 $(LLHTTP_OBJS) $(LLHTTP_LIBS) -lwslay -lssl -lcrypto -lz
+SHLIB_LINK += $(LLHTTP_OBJS) $(HTTP_LIBS) -lssl -lcrypto -lz
 endif
 
 # test/instrument/instrument.sh provides the servers for SANITIZE and COVERAGE.
@@ -117,6 +119,15 @@ ifeq ($(wildcard $(PGXS)),)
 $(error $(PG_CONFIG) names no PGXS makefile: install the server's development package or set PG_CONFIG)
 endif
 include $(PGXS)
+CC = $(USABLE_CC)
+ifdef FOREIGN_WARNINGS
+override CFLAGS := $(filter-out $(FOREIGN_WARNINGS),$(CFLAGS))
+endif
+
+# Ubuntu's PostgreSQL asks for optimization at link time, with which nothing here is tested.
+ifneq ($(filter -flto%,$(CFLAGS)),)
+override CFLAGS += -fno-lto
+endif
 
 # Our folders come after PostgreSQL's, so that no header of ours can stand in
 # for one of its own ("storage/...").
@@ -134,7 +145,7 @@ $(PROTO_OBJS): private CFLAGS += -w
 
 proto/build/%.pb-c.c proto/build/%.pb-c.h: proto/%.proto
 	@$(MKDIR_P) proto/build
-	protoc-c --proto_path=proto --c_out=proto/build $<
+	$(PROTOC) --proto_path=proto --c_out=proto/build $<
 
 # The console is part of the library.  A folder changes when a file is removed.
 build/console_files.c: scripts/lib/embed-console console/. console/views/. $(CONSOLE)
@@ -163,12 +174,41 @@ uninstall: uninstall-shim
 uninstall-shim:
 	rm -f '$(DESTDIR)$(pkglibdir)/$(notdir $(SHIM))'
 
+# The headers of a PostgreSQL that was built for glibc before 2.26, as that of conda-forge
+# is, include xlocale.h.  Its contents are now in locale.h.
+ifeq ($(call has_header,$(includedir_server)/c.h),)
+override CPPFLAGS += -idirafter build/include
+$(OBJS) $(SHIM): | build/include/xlocale.h
+endif
+build/include/xlocale.h:
+	@$(MKDIR_P) $(@D)
+	echo '#include <locale.h>' >$@
+
 # Changed flags rebuild everything, as changed headers do.
 build/flags: FORCE
 	@$(MKDIR_P) build
 	@echo '$(subst ','\'',$(CC) $(CFLAGS) $(CPPFLAGS))' >build/flags.new
 	@cmp -s build/flags.new $@ || cp build/flags.new $@
 	@rm -f build/flags.new
+
+# Another choice of libraries.mk rebuilds only the files that depend on it.
+HTTP_OBJS = $(filter src/gateway/http/%,$(OBJS))
+$(HTTP_OBJS): private override CPPFLAGS += $(HTTP_CPPFLAGS)
+$(HTTP_OBJS): build/http_flags
+build/http_flags: FORCE
+	@$(MKDIR_P) build
+	@echo '$(HTTP_CPPFLAGS)' | cmp -s - $@ || echo '$(HTTP_CPPFLAGS)' >$@
+
+all: notices
+notices:
+ifeq ($(HTTP_PARSER),http-parser)
+	@echo 'note: this build has no llhttp, and parses HTTP/1.1 with its predecessor http-parser'
+endif
+ifeq ($(WEBSOCKETS),no)
+	@echo 'note: this build has no wslay, and so no WebSockets; gRPC, JSON and the console work'
+endif
+	@$(CC) $(POSTGRES_CPPFLAGS) -E -include nghttp2/nghttp2.h -x c /dev/null | grep -q stream_reset_rate_limit || \
+		echo 'note: this nghttp2 is old, and may not limit a client that resets streams without end'
 
 -include $(wildcard $(OBJS:.o=.d))
 
@@ -196,11 +236,11 @@ AS_COMPILE_COMMANDS = my ($$folder, $$files, @words) = @ARGV; \
 		file => $$_, arguments => [ @words, "-c", $$_ ] } } split(" ", $$files) ])
 compile_commands.json: FORCE | $(PROTO_H)
 	@perl -MJSON::PP -e '$(AS_COMPILE_COMMANDS)' '$(CURDIR)' '$(CORE_OBJS:.o=.c) $(HOST_OBJS:.o=.c)' \
-		$(CC) $(filter-out -MD -MP,$(CFLAGS) $(CPPFLAGS)) $(CLANG_CFLAGS) >$@
+		$(CC) $(filter-out -MD -MP,$(CFLAGS) $(CPPFLAGS)) $(HTTP_CPPFLAGS) $(CLANG_CFLAGS) >$@
 
 dist:
 	@$(MKDIR_P) build
 	git archive --format=zip --prefix=pg_quorum-$(QUORUM_VERSION)/ -o build/pg_quorum-$(QUORUM_VERSION).zip HEAD
 	@echo build/pg_quorum-$(QUORUM_VERSION).zip
 
-.PHONY: FORCE tools clean-tools test-modules dist install-shim uninstall-shim
+.PHONY: FORCE notices tools clean-tools test-modules dist install-shim uninstall-shim

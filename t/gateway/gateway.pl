@@ -279,6 +279,9 @@ subtest 'HTTP/1.1: connections' => sub {
 		[ 400, 'a control character',           "GET /version HTTP/1.1\r\nA: b\001\r\n\r\n" ],
 		[ 400, 'CR alone',                      "GET /version HTTP/1.1\r\nA: b\rC: d\r\n\r\n" ],
 		[ 400, 'LF alone between chunks',       "${chunked}2\n{}\n0\n\n" ],
+		[ 400, 'LF in a chunk extension',       $chunked . sprintf("%x;a\nb\r\n%s\r\n0\r\n\r\n", length($get_foo), $get_foo) ],
+		[ 400, 'other bytes after a chunk',     $chunked . sprintf("%x\r\n%sxx0\r\n\r\n", length($get_foo), $get_foo) ],
+		[ 400, 'a space before the colon',      "GET /version HTTP/1.1\r\nContent-Length : 0\r\n\r\n" ],
 		[ 431, 'a name without end',            "GET /version HTTP/1.1\r\n" . 'x' x 200_000 ],
 		[ 400, 'a trailer without end',         "${chunked}0\r\nA: " . 'x' x 200_000 ])
 	{

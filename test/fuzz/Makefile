@@ -21,13 +21,13 @@ RUNS ?= 20000
 SEED ?= 1
 
 TOP = ../..
-include $(TOP)/llhttp.mk
+include $(TOP)/libraries.mk
 LLHTTP_CFLAGS = -O1 -g $(SANITIZE)
 
 TARGETS = http1 http2 grpc message json websocket bolt
 GATEWAY = $(TOP)/src/gateway
 # All of the transport but what needs a socket, and the calls without what they ask the member for
-TRANSPORT = $(TOP)/src/util/timers.c $(wildcard $(GATEWAY)/http/*.c) \
+TRANSPORT = $(TOP)/src/util/timers.c $(filter-out $(UNUSED_SOURCES),$(wildcard $(GATEWAY)/http/*.c)) \
 	$(filter-out %/listen.c %/poll.c %/tls.c,$(wildcard $(GATEWAY)/transport/*.c)) \
 	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c gzip.c json.c method.c origin.c route.c run.c server_call.c)
 PROTO = $(patsubst $(TOP)/proto/%.proto,$(TOP)/proto/build/%.pb-c.c,$(wildcard $(TOP)/proto/*.proto))
@@ -38,10 +38,10 @@ HEADERS = $(EVERY:.c=.h) $(wildcard *.h $(TOP)/src/*/*.h $(TOP)/src/*/*/*.h $(TO
 
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 PGQ_CFLAGS = -O1 -g -std=gnu99 -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra -Wno-unused-parameter \
-	-Wno-missing-field-initializers -Wno-missing-braces -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(LLHTTP_CPPFLAGS) \
+	-Wno-missing-field-initializers -Wno-missing-braces -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(HTTP_CPPFLAGS) \
 	-I"$$($(PG_CONFIG) --includedir-server)" -I"$$($(PG_CONFIG) --includedir)/internal" -I. -Ibuild -idirafter $(TOP)/src -idirafter $(TOP)/raft -idirafter $(TOP)/proto/build
 # PostgreSQL's own JSON parser comes from its library for client programs.
-LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lnghttp2 $(LLHTTP_LIBS) -lwslay -lz -lcrypto -lprotobuf-c \
+LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport $(HTTP_LIBS) -lz -lcrypto -lprotobuf-c \
 	-Wl,--wrap=clock_gettime
 
 all: build/fuzz
@@ -61,7 +61,7 @@ $(PROTO):
 	$(MAKE) -C $(TOP) PG_CONFIG='$(PG_CONFIG)' $(@:$(TOP)/%=%)
 
 build/every.pb-c.c build/every.pb-c.h: every.proto | build
-	protoc-c --c_out=build $<
+	$(PROTOC) --c_out=build $<
 
 build:
 	mkdir -p build

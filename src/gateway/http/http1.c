@@ -214,6 +214,21 @@ asks_for_websocket(const Http1 *http1)
 		stream_handler->websocket(http1->stream, http1->handshake.token);
 }
 
+#ifdef NO_WEBSOCKETS
+
+/* Refuse a request for a WebSocket: see libraries.mk. */
+static bool
+shake_hands(Http1 *http1)
+{
+	static const char text[] = "this member has no WebSockets, because pg_quorum was built without wslay\n";
+
+	stream_answer(http1->stream, 501, "text/plain; charset=utf-8", text,
+				  sizeof(text) - 1);
+	return false;
+}
+
+#else
+
 /*
  * Answer a request for a WebSocket.  Returns true if it is accepted; its
  * request then counts as a POST, as in etcd.  Otherwise the request has been
@@ -250,6 +265,8 @@ shake_hands(Http1 *http1)
 	stream_head_end(stream);
 	return true;
 }
+
+#endif							/* NO_WEBSOCKETS */
 
 static int
 on_head_complete(llhttp_t *parser)
@@ -439,6 +456,7 @@ keep_rest(Conn *conn, const uint8 *data, size_t len)
 static void
 become_websocket(Conn *conn, const uint8 *data, size_t len)
 {
+#ifndef NO_WEBSOCKETS
 	Http1	   *http1 = http1_of(conn);
 
 	if (conn->hung_up ||
@@ -450,6 +468,7 @@ become_websocket(Conn *conn, const uint8 *data, size_t len)
 	free_http1(conn, http1);
 	if (len > 0)
 		(void) conn->protocol->feed(conn, data, len);
+#endif
 }
 
 /*

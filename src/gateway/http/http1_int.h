@@ -13,7 +13,11 @@
 #ifndef PGQ_GATEWAY_HTTP1_INT_H
 #define PGQ_GATEWAY_HTTP1_INT_H
 
+#ifdef USE_HTTP_PARSER
+#include "gateway/http/old_parser.h"
+#else
 #include <llhttp.h>
+#endif
 
 #include "gateway/transport/conn.h"
 #include "gateway/http/http1.h"
