@@ -26,9 +26,18 @@ PGQ_OS_USER=${PGQ_OS_USER:-postgres}
 PGQ_BUILD_DIR=${PGQ_BUILD_DIR:-/var/tmp/pg_quorum-build}
 PGQ_ETCD_TOOLS=${PGQ_ETCD_TOOLS:-/var/tmp/pg_quorum-etcd}
 JOBS=${JOBS:-$(nproc 2>/dev/null || echo 1)}
+OLDEST_POSTGRES=15
 
 say() { printf '%s\n' "$*"; }
 die() { printf '%s: %s\n' "$PROGRAM" "$*" >&2; exit 1; }
+
+has_program()
+{
+	local program
+	for program; do
+		command -v "$program" >/dev/null || return 1
+	done
+}
 
 # Run a command as root.  Descriptor 8 is closed because it holds the lock on
 # the build tree, which a server that keeps running must not inherit.
@@ -67,13 +76,32 @@ require_root_rights()
 		die "$(id -un) may not use sudo here without a password; run \"sudo -v\" first, or run it as root"
 }
 
-# Does the PostgreSQL of this pg_config have a server and the files to build
-# extensions?  (Debian packages pgxs.mk with the server, but the headers
-# separately.)
+# Is the user root, or likely to become it?  This asks for no password, and sudo
+# reports nobody who may not use it.
+has_root_rights()
+{
+	[ "$(id -u)" -eq 0 ] && return 0
+	has_program sudo || return 1
+	[[ -t 0 && " $(id -Gn) " =~ \ (sudo|wheel|admin)\  ]] || sudo -n true 2>/dev/null
+}
+
+major_version() { "$1" --version | sed 's/[^0-9]*\([0-9]*\).*/\1/'; }
+
+# Is the PostgreSQL of this pg_config new enough, and does it have a server and
+# the files to build extensions?  (Debian packages pgxs.mk with the server, but
+# the headers separately.)
 can_build_for()
 {
-	[ -f "$("$1" --pgxs)" ] && [ -f "$("$1" --includedir-server)/postgres.h" ] &&
-		[ -x "$("$1" --bindir)/postgres" ]
+	[ -f "$("$1" --pgxs 2>/dev/null)" ] && [ -f "$("$1" --includedir-server)/postgres.h" ] &&
+		[ -x "$("$1" --bindir)/postgres" ] && [ "$(major_version "$1")" -ge $OLDEST_POSTGRES ]
+}
+
+# Each pg_config of this machine, the best first.  On Fedora and its like, that
+# of the system's server is pg_server_config.
+pg_configs()
+{
+	ls -d /usr/lib/postgresql/*/bin/pg_config /usr/pgsql-*/bin/pg_config 2>/dev/null | sort -rV
+	type -aP pg_config pg_server_config
 }
 
 # Set PG_CONFIG and PG_BIN to the newest PostgreSQL for which extensions can be
@@ -82,18 +110,14 @@ find_postgres()
 {
 	local candidate
 	if [ -z "${PG_CONFIG:-}" ]; then
-		for candidate in $(ls -d /usr/lib/postgresql/*/bin/pg_config 2>/dev/null | sort -t/ -k5 -rn); do
+		while read -r candidate; do
 			if can_build_for "$candidate"; then
 				PG_CONFIG=$candidate
 				break
 			fi
-		done
+		done < <(pg_configs)
 	fi
-	if [ -z "${PG_CONFIG:-}" ]; then
-		candidate=$(command -v pg_config) || return 1
-		can_build_for "$candidate" || return 1
-		PG_CONFIG=$candidate
-	fi
+	[ -n "${PG_CONFIG:-}" ] || return 1
 	PG_BIN=$("$PG_CONFIG" --bindir) || return 1
 	export PG_CONFIG PG_BIN
 }
@@ -101,7 +125,8 @@ find_postgres()
 require_postgres()
 {
 	find_postgres || die "no PostgreSQL server with development files was found; run scripts/install-deps or set PG_CONFIG"
-	id "$PGQ_OS_USER" >/dev/null 2>&1 || die "there is no system user \"$PGQ_OS_USER\""
+	id "$PGQ_OS_USER" >/dev/null 2>&1 ||
+		die "there is no system user \"$PGQ_OS_USER\" to run PostgreSQL; set PGQ_OS_USER to another user"
 	[ "$(id -u "$PGQ_OS_USER")" -ne 0 ] || die "PostgreSQL cannot run as root; set PGQ_OS_USER to another user"
 }
 
@@ -203,6 +228,9 @@ is_installed()
 	[[ $(dpkg-query -W -f ' ${db:Status-Status} ' "$1" 2>/dev/null) == *" installed "* ]]
 }
 
+# The version of a package that apt would install, if it has one
+apt_version() { LC_ALL=C apt-cache policy "$1" 2>/dev/null | sed -n 's/^ *Candidate: \([0-9].*\)/\1/p' | head -1; }
+
 update_package_lists()
 {
 	local said
@@ -239,29 +267,42 @@ make_with_progress()
 	return 1
 }
 
-# Build in the tree, with these arguments for make.
-build_extension()
+# Build in the tree, with these arguments for make.  Shows the notes of the Makefile
+# and the first warnings, and returns 1 if there are warnings.
+compile_extension()
 {
-	local log
+	local log warnings
 	log=$(mktemp) || die "could not create a temporary file"
 	make_with_progress "$log" "$@" ||
 		{ rm -f "$log"; die "the build failed"; }
-	if grep -q 'warning:' "$log"; then
-		grep 'warning:' "$log" | head -5 >&2
-		rm -f "$log"
-		die "the build gave warnings"
-	fi
+	grep '^note: ' "$log"
+	warnings=$(grep -m 5 'warning:' "$log")
 	rm -f "$log"
+	[ -n "$warnings" ] || return 0
+	say "$warnings" >&2
+	return 1
 }
 
-# Build in the tree, and install into PG_CONFIG's PostgreSQL.
+# The same for the tests, which accept no warning.
+build_extension() { compile_extension "$@" || die "the build gave warnings"; }
+
+# May the system user install into PG_CONFIG's PostgreSQL below this folder?
+can_install_into()
+{
+	as_pg test -w "$1$("$PG_CONFIG" --pkglibdir)" && as_pg test -w "$1$("$PG_CONFIG" --sharedir)/extension"
+}
+
+# Build in the tree, and install into PG_CONFIG's PostgreSQL, or into a copy of it
+# below a folder.
 build_and_install()
 {
+	local root=${1:-} as_installer=as_root
 	local flags=(PG_CONFIG="$PG_CONFIG" ${ASSERT:+ASSERT=$ASSERT} ${FAULT_POINTS:+FAULT_POINTS=$FAULT_POINTS})
 	[ -z "${SANITIZE:-}${COVERAGE:-}" ] || die "$PROGRAM cannot be used with SANITIZE or COVERAGE"
-	build_extension "${flags[@]}"
-	as_root make -s -C "$PGQ_BUILD_DIR/tree" install "${flags[@]}" ||
-		die "the installation into $("$PG_CONFIG" --pkglibdir) failed"
+	! can_install_into "$root" || as_installer=as_pg
+	compile_extension "${flags[@]}" || say "going on in spite of the compiler's warnings"
+	"$as_installer" make -s -C "$PGQ_BUILD_DIR/tree" install "${flags[@]}" DESTDIR="$root" >/dev/null ||
+		die "the installation into $root$("$PG_CONFIG" --pkglibdir) failed"
 }
 
 # Copy PG_CONFIG's PostgreSQL below a folder.  Further arguments are options of tar.
@@ -273,6 +314,23 @@ copy_postgres()
 	as_pg mkdir -p "$root" || return
 	"$PG_CONFIG" --bindir --pkglibdir --sharedir | sed 's|^/\(.*\)|\1/.|' |
 		tar -C / --mode=u+w "${@:2}" -T - -cf - | as_pg tar -C "$root" -xf -
+}
+
+# The same with links, for a PostgreSQL whose folders have other files too, as /usr/bin
+# has.  Only the programs that look for those folders are copied, since they follow links.
+link_postgres()
+{
+	local root=$1 folder folders program
+	mapfile -t folders < <("$PG_CONFIG" --bindir --pkglibdir --sharedir)
+	for folder in "${folders[@]}" "$("$PG_CONFIG" --sharedir)/extension"; do
+		as_pg mkdir -p "$root$folder" || return
+		as_pg find "$folder/" -mindepth 1 -maxdepth 1 ! -name 'pg_quorum*' ! -name extension \
+			-exec ln -sf -t "$root$folder" {} + || return
+	done
+	for program in postgres initdb pg_ctl; do
+		as_pg cp --remove-destination "$PG_BIN/$program" "$root$PG_BIN" || return
+	done
+	as_pg cp --remove-destination "$(command -v "$PG_CONFIG")" "$root$PG_BIN/pg_config"
 }
 
 # Start a command as the system user in the background, with a time limit in

@@ -49,11 +49,22 @@ like($shown, qr/quorum\.get\('hello'\); +-- world/, 'it shows the cluster at wor
 my ($console) = $shown =~ m{(http://\S+/console/)};
 like(($host->run([ 'curl', '-s', $console ]))[1],
 	qr/<title>pg_quorum/, 'and the address of the console');
-my ($doctor) = $shown =~ /^  (.* doctor .*)/m;
-like(
-	($host->run([ qw(sh -c), $doctor ]))[1],
-	qr/\AThe cluster /,
-	'and a call of the command that finds it');
+
+# The output of a line in a shell that has got the line which the quickstart prints
+sub in_shell
+{
+	my ($line) = @_;
+	my ($source) = $shown =~ /^  (\. .*)/m or die "no line for the shell in: $shown";
+	return ($host->run([ qw(sh -c), "$source && $line 2>&1" ]))[1];
+}
+my ($doctor, $run) = $shown =~ /^  (pg_quorum doctor)\n  (pg_quorum_run .*)/m;
+like(in_shell($doctor), qr/\AThe cluster /, 'and a short call of the command');
+is(in_shell(q{psql -Atc 'SHOW pg_quorum.member_name'}), 'n1', 'psql needs no options');
+is(in_shell(q{pg_quorum psql --name=n2 -Atc 'SHOW pg_quorum.member_name'}),
+	'n2', 'the command takes another member');
+like(in_shell("pg_quorum $_"), qr/\Apg_quorum /, "and \"$_\", which takes none")
+  for '--version', 'help';
+is(in_shell(q{/usr/bin/python3 -Bc 'import pg_quorum'}), '', 'Python finds the library');
 
 # The status without what differs between runs: who leads, ids, measurements and the widths of columns
 sub comparable
@@ -70,14 +81,14 @@ my ($tour) = examples(text_of('docs/start/tour.md'), 'sh');
 ok( $bed->wait_until(
 		'the status that the tour shows',
 		sub {
-			my (undef, $status) =
-			  $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'status' ], env => \%env);
+			my $status = in_shell($tour->[0] =~ s/\n//r);
 			note($status);
 
 			# A crowded machine can have further findings.
 			return index(comparable($status), comparable($tour->[1] =~ s/^advice: .*//mr)) == 0;
 		}),
 	'the status is as the tour shows it');
+is(in_shell($run), 'I have the lock', 'pg_quorum_run is at hand');
 
 my @console = (
 	qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder",
@@ -159,14 +170,15 @@ like(
 	'it tells of a port that was taken in a pause');
 quickstart('destroy');
 
-# The host has no list of installed packages, so all are missing.  This apt installs none.
-$host->must('mkdir /srv/bin && ln -s /bin/true /srv/bin/apt-cache');
+# This compiler finds no library, and this apt installs none.
+$host->must(
+	'mkdir /srv/bin && ln -s /bin/true /srv/bin/apt-cache && ln -s /bin/false /srv/bin/gcc');
 $host->write_file('/srv/bin/apt-get', qq{#!/bin/bash\n[[ \$* == *update ]]\n});
 $host->must('chmod +x /srv/bin/apt-get');
 my (undef, $announced) = $host->run("PATH=/srv/bin:\$PATH $top/scripts/quickstart");
 like(
 	$announced,
-	qr/\AThis installs .*^installing: .*etcd-client\s+python3-psycopg/ms,
+	qr/\AThis installs .*^installing: .*libnghttp2-dev/ms,
 	'it says what it will install');
 unlike(
 	$announced,

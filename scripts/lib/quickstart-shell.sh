@@ -1,0 +1,78 @@
+# quickstart-shell.sh - the short commands for the cluster of scripts/quickstart, which sources this.
+#
+# The folder ".shell" of the cluster gets the programs in "bin", and the file "env", which puts
+# them on a shell's PATH.  scripts/quickstart-env finds that file.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   scripts/lib/quickstart-shell.sh
+
+# shellcheck shell=bash
+# shellcheck disable=SC2016  # the texts are scripts, which expand their own variables
+
+# Write standard input to a file with this mode.
+write_file()
+{
+	as_pg sh -c 'cat >"$1" && chmod "$0" "$1"' "$1" "$2" || die "could not write \"$2\""
+}
+
+# A text in quotes, for any shell of the family of sh
+quoted() { say "'${1//\'/\'\\\'\'}'"; }
+
+pg_quorum_script()
+{
+	cat <<-SCRIPT
+		#!/bin/bash
+		# The command pg_quorum for the cluster of scripts/quickstart; without --name, for n1.
+		home=$(quoted "$1")
+		owner=$(quoted "$PGQ_OS_USER")
+		program=$(quoted "$PGQ_BUILD_DIR/tree/cli/pg_quorum")
+	SCRIPT
+	cat <<-'SCRIPT'
+		case "$* " in
+		  ' ' | -* | help* | version* | completion* | etcd* | *' --name'[\ =]*) ;;
+		  *) set -- "$1" --name n1 "${@:2}" ;;
+		esac
+		set -- env PG_QUORUM_HOME="$home" "$program" "$@"
+		[ "$(id -un)" != "$owner" ] || exec "$@"
+		[ "$(id -u)" -ne 0 ] || exec runuser -u "$owner" -- "$@"
+		exec sudo -u "$owner" -- "$@"
+	SCRIPT
+}
+
+pg_quorum_run_script()
+{
+	local python
+	say '#!/bin/sh'
+	if python=$(find_python); then
+		say "exec $(quoted "$python") -B $(quoted "$REPO/clients/python/bin/pg_quorum_run") \"\$@\""
+	else
+		say 'echo "pg_quorum_run needs Python 3.11 or later with psycopg 3; install them, and run scripts/quickstart again" >&2'
+		say 'exit 127'
+	fi
+}
+
+env_script()
+{
+	say "export PATH=$(quoted "$1/bin")"':"$PATH"'
+	say "export PYTHONPATH=$(quoted "$REPO/clients/python/src")"'"${PYTHONPATH:+:$PYTHONPATH}"'
+	say "export PGHOST=127.0.0.1 PGPORT=$2 PGUSER=postgres PGDATABASE=postgres"
+
+	# Before version 3.4, etcdctl speaks API 2 by default, which has no command "version".
+	if has_program etcdctl && ! env -u ETCDCTL_API etcdctl version >/dev/null 2>&1; then
+		say 'export ETCDCTL_API=3'
+	fi
+}
+
+# For the cluster in this folder, whose first member has this port
+write_short_commands()
+{
+	local home=$1 port=$2 folder=$1/.shell
+	own_folder "$folder"
+	own_folder "$folder/bin"
+	as_pg ln -sf "$PG_BIN/psql" "$folder/bin" || die "could not write in \"$folder/bin\""
+	write_file 755 "$folder/bin/pg_quorum" < <(pg_quorum_script "$home")
+	write_file 755 "$folder/bin/pg_quorum_run" < <(pg_quorum_run_script)
+	write_file 644 "$folder/env" < <(env_script "$folder" "$port")
+}
