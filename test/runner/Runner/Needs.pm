@@ -120,6 +120,7 @@ my %NEEDS = (
 	history => { obstacle => sub { !has_history() && 'needs a clone with its whole history' } },
 	go => toolchain('go'),
 	java => toolchain('javac'),
+	micromamba => toolchain('micromamba'),
 	node => toolchain('npm'),
 
 	extension => built('extension'),
