@@ -84,6 +84,8 @@ eventually('the others take a write',
 	sub { sql(5442, "SELECT quorum.put('app/color', 'red')") =~ /^0 / });
 like(type("$compose down && $up"), qr/^0 /, 'new containers start');
 ok(all_read('red'), 'with the data');
+like(type("$compose down --volumes"), qr/^0 /, 'it is removed');
+is(docker(qw(volume ls --quiet)), '', 'with all its volumes');
 
 my $closed = Containers::Compose->new('closed')->up_and_wait;
 for my $container ($closed->containers)

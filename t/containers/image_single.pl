@@ -93,7 +93,7 @@ for my $round (1 .. 4)
 mkdir("$work/scripts");
 chmod(0755, "$work/scripts");
 append_to_file("$work/scripts/1.sql", "CREATE TABLE t AS SELECT quorum.put('from', 'sql');\n");
-append_to_file("$work/scripts/2.sh", qq{psql -c "INSERT INTO t VALUES (0)"\n});
+append_to_file("$work/scripts/2.sh", qq{docker_process_sql -c "INSERT INTO t VALUES (0)"\n});
 append_to_file("$work/scripts/3.sql", "SELECT mistake;\n");
 chmod(0644, glob("$work/scripts/*"));
 my @volumes =
@@ -129,6 +129,28 @@ like(
 	'after a kill, a new container continues without variables');
 $one->remove;
 
+# ---- The usual options of tests
+
+append_to_file("$work/own.conf", "listen_addresses = '*'\nfull_page_writes = off\n");
+chmod(0644, "$work/own.conf");
+$one = start(
+	@password, qw(--env POSTGRES_DB=app --volume /work/own.conf:/etc/own.conf),
+	$image,
+	qw(-c fsync=off -c config_file=/etc/own.conf),
+	qw(-c shared_preload_libraries=pg_stat_statements));
+await_ready($one);
+like(
+	psql(
+		"SELECT quorum.put('a', 'b'), current_setting('shared_preload_libraries')",
+		PGDATABASE => 'app'),
+	qr/^0 2\|pg_stat_statements,pg_quorum$/m,
+	'it serves without fsync, and with other libraries and settings');
+docker(qw(kill one));
+docker(qw(start one));
+await_ready($one);
+like(psql("SELECT quorum.get('a')", PGDATABASE => 'app'), qr/^0 b$/m, 'also after a kill');
+$one->remove;
+
 # ---- Without a password
 
 $one = start(qw(--env POSTGRES_HOST_AUTH_METHOD=trust --tmpfs /var/lib/postgresql/data), $image);
@@ -137,7 +159,9 @@ like(psql("SELECT quorum.put('a', 'b')", PGPASSWORD => ''), qr/^0 /, '"trust" ne
 $one->remove;
 
 append_to_file("$work/scripts/PG_VERSION", "17\n");
+append_to_file("$work/wide", "\xFF\xFEa\0");
 my %refusal = (
+	'not as UTF-16' => [ qw(--env POSTGRES_PASSWORD_FILE=/a --volume /work/wide:/a), $image ],
 	'needs a password' => [ $image, 'postgres' ],
 	'both POSTGRES_PASSWORD and' => [ @password, qw(--env POSTGRES_PASSWORD_FILE=/a), $image ],
 	'could not read the file "/a"' => [ qw(--env POSTGRES_PASSWORD_FILE=/a), $image ],
