@@ -15,6 +15,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Certificates 'issue_certificate';
 use Containers::Compose;
 use Containers::Container;
 use Containers::Engine qw(docker image on_host);
@@ -71,13 +72,12 @@ sub play
 sub make_secret
 {
 	my $names = join(',', 'IP:127.0.0.1', map { "DNS:pg-quorum-$_.$domain" } @replicas);
-	my @new = ('env', '-C', $work, qw(openssl req -x509 -newkey rsa:2048 -noenc -days 1));
-	system_or_bail(@new, qw(-subj /CN=authority -keyout ca.key -out ca.crt));
-	system_or_bail(
-		@new,
-		qw(-subj /CN=pg-quorum -keyout tls.key -out tls.crt -CA ca.crt -CAkey ca.key),
-		qw(-addext basicConstraints=CA:FALSE -addext),
-		"subjectAltName=$names");
+	issue_certificate("$work/ca");
+	issue_certificate(
+		"$work/tls",
+		subject => '/CN=pg-quorum',
+		issuer => "$work/ca",
+		extensions => [ 'basicConstraints=CA:FALSE', "subjectAltName=$names" ]);
 	my %data = map { ($_ => encode_base64(slurp_file("$work/$_"), '')) } qw(ca.crt tls.crt tls.key);
 	return play([ object(Secret => 'pg-quorum-tls', data => \%data) ]);
 }
