@@ -301,6 +301,8 @@ build_and_install()
 	[ -z "${SANITIZE:-}${COVERAGE:-}" ] || die "$PROGRAM cannot be used with SANITIZE or COVERAGE"
 	! can_install_into "$root" || as_installer=as_pg
 	compile_extension "${flags[@]}" || say "going on in spite of the compiler's warnings"
+	# A file that has not changed stays in place, or the members that run it would want a restart.
+	flags+=(INSTALL='install --compare')
 	"$as_installer" make -s -C "$PGQ_BUILD_DIR/tree" install "${flags[@]}" DESTDIR="$root" >/dev/null ||
 		die "the installation into $root$("$PG_CONFIG" --pkglibdir) failed"
 }
@@ -320,17 +322,16 @@ copy_postgres()
 # has.  Only the programs that look for those folders are copied, since they follow links.
 link_postgres()
 {
-	local root=$1 folder folders program
+	local root=$1 folder folders
 	mapfile -t folders < <("$PG_CONFIG" --bindir --pkglibdir --sharedir)
 	for folder in "${folders[@]}" "$("$PG_CONFIG" --sharedir)/extension"; do
 		as_pg mkdir -p "$root$folder" || return
 		as_pg find "$folder/" -mindepth 1 -maxdepth 1 ! -name 'pg_quorum*' ! -name extension \
+			! -name postgres ! -name initdb ! -name pg_ctl ! -name pg_config \
 			-exec ln -sf -t "$root$folder" {} + || return
 	done
-	for program in postgres initdb pg_ctl; do
-		as_pg cp --remove-destination "$PG_BIN/$program" "$root$PG_BIN" || return
-	done
-	as_pg cp --remove-destination "$(command -v "$PG_CONFIG")" "$root$PG_BIN/pg_config"
+	as_pg install --compare "$PG_BIN"/{postgres,initdb,pg_ctl} "$root$PG_BIN" || return
+	as_pg install --compare "$(command -v "$PG_CONFIG")" "$root$PG_BIN/pg_config"
 }
 
 # Start a command as the system user in the background, with a time limit in

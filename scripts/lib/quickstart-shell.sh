@@ -20,19 +20,33 @@ write_file()
 # A text in quotes, for any shell of the family of sh
 quoted() { say "'${1//\'/\'\\\'\'}'"; }
 
+# A command for the whole cluster goes to a member that runs.  One that changes a single member
+# needs --name, as on any machine with several, so that "stop n2" cannot stop another one.
 pg_quorum_script()
 {
 	cat <<-SCRIPT
 		#!/bin/bash
-		# The command pg_quorum for the cluster of scripts/quickstart; without --name, for n1.
+		# The command pg_quorum for the cluster of scripts/quickstart
 		home=$(quoted "$1")
+		ports=(${2//,/ })
 		owner=$(quoted "$PGQ_OS_USER")
 		program=$(quoted "$PGQ_BUILD_DIR/tree/cli/pg_quorum")
 	SCRIPT
 	cat <<-'SCRIPT'
-		case "$* " in
-		  ' ' | -* | help* | version* | completion* | etcd* | *' --name'[\ =]*) ;;
-		  *) set -- "$1" --name n1 "${@:2}" ;;
+		running_member()
+		{
+		  for number in 1 2 3; do
+		    if (: <"/dev/tcp/127.0.0.1/${ports[number - 1]}") 2>/dev/null; then
+		      echo "n$number"
+		      return
+		    fi
+		  done
+		  echo n1
+		}
+		case "${1:-}" in
+		  '' | -* | help | version | completion | etcd) ;;
+		  start | stop | restart | serve | renew | leave | rejoin | recover | move | destroy) ;;
+		  *) [[ "$* " == *' --name'[\ =]* ]] || set -- "$1" --name "$(running_member)" "${@:2}" ;;
 		esac
 		set -- env PG_QUORUM_HOME="$home" "$program" "$@"
 		[ "$(id -un)" != "$owner" ] || exec "$@"
@@ -41,10 +55,16 @@ pg_quorum_script()
 	SCRIPT
 }
 
+# The shell names one member, since "psql -h" fails with a list of ports.  A lock gets all three.
 pg_quorum_run_script()
 {
-	local python
-	say '#!/bin/sh'
+	local ports=$1 python
+	cat <<-SCRIPT
+		#!/bin/sh
+		if [ "\${PGHOST:-} \${PGPORT:-}" = '127.0.0.1 ${ports%%,*}' ]; then
+		  export PGHOST=127.0.0.1,127.0.0.1,127.0.0.1 PGPORT=$ports
+		fi
+	SCRIPT
 	if python=$(find_python); then
 		say "exec $(quoted "$python") -B $(quoted "$REPO/clients/python/bin/pg_quorum_run") \"\$@\""
 	else
@@ -65,14 +85,14 @@ env_script()
 	fi
 }
 
-# For the cluster in this folder, whose first member has this port
+# For the cluster in this folder, whose members have these ports
 write_short_commands()
 {
-	local home=$1 port=$2 folder=$1/.shell
+	local home=$1 ports=$2 folder=$1/.shell
 	own_folder "$folder"
 	own_folder "$folder/bin"
 	as_pg ln -sf "$PG_BIN/psql" "$folder/bin" || die "could not write in \"$folder/bin\""
-	write_file 755 "$folder/bin/pg_quorum" < <(pg_quorum_script "$home")
-	write_file 755 "$folder/bin/pg_quorum_run" < <(pg_quorum_run_script)
-	write_file 644 "$folder/env" < <(env_script "$folder" "$port")
+	write_file 755 "$folder/bin/pg_quorum" < <(pg_quorum_script "$home" "$ports")
+	write_file 755 "$folder/bin/pg_quorum_run" < <(pg_quorum_run_script "$ports")
+	write_file 644 "$folder/env" < <(env_script "$folder" "${ports%%,*}")
 }

@@ -89,6 +89,9 @@ ok( $bed->wait_until(
 		}),
 	'the status is as the tour shows it');
 is(in_shell($run), 'I have the lock', 'pg_quorum_run is at hand');
+like(in_shell('pg_quorum stop n2'), qr/--name/, 'a member is only stopped by --name');
+is(on_port(5441, 'SELECT 1'), 1, 'and no other one in its place');
+like(in_shell("sh $top/scripts/quickstart-env"), qr/type a dot/, 'the file says how to source it');
 
 my @console = (
 	qw(runuser -u postgres -- env), "PG_QUORUM_HOME=$folder",
@@ -122,6 +125,8 @@ $host->run(
 my (undef, $status) =
   $host->run([ "$top/scripts/quickstart", '--dir', $folder, 'status' ], env => \%env);
 like($status, qr/n3/, 'also while the first one is stopped');
+like(in_shell('pg_quorum status'), qr/^ n2 .*this one/m, 'the command then asks another');
+like(in_shell($run), qr/^I have the lock\z/m, 'and so does pg_quorum_run');
 quickstart('destroy');
 ok(!-e $host->path($folder), 'nothing is left');
 
