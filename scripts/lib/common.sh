@@ -294,6 +294,7 @@ can_install_into()
 
 # Build in the tree, and install into PG_CONFIG's PostgreSQL, or into a copy of it
 # below a folder.
+# shellcheck disable=SC2120  # the folder is optional
 build_and_install()
 {
 	local root=${1:-} as_installer=as_root

@@ -177,12 +177,13 @@ is(enabled('crashed'), '', 'without its service');
 is(calls(), '', 'nothing was started meanwhile');
 is($host->read_file('/usr/sbin/policy-rc.d'), $policy, "the administrator's policy is as it was");
 
-# Scripts that make Debian systems in folders call apt in those.
+# Scripts that make Debian systems in folders call apt in those.  A simulation installs nothing.
 my @others = grep { !/apt-without-services|debian-system/ && -f }
   glob("$top/scripts/* $top/scripts/lib/* $top/test/suites/* $top/bench/* $top/.ci/*");
 my @callers = grep {
 	my $text = read_file($_);
-	$text =~ /apt-get .*\b(?:install|build-dep|satisfy)\b/ && $text !~ /debian-system\.sh/;
+	$text =~ /apt-get (?!--simulate ).*\b(?:install|build-dep|satisfy)\b/
+	  && $text !~ /debian-system\.sh/;
 } @others;
 is("@callers", '', 'no script installs packages in another way');
 
