@@ -237,7 +237,9 @@ update_package_lists()
 	[ -z "${lists_are_current:-}" ] || return 0
 	say "updating apt's lists of packages"
 	require_root_rights
-	said=$(as_root apt-get -o DPkg::Lock::Timeout=300 -qq update 2>&1) || die "apt-get update failed: $said"
+	# apt does not wait for the lock of its lists, so the scripts take turns, as for installations.
+	said=$(as_root flock /var/lib/dpkg apt-get -o DPkg::Lock::Timeout=300 -qq update 2>&1) ||
+		die "apt-get update failed: $said"
 	lists_are_current=1
 }
 
