@@ -48,7 +48,7 @@ sub follow_screen
 		Containers::Engine::work_folder() . '/readme.sql',
 		join('', $screen =~ /^```sql\n(.*?)^```$/msg));
 	like(
-		type("$psql -w -v ON_ERROR_STOP=1 </work/readme.sql"),
+		type("$psql -w -v ON_ERROR_STOP=1 </srv/test/readme.sql"),
 		qr/^0 .* green\n.*"type": "PUT", "key": "app\/color"/s,
 		'psql runs the examples');
 	ok(all_read('blue'), 'each port of SQL has the key');

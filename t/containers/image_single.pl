@@ -72,10 +72,11 @@ for my $round (1 .. 4)
 	{
 		append_to_file("$work/secret$round", $password . $dice->one_of('', "\n", "\r\n"));
 		chmod(0600, "$work/secret$round");
-		$variables[2] = "POSTGRES_PASSWORD_FILE=/work/secret$round";
+		$variables[2] = "POSTGRES_PASSWORD_FILE=/srv/test/secret$round";
 	}
 	note("@variables");
-	my $one = start((map { ('--env', $_) } @variables), qw(--volume /work:/work:ro), $image);
+	my $one =
+	  start((map { ('--env', $_) } @variables), qw(--volume /srv/test:/srv/test:ro), $image);
 	await_ready($one);
 	my %login = (PGUSER => $user, PGDATABASE => $database, PGPASSWORD => $password);
 	like(psql("SELECT quorum.put('a', 'b')", %login), qr/^0 2$/m, 'the first call succeeds')
@@ -97,7 +98,7 @@ append_to_file("$work/scripts/2.sh", qq{docker_process_sql -c "INSERT INTO t VAL
 append_to_file("$work/scripts/3.sql", "SELECT mistake;\n");
 chmod(0644, glob("$work/scripts/*"));
 my @volumes =
-  qw(--volume /work/scripts:/docker-entrypoint-initdb.d --volume own:/var/lib/postgresql/data);
+  qw(--volume /srv/test/scripts:/docker-entrypoint-initdb.d --volume own:/var/lib/postgresql/data);
 like(ending(@password, @volumes, $image), qr/^3 .*3\.sql.*mistake/s, 'a wrong script ends it');
 unlink("$work/scripts/3.sql");
 
@@ -134,7 +135,7 @@ $one->remove;
 append_to_file("$work/own.conf", "listen_addresses = '*'\nfull_page_writes = off\n");
 chmod(0644, "$work/own.conf");
 $one = start(
-	@password, qw(--env POSTGRES_DB=app --volume /work/own.conf:/etc/own.conf),
+	@password, qw(--env POSTGRES_DB=app --volume /srv/test/own.conf:/etc/own.conf),
 	$image,
 	qw(-c fsync=off -c config_file=/etc/own.conf),
 	qw(-c shared_preload_libraries=pg_stat_statements));
@@ -161,7 +162,7 @@ $one->remove;
 append_to_file("$work/scripts/PG_VERSION", "17\n");
 append_to_file("$work/wide", "\xFF\xFEa\0");
 my %refusal = (
-	'not as UTF-16' => [ qw(--env POSTGRES_PASSWORD_FILE=/a --volume /work/wide:/a), $image ],
+	'not as UTF-16' => [ qw(--env POSTGRES_PASSWORD_FILE=/a --volume /srv/test/wide:/a), $image ],
 	'needs a password' => [ $image, 'postgres' ],
 	'both POSTGRES_PASSWORD and' => [ @password, qw(--env POSTGRES_PASSWORD_FILE=/a), $image ],
 	'could not read the file "/a"' => [ qw(--env POSTGRES_PASSWORD_FILE=/a), $image ],
@@ -170,7 +171,7 @@ my %refusal = (
 	'belongs to another user' =>
 	  [ @password, qw(--user 12345 --volume roots:/var/lib/postgresql/data), $image ],
 	'no instance that this image has made' =>
-	  [ @password, qw(--volume /work/scripts:/var/lib/postgresql/data), $image ]);
+	  [ @password, qw(--volume /srv/test/scripts:/var/lib/postgresql/data), $image ]);
 like(ending(@{ $refusal{$_} }), qr/^1 .*\Q$_\E/s, "it refuses: $_") for sort keys %refusal;
 ok(-O "$work/scripts/1.sql", 'and has left those files alone');
 

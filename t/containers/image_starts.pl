@@ -34,7 +34,7 @@ my %client = (
 		"get('a')"
 	]);
 
-my @etcd_folder = qw(--volume /work/etcd:/data);
+my @etcd_folder = qw(--volume /srv/test/etcd:/data);
 my @volumes = map { ('--volume', $_) }
   qw(member:/etc/pg_quorum settings:/etc/postgresql data:/var/lib/postgresql);
 my @starts = (

@@ -220,7 +220,8 @@ asks_for_websocket(const Http1 *http1)
 static bool
 shake_hands(Http1 *http1)
 {
-	static const char text[] = "this member has no WebSockets, because pg_quorum was built without wslay\n";
+	static const char text[] = "this member has no WebSockets, "
+		"because pg_quorum was built without wslay\n";
 
 	stream_answer(http1->stream, 501, "text/plain; charset=utf-8", text,
 				  sizeof(text) - 1);

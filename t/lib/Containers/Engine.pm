@@ -43,7 +43,7 @@ sub compose_file { my ($which) = @_; return "/engine/$which/compose.yaml" }
 # The folder with the files of a volume, as the test sees it
 sub volume_folder { my ($volume) = @_; return "$folder/docker/volumes/$volume/_data" }
 
-# The folder that the engine's machine knows as /work, and in which its commands start
+# The folder that the engine's machine knows as /srv/test, and in which its commands start
 sub work_folder { return $folder }
 
 # Run a program on the engine's machine.  Returns the status, the output and the errors.
