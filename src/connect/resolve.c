@@ -279,6 +279,35 @@ resolve_lookup(const char *host, ClockTime asked_at, HostAddresses *addresses)
 		 clock_exceeds(lookup->started_at, now, RESOLVE_PATIENCE_MS));
 }
 
+static bool
+has_address(const HostAddresses *addresses, const char *address)
+{
+	for (int i = 0; i < addresses->n; i++)
+	{
+		if (strcmp(addresses->text[i], address) == 0)
+			return true;
+	}
+	return false;
+}
+
+List *
+resolve_names_of(const char *address)
+{
+	List	   *hosts = NIL;
+
+	for (int i = 0; i < MAX_NAMES; i++)
+	{
+		KnownName	name;
+
+		SpinLockAcquire(&known->mutex);
+		name = known->names[i];
+		SpinLockRelease(&known->mutex);
+		if (has_address(&name.addresses, address))
+			hosts = lappend(hosts, pstrdup(name.host));
+	}
+	return hosts;
+}
+
 void
 resolve_prefer(const char *host, const char *address)
 {

@@ -13,6 +13,8 @@
 #ifndef PGQ_CONNECT_RESOLVE_H
 #define PGQ_CONNECT_RESOLVE_H
 
+#include "nodes/pg_list.h"
+
 #include "util/clock.h"
 
 #define RESOLVE_MAX_ADDRESSES	8
@@ -41,6 +43,9 @@ extern bool resolve_is_address(const char *host);
  */
 extern bool resolve_lookup(const char *host, ClockTime asked_at,
 						   HostAddresses *addresses);
+
+/* The names whose last lookup has given this address.  Asks no name server. */
+extern List *resolve_names_of(const char *address);
 
 /* This address of the host works: list it first from now on */
 extern void resolve_prefer(const char *host, const char *address);

@@ -149,7 +149,7 @@ member_metrics(StringInfo text, const MemberStatus *status)
 	appendStringInfoString(text,
 						   "etcd_cluster_version{cluster_version=\"" GATEWAY_CLUSTER_VERSION "\"} 1\n");
 	gauge(text, "etcd_server_has_leader", "Whether a leader is known.",
-		  status->leader_id != 0);
+		  member_serving() == SERVING);
 	gauge(text, "pg_quorum_damaged",
 		  "Whether this member knows of damage in its store or log.",
 		  damage_is_noted());

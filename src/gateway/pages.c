@@ -336,13 +336,21 @@ barrier_passed(MemberCallOutcome outcome, Quorum__Result *result,
 	reply_state(request);
 }
 
+/* In a lapse, reads may pass while clients are sent away */
 static void
 begin_barrier(PageRequest *request)
 {
-	((PageState *) request->state)->barrier =
-		member_call_read(gateway_requests,
-						 Min(setting_request_timeout, BARRIER_MS),
-						 barrier_passed, request);
+	PageState  *state = request->state;
+
+	if (serving_is_lapse(member_serving()))
+	{
+		state->failures[CHECK_LINEARIZABLE_READ] = error_no_leader.text;
+		reply_state(request);
+		return;
+	}
+	state->barrier = member_call_read(gateway_requests,
+									  Min(setting_request_timeout, BARRIER_MS),
+									  barrier_passed, request);
 }
 
 static PageState *
@@ -388,6 +396,7 @@ get_health(PageRequest *request)
 {
 	bool		serializable = query_has(request->query, "serializable",
 										 "true");
+	Serving		serving = member_serving();
 	MemberStatus status;
 	const char *failure;
 
@@ -424,6 +433,12 @@ get_health(PageRequest *request)
 	if (!serializable && status.impaired)
 	{
 		reply_health(request, status.reason);
+		return;
+	}
+	if (!serializable && serving_is_lapse(serving))
+	{
+		reply_health(request,
+					 psprintf("RAFT NO LEADER: %s", serving_describe(serving)));
 		return;
 	}
 	if (!query_has(request->query, "exclude", "NOSPACE") &&

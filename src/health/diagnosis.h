@@ -15,6 +15,7 @@
 
 #include "nodes/pg_list.h"
 
+#include "member/reports/serving.h"
 #include "member/shmem/status.h"
 #include "settings/tool.h"
 #include "store/store.h"
@@ -72,6 +73,7 @@ typedef struct Diagnosis
 	/* facts.c */
 	Tool		tool;
 	MemberStatus status;
+	Serving		serving;
 	MemberReport report;		/* its own, also while it has no members */
 	bool		starting;
 	bool		takes_part;		/* it hears the others, if they run */

@@ -160,6 +160,7 @@ facts_gather(Diagnosis *d, Relation store)
 
 	d->tool = tool_find();
 	member_get_status(&d->status);
+	d->serving = member_serving();
 	member_get_report(&d->report);
 	if (d->report.catch_up.term != d->status.term)
 		d->report.catch_up = (CatchUpReport) {0};

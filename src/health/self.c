@@ -20,6 +20,9 @@
 #define REJOIN_SQL		"SELECT quorum.rejoin()"
 #define REJOIN_ETCD		"pg_quorum psql -c '" REJOIN_SQL "'"
 
+/* Fewer may be one failure and the steps that mend it */
+#define REPEATED_LAPSES	3
+
 /* A member that takes no part cannot see whether there is a cluster to join */
 static void
 name_last_resort(const Diagnosis *d, Finding *finding)
@@ -162,6 +165,33 @@ receives_first_state(const Diagnosis *d)
 		d->status.cause != CAUSE_DISK_FULL;
 }
 
+/* The lapses that no other finding explains; members.c has the missing leader */
+static void
+examine_service(Diagnosis *d)
+{
+	const MemberStatus *status = &d->status;
+	uint32		lapses = member_recent_lapses();
+
+	if (status->leader_id != 0 && status->no_leader[0] != '\0')
+		finding_add(d, "leader-unreachable", SEVERITY_CRITICAL,
+					"%s  The server log has the error of the connection.",
+					status->no_leader);
+	else if (!d->takes_part || status->impaired)
+		return;
+	else if (d->serving == LAPSE_UNANSWERED)
+		finding_add(d, "leader-unreachable", SEVERITY_CRITICAL,
+					"%s  Check that packets of all sizes pass between the members, in both directions.",
+					serving_describe(d->serving));
+	else if (d->serving == LAPSE_BEHIND)
+		finding_add(d, "not-serving", SEVERITY_WARNING,
+					"%s  Those that require a leader are sent to other members until it has caught up.",
+					serving_describe(d->serving));
+	else if (lapses >= REPEATED_LAPSES)
+		finding_add(d, "serves-on-and-off", SEVERITY_WARNING,
+					"This member has sent its clients away %u times in a row, last within the past minute.  Check its network and its disk, and read the server log.",
+					lapses);
+}
+
 void
 examine_self(Diagnosis *d)
 {
@@ -188,10 +218,7 @@ examine_self(Diagnosis *d)
 		finding_add(d, "trouble", SEVERITY_CRITICAL,
 					"The raft worker does not work.  The server log says why.");
 
-	if (status->leader_id != 0 && status->no_leader[0] != '\0')
-		finding_add(d, "leader-unreachable", SEVERITY_CRITICAL,
-					"%s  The server log has the error of the connection.",
-					status->no_leader);
+	examine_service(d);
 
 	member_get_gateway_problem(problem);
 	if (problem[0] != '\0' && strstr(status->reason, problem) == NULL)

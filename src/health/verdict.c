@@ -110,7 +110,7 @@ verdict_reach(Diagnosis *d)
 	else if (status->leader_id == 0)
 		judge_without_leader(d);
 	else if ((status->impaired && !is_only_slow(d)) ||
-			 status->no_leader[0] != '\0')
+			 status->no_leader[0] != '\0' || d->serving == LAPSE_UNANSWERED)
 		say(d, ANSWER_UNKNOWN,
 			"This member hears a leader but serves no clients, and cannot tell whether the cluster works.");
 	else

@@ -113,6 +113,37 @@ check_peer_certificates(const EtcdDir *dir)
 		tell("warning", trial.cause);
 }
 
+static char *
+joined(char **urls, size_t count)
+{
+	StringInfoData text;
+
+	initStringInfo(&text);
+	for (size_t i = 0; i < count; i++)
+		appendStringInfo(&text, "%s%s", i > 0 ? "," : "", urls[i]);
+	return text.data;
+}
+
+/* The launcher tries their ports (Reach.pm) */
+static void
+tell_peers(const EtcdDir *dir)
+{
+	ListCell   *cell;
+
+	foreach(cell, dir->members)
+	{
+		const Etcdserverpb__Member *member = lfirst(cell);
+
+		if (member->id == dir->member_id || member->name[0] == '\0')
+			continue;
+		tell("peer",
+			 psprintf("%s\t%s\t%s",
+					  joined(member->peerurls, member->n_peerurls),
+					  joined(member->clienturls, member->n_clienturls),
+					  member->name));
+	}
+}
+
 static void
 check_members(const EtcdDir *dir)
 {
@@ -191,6 +222,8 @@ check_directory(const char *volume, uint64 copies, uint64 spare, bool has_keys)
 				  trial.dir->keys == 1 ?
 				  "change of a key" : "changes of keys"));
 	check_members(trial.dir);
+	if (!setting_force_new_cluster)
+		tell_peers(trial.dir);
 	if (has_keys)
 		check_peer_certificates(trial.dir);
 	if (disk.free != PG_UINT64_MAX)

@@ -79,24 +79,21 @@ client_requires_leader(const Port *port)
 /*
  * A member that was cut off a moment ago still names its leader, so a read
  * barrier must prove it.  That also waits for an election, in which all members
- * would refuse.  A member that has long been without a leader holds nobody up.
+ * would refuse.  A member whose service has lapsed holds nobody up.
  *
- * If the barrier fails and the member still has a leader, the cluster is only
+ * If the barrier fails and the member still serves, the cluster is only
  * slow.  That can be so on all members, and is no reason to refuse.
  */
 static bool
 has_leader(void)
 {
-	int			wait_ms = Min(LEADERLESS_MS, setting_request_timeout);
-	MemberStatus status;
+	int			wait_ms = Min(SERVES_FOR_MS, setting_request_timeout);
 
-	if (RecoveryInProgress() || member_lacks_leader(LEADERLESS_MS))
+	if (RecoveryInProgress() || serving_is_lapse(member_serving()))
 		return false;
 	if (member_try_read_barrier(wait_ms))
 		return true;
-	member_get_status(&status);
-	return status.leader_id != 0 && member_role_takes_part(status.role) &&
-		!member_is_quarantined();
+	return member_serving() == SERVING;
 }
 
 void

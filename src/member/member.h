@@ -36,6 +36,7 @@
 #include "member/leases/session_lease.h"
 #include "address/address.h"
 #include "member/network/serve.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "member/tokens/token_key.h"
 #include "member/tokens/token_uses.h"

@@ -71,13 +71,17 @@ struct Outgoing
 	bool		moving;			/* is move() scheduled? */
 	ClockTime	held_since;		/* by a cut; else CLOCK_NEVER */
 	bool		dropped;		/* a firewall drops its packets */
+	bool		swallowed;		/* see network_swallow() */
+	bool		astray;			/* it will never reach the server */
 	uint64		served;			/* Cable.bytes after its last segment */
 
 	/* the receiver's end */
 	dlist_node	in_receiver;
 	bool		accepted;		/* false again when the receiver has ended it */
-	bool		heard;
 	bool		paused;
+	bool		discarded;		/* see network_discard() */
+	Incoming	incoming;
+	ClockTime	heard_at;		/* when bytes last arrived, or it was paused */
 };
 
 /* What carries the bytes of a route */
@@ -94,6 +98,7 @@ typedef struct SimHost
 	dlist_head	outgoing;
 	dlist_head	incoming;
 	Outgoing   *delivering;
+	ClockTime	received_at;	/* the last network_receive() */
 	Route		routes[SIM_MAX_SERVERS];
 	Cable		cables[SIM_MAX_SERVERS];
 } SimHost;
@@ -195,7 +200,7 @@ error_arrives(void *arg)
 {
 	Outgoing   *out = arg;
 
-	if (out->closed)
+	if (out->closed || out->swallowed)
 		return;
 	if (is_cut(out, 0))
 		try_again(error_arrives, out);
@@ -276,9 +281,11 @@ reach_server(void *arg)
 	Outgoing   *out = arg;
 	SimServer  *to = out->to;
 
-	if (out->closed || out->state != OUTGOING_OPENING)
+	if (out->closed || out->state != OUTGOING_OPENING || out->astray)
 		return;
-	if (is_cut(out, 0) || to->paused_until > sim.now)
+	if (route_of(out)->nameless_until > sim.now)
+		fail(out, "", "Name or service not known");
+	else if (is_cut(out, 0) || to->paused_until > sim.now)
 		try_again(reach_server, out);
 	else if (!to->up || route_of(out)->refused_until > sim.now)
 		fail(out, "", "Connection refused");
@@ -306,6 +313,7 @@ network_open(const char *member, const char *conninfo)
 	out->state = OUTGOING_OPENING;
 	out->since = sim.now;
 	out->held_since = CLOCK_NEVER;
+	out->astray = route_of(out)->astray_until > sim.now;
 	dlist_push_tail(&sim.server->host->outgoing, &out->in_sender);
 	sim_after(4 * delay(out), reach_server, out);
 	return out;
@@ -424,6 +432,8 @@ transmit(void *arg)
 	message->unsent -= bytes;
 	cable->bytes += bytes;
 	out->served = cable->bytes;
+	if (out->flying == message && !is_cut(out, message->len))
+		out->heard_at = sim.now + duration;
 
 	/* the socket takes more, unless the receiver has stopped reading */
 	if (out->first == out->flying)
@@ -468,7 +478,7 @@ network_put(Outgoing *out, const char *bytes, uint32 len)
 	/* a machine that has started again resets the connections of before */
 	if (sim.healed && out->state == OUTGOING_UP && !out->accepted && out->to->up)
 		sim_after(2 * delay(out), error_arrives, out);
-	if (out->state == OUTGOING_FAILED || !out->accepted)
+	if (out->state == OUTGOING_FAILED || !out->accepted || out->swallowed)
 		return out->state == OUTGOING_UP;
 
 	message = MemoryContextAlloc(sim.memory, offsetof(Message, bytes) + len);
@@ -493,12 +503,6 @@ uint64
 network_waiting(const Outgoing *out)
 {
 	return out->waiting;
-}
-
-bool
-network_is_stalled(Outgoing *out)
-{
-	return clock_exceeds(out->held_since, sim.now, setting_election_timeout);
 }
 
 const PeerError *
@@ -529,6 +533,11 @@ refuse(Outgoing *out, const PeerError *refusal)
 static void
 receive_from(Outgoing *out, NetworkDeliver deliver)
 {
+	if (out->discarded)
+	{
+		hang_up(out, delay(out));
+		return;
+	}
 	while (out->first != NULL && out->first != out->flying && !out->paused)
 	{
 		Message    *message = out->first;
@@ -545,9 +554,10 @@ receive_from(Outgoing *out, NetworkDeliver deliver)
 			sim_wake(out->from->worker_process);
 		}
 		sim.server->host->delivering = out;
-		refusal = deliver(message->bytes, message->len, !out->heard);
+		incoming_count(&out->incoming, message->bytes, message->len);
+		refusal = deliver(message->bytes, message->len,
+						  out->incoming.messages == 1);
 		pfree(message);
-		out->heard = true;
 		operator_check_member();
 		if (refusal != NULL)
 		{
@@ -555,7 +565,8 @@ receive_from(Outgoing *out, NetworkDeliver deliver)
 			return;
 		}
 	}
-	if (out->first == NULL && (out->closed || out->state == OUTGOING_FAILED))
+	if (out->first == NULL && !out->swallowed &&
+		(out->closed || out->state == OUTGOING_FAILED))
 		hang_up(out, 0);
 }
 
@@ -564,8 +575,46 @@ network_receive(NetworkDeliver deliver)
 {
 	dlist_mutable_iter iter;
 
+	sim.server->host->received_at = sim.now;
+	dlist_foreach_modify(iter, &sim.server->host->incoming)
+	{
+		Outgoing   *out = dlist_container(Outgoing, in_receiver, iter.cur);
+
+		if (out->paused || out->first != out->flying)
+			out->heard_at = sim.now;
+	}
 	dlist_foreach_modify(iter, &sim.server->host->incoming)
 		receive_from(dlist_container(Outgoing, in_receiver, iter.cur), deliver);
+}
+
+List *
+network_incoming(uint64 from)
+{
+	SimHost    *host = sim.server->host;
+	List	   *found = NIL;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &host->incoming)
+	{
+		Outgoing   *out = dlist_container(Outgoing, in_receiver, iter.cur);
+
+		if (out->discarded || out->incoming.from != from)
+			continue;
+		out->incoming.silent_ms = clock_ms_between(out->heard_at,
+												   host->received_at);
+		found = lappend(found, &out->incoming);
+	}
+	return found;
+}
+
+void
+network_discard(Incoming *incoming)
+{
+	Outgoing   *out = (Outgoing *) ((char *) incoming -
+									offsetof(Outgoing, incoming));
+
+	sim_count("connections discarded");
+	out->discarded = true;
 }
 
 void
@@ -679,6 +728,55 @@ network_break_one(const SimServer *from, const SimServer *to, bool silently)
 		out->dropped = true;
 	else
 		fail(out, "", "Connection reset by peer");
+}
+
+void
+network_swallow(const SimServer *from, const SimServer *to, int one_in)
+{
+	ListCell   *cell;
+
+	foreach(cell, connections(from, to))
+	{
+		Outgoing   *out = lfirst(cell);
+
+		if (out->state != OUTGOING_UP || !sim_one_in(one_in))
+			continue;
+		out->swallowed = true;
+		out->held_since = CLOCK_NEVER;
+		out->waiting = 0;
+		lose_from(out, out->flying);
+		sim_wake(from->worker_process);
+	}
+}
+
+void
+network_end_proxies(const SimServer *from, const SimServer *to)
+{
+	ListCell   *cell;
+
+	foreach(cell, connections(from, to))
+	{
+		Outgoing   *out = lfirst(cell);
+
+		if (out->swallowed)
+			fail(out, "", "Connection reset by peer");
+	}
+}
+
+bool
+network_has_orphan(const SimServer *server)
+{
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &server->host->incoming)
+	{
+		const Outgoing *out = dlist_container(Outgoing, in_receiver, iter.cur);
+
+		if (out->swallowed && out->closed && !out->discarded &&
+			out->incoming.from != 0)
+			return true;
+	}
+	return false;
 }
 
 bool

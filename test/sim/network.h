@@ -22,6 +22,8 @@ typedef struct Route
 	ClockTime	small_until;	/* large messages are cut off until then */
 	ClockTime	slow_until;
 	ClockTime	refused_until;	/* a firewall refuses new connections */
+	ClockTime	nameless_until; /* the name of the other server is unknown */
+	ClockTime	astray_until;	/* attempts that begin now get no answer */
 	ClockTime	narrow_until;
 	int64		bandwidth;		/* until then, in bytes a second */
 	ClockTime	latency;		/* in a slow run, after the faults */
@@ -49,6 +51,19 @@ extern void network_strand(const SimServer *from, const SimServer *to,
 /* Reset one of them, or silently drop all its packets from now on */
 extern void network_break_one(const SimServer *from, const SimServer *to,
 							  bool silently);
+
+/*
+ * From now on a proxy acknowledges all on each connection of a route, with a
+ * chance of one in so many, and passes nothing on: not even its end.
+ */
+extern void network_swallow(const SimServer *from, const SimServer *to,
+							int one_in);
+
+/* These proxies end their connections */
+extern void network_end_proxies(const SimServer *from, const SimServer *to);
+
+/* Does a server keep a connection whose sender has closed it behind a proxy? */
+extern bool network_has_orphan(const SimServer *server);
 
 /*
  * The raft worker of a server has ended or starts over.  Its connections are

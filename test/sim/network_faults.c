@@ -24,6 +24,9 @@ typedef enum NetworkFault
 	FAULT_BREAK,
 	FAULT_NARROW,
 	FAULT_REFUSAL,
+	FAULT_NO_DIAL,
+	FAULT_NO_NAME,
+	FAULT_PROXY,
 	NETWORK_FAULTS
 } NetworkFault;
 
@@ -31,7 +34,8 @@ static const char *const fault_names[NETWORK_FAULTS] = {
 	"fault: partition", "fault: one-way partition", "fault: cut between two",
 	"fault: loss of large packets", "fault: slow routes",
 	"fault: broken connections", "fault: narrow routes",
-	"fault: firewall that refuses"
+	"fault: firewall that refuses", "fault: no dialing in one direction",
+	"fault: unknown names", "fault: proxies that pass nothing on"
 };
 
 static bool allowed[NETWORK_FAULTS];
@@ -138,6 +142,17 @@ strike_route(NetworkFault fault, const SimServer *from, const SimServer *to,
 			refuse(from, to, until);
 			refuse(to, from, until);
 			break;
+		case FAULT_NO_DIAL:
+			network_route(from, to)->astray_until = until;
+			network_reset(from, to, 2);
+			break;
+		case FAULT_NO_NAME:
+			network_route(from, to)->nameless_until = until;
+			network_reset(from, to, 2);
+			break;
+		case FAULT_PROXY:
+			network_swallow(from, to, 2);
+			break;
 		case FAULT_ONE_WAY:
 			cut(from, to, until);
 			break;
@@ -194,6 +209,9 @@ network_heal(void)
 	foreach_server(from, ALL_SERVERS)
 	{
 		foreach_server(to, ALL_SERVERS)
+		{
 			*network_route(from, to) = (Route) {0};
+			network_end_proxies(from, to);
+		}
 	}
 }

@@ -23,6 +23,7 @@
 #include "holders.h"
 #include "progress.h"
 #include "server.h"
+#include "service.h"
 #include "workload.h"
 
 #define LOOK_EVERY			(10 * MS)
@@ -163,6 +164,7 @@ look(void *arg)
 	check_election();
 	foreach_server(server, demands.serving)
 		check_pace(server);
+	service_look(&demands, Max(unled_at, demanded_at));
 	holders_look();
 	sim_after(LOOK_EVERY, look, NULL);
 }
@@ -192,6 +194,12 @@ bool
 progress_is_writing(const SimServer *server)
 {
 	return writing_since[server->number] != CLOCK_NEVER;
+}
+
+ClockTime
+progress_writing_since(const SimServer *server)
+{
+	return writing_since[server->number];
 }
 
 static bool

@@ -51,6 +51,9 @@ extern ClockTime progress_pace(void);
 /* Does the writer of this server wait for an answer? */
 extern bool progress_is_writing(const SimServer *server);
 
+/* Since when, if it does */
+extern ClockTime progress_writing_since(const SimServer *server);
+
 /* In a client: put a value of 8 bytes or more.  Returns whether it was done. */
 extern bool progress_put(const char *key, int64 bytes);
 

@@ -39,7 +39,9 @@ static const Story stories[SLOW_STORIES] = {
 	{"slow: story of restless leaders", story_of_restless_leaders},
 	{"slow: story of crashes", story_of_crashes},
 	{"slow: story of firewalls", story_of_firewalls},
-	{"slow: story of falling behind", story_of_falling_behind}
+	{"slow: story of falling behind", story_of_falling_behind},
+	{"slow: story of proxies", story_of_proxies},
+	{"slow: story of half connections", story_of_half_connections}
 };
 
 typedef struct Flicker

@@ -61,4 +61,9 @@ extern void story_of_restless_leaders(void);
 extern void story_of_crashes(void);
 extern void story_of_firewalls(void);
 
+/* ---------- slow_links.c ---------- */
+
+extern void story_of_proxies(void);
+extern void story_of_half_connections(void);
+
 #endif							/* PGQ_SIM_SLOW_H */

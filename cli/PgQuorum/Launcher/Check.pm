@@ -31,6 +31,7 @@ use PgQuorum::Launcher::Directory;
 use PgQuorum::Launcher::Findings;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Process;
+use PgQuorum::Launcher::Reach;
 use PgQuorum::Launcher::Scratch;
 use PgQuorum::Launcher::Wording;
 
@@ -119,6 +120,11 @@ sub run_checks
 		);
 	}
 	$findings->attempt(sub { remove_temporary_folder($folder) });
+	if ($takeover && !is_interrupted())
+	{
+		$findings->attempt(
+			sub { PgQuorum::Launcher::Reach::check($findings, $options, is_etcd_running($takeover)) });
+	}
 
 	my @untested_versions = grep { !/\A3\.[4-7]\./ } $findings->of_kind('cluster_version');
 	$findings->add(warning => 'takeovers are tested only with etcd 3.4 to 3.7')
@@ -259,16 +265,22 @@ sub link_etcd_files
 	return $bytes;
 }
 
+# Returns 1 or 0.  A running etcd has its database locked.
+sub is_etcd_running
+{
+	my ($takeover) = @_;
+	sysopen(my $database, $takeover->folder('snap') . '/db', O_RDONLY | O_NONBLOCK) or return 0;
+	return flock($database, LOCK_SH | LOCK_NB) ? 0 : 1;
+}
+
 # The bytes that a running etcd gives back on the database's volume when it stops: it keeps the next
 # segment of its WAL ready, as 0.tmp or 1.tmp.
 sub bytes_freed_at_stop
 {
 	my ($takeover) = @_;
-	sysopen(my $database, $takeover->folder('snap') . '/db', O_RDONLY | O_NONBLOCK) or return 0;
-	my $is_etcd_running = !flock($database, LOCK_SH | LOCK_NB);
-	return 0 if !$is_etcd_running;
+	return 0 if !is_etcd_running($takeover);
 
-	my $database_device = (stat($database))[0];
+	my $database_device = (stat($takeover->folder('snap') . '/db'))[0] // return 0;
 	for my $name (qw(0.tmp 1.tmp))
 	{
 		my ($device, $blocks) = (stat($takeover->folder('wal') . "/$name"))[ 0, 12 ];

@@ -5,18 +5,19 @@
  *
  * If a member is cut off from the cluster, a stream on it goes on without new
  * data, and its client does not learn that it should use another member.  With
- * "hasleader" it does: the call fails when no leader has been known for three
- * election timeouts.
+ * "hasleader" it does: the call fails when the member's service lapses
+ * (src/member/reports/serving.c).
  *
  * etcd refuses a new call at once if no leader is known at that moment, as
  * happens during each election.  Its clients then end a watch for good.  Here a
- * new call waits for the leader until the same time has passed (run.c).
+ * new call waits for the leader until that lapse (run.c).
  *
- * Renewals of leases reach a leader also while the raft worker hangs, through
- * the courier (src/member/courier/).  Their streams stay while that works.  But
- * then the cluster goes on without this member, and a client that waits here
- * for a lock would get it without being told.  So all calls that wait for
- * changes end, and a client whose calls fail gets no more renewals here.
+ * Renewals of leases need no changes, so a member that is behind takes them.
+ * They reach a leader also while the raft worker hangs, through the courier
+ * (src/member/courier/).  Their streams stay while that works.  But then the
+ * cluster goes on without this member, and a client that waits here for a lock
+ * would get it without being told.  So all calls that wait for changes end, and
+ * a client whose calls fail gets no more renewals here.
  *
  * A member that is quarantined or was removed will not find a leader again.  It
  * ends all calls that wait for changes, also without "hasleader".  An etcd that
@@ -37,9 +38,7 @@
 #include "gateway/transport/timer.h"
 #include "member/courier/courier.h"
 #include "member/member.h"
-#include "settings/settings.h"
-
-#define TIMEOUTS_WITHOUT_LEADER	3
+#include "member/state/timeouts.h"
 
 static dlist_head needs = DLIST_STATIC_INIT(needs);
 static Timer look_timer;
@@ -54,40 +53,25 @@ leader_is_known(void)
 }
 
 static bool
-leader_is_lost(void)
-{
-	return member_lacks_leader((int64) TIMEOUTS_WITHOUT_LEADER *
-							   setting_election_timeout);
-}
-
-static bool
 courier_works(void)
 {
-	return courier_has_leader((int64) TIMEOUTS_WITHOUT_LEADER *
-							  setting_election_timeout);
+	return courier_has_leader(LEADERLESS_MS);
 }
 
-static bool
-has_courier(const Call *call)
+/* What the member's service means for a call */
+static Serving
+serving_for(const Call *call, Serving serving)
 {
-	return call->method->renews_leases && courier_works();
+	if (call->method->renews_leases &&
+		(serving == LAPSE_BEHIND || courier_works()))
+		return SERVING;
+	return serving;
 }
 
-/*
- * A member can hear a leader that does not hear it.  Then it cannot prove that
- * its state is recent, which tells this from a leader that is merely slow.
- */
 bool
 leader_is_out_of_reach(ClockTime unanswered_since)
 {
-	int64		limit_ms = 2 * (int64) setting_election_timeout;
-
-	if (courier_works())
-		return false;
-	if (member_lacks_leader(setting_election_timeout))
-		return true;
-	return clock_exceeds(unanswered_since, gateway_now, limit_ms) &&
-		member_staleness() / 1000 >= limit_ms;
+	return !courier_works() && member_fails_renewals(unanswered_since);
 }
 
 bool
@@ -103,14 +87,14 @@ leader_check_renewal(Call *call)
 bool
 leader_is_awaited(const Call *call)
 {
-	return call->has_leader && !leader_is_known() && !leader_is_lost() &&
-		!has_courier(call);
+	return call->has_leader &&
+		serving_for(call, member_serving()) == SERVING_SOON;
 }
 
 bool
 leader_check(Call *call)
 {
-	if (!call->has_leader || leader_is_known() || has_courier(call))
+	if (!call->has_leader || serving_for(call, member_serving()) == SERVING)
 		return true;
 	errors_finish_with(call, &error_no_leader);
 	return false;
@@ -120,7 +104,7 @@ static void
 set_timer(void (*fire) (Timer *timer))
 {
 	timer_set(&look_timer,
-			  clock_plus_ms(gateway_now, Max(setting_election_timeout / 2, 10)),
+			  clock_plus_ms(gateway_now, Max(setting_election_timeout / 4, 10)),
 			  fire);
 }
 
@@ -160,7 +144,8 @@ static void
 look(Timer *timer)
 {
 	const CallError *quarantine = quarantine_error();
-	bool		lost = leader_is_lost();
+	Serving		serving = member_serving();
+	bool		lost = serving_is_lapse(serving);
 	dlist_mutable_iter iter;
 
 	if (lost || quarantine != NULL)
@@ -171,7 +156,8 @@ look(Timer *timer)
 			Call	   *call = need->call;
 			const CallError *error;
 
-			if (lost && needs_leader(call) && !has_courier(call))
+			if (needs_leader(call) &&
+				serving_is_lapse(serving_for(call, serving)))
 				error = &error_no_leader;
 			else if (quarantine != NULL && needs_changes(call))
 				error = quarantine;
@@ -192,7 +178,8 @@ leader_need_begin(LeaderNeed *need, Call *call)
 {
 	if (!needs_leader(call) && !needs_changes(call))
 		return;
-	if (needs_leader(call) && leader_is_lost() && !has_courier(call))
+	if (needs_leader(call) &&
+		serving_is_lapse(serving_for(call, member_serving())))
 	{
 		errors_finish_with(call, &error_no_leader);
 		return;

@@ -39,16 +39,16 @@ extern bool leader_check_renewal(Call *call);
 extern bool leader_is_awaited(const Call *call);
 
 /*
- * If a call requires a leader and none is known, end it and return false.
- * Called before the first message of each call.
+ * If a call requires a leader and the member cannot serve it, end it and return
+ * false.  Called before the first message of each call.
  */
 extern bool leader_check(Call *call);
 
 /*
  * From the beginning of a call to its end.  A streaming call that requires a
- * leader ends when none has been known for three election timeouts.  A call
- * that waits for changes ends then too if the courier reaches a leader, and when
- * the member is quarantined.  The struct is zeroed at first.
+ * leader ends when the member's service lapses.  A call that waits for changes
+ * ends then too if the courier reaches a leader, and when the member is
+ * quarantined.  The struct is zeroed at first.
  */
 typedef struct LeaderNeed
 {

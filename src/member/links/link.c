@@ -3,8 +3,8 @@
  * link.c
  *	  One link to another member.
  *
- * A link keeps a connection open (network.h), pauses after failures, acts on
- * the peer's refusals, and puts the header in front of each batch.
+ * A link keeps a connection open (network.h), pauses after failures, and acts
+ * on the peer's refusals.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,9 +17,9 @@
 
 #include "utils/memutils.h"
 
-#include "member/trust/instances.h"
 #include "member/links/link.h"
 #include "member/links/moving.h"
+#include "member/links/sending.h"
 #include "member/reports/reach.h"
 #include "member/trust/dismissal.h"
 #include "member/shmem/stats.h"
@@ -48,25 +48,26 @@ set_last_error(Link *link, const char *why)
 }
 
 /*
- * link_close() -- close the connection of a link, and pause.
+ * link_pause() -- wait before the next attempt, longer after each failure.  A
+ * random part keeps the members from connecting at the same moments.
  */
 void
-link_close(Link *link)
+link_pause(Link *link)
 {
-	bool		was_ready = link->ready;
-
-	network_close(link->out);
-	link->out = NULL;
-	link->ready = false;
-
-	/*
-	 * wait longer after each failure; a random part keeps the members from
-	 * connecting to each other at the same moments
-	 */
 	worker_wake_at(&link->pause,
 				   clock_plus_ms(clock_now(), link->pause_ms / 2 +
 								 world_random_number() % link->pause_ms));
 	link->pause_ms = Min(link->pause_ms * 2, LINK_PAUSE_MAX_MS);
+}
+
+static void
+close_current(Link *link)
+{
+	bool		was_ready = link->ready;
+
+	sending_close(&link->current);
+	link->ready = false;
+	link->doubted = false;
 
 	/* another version may be installed there before it comes back */
 	if (was_ready && link->kind == LINK_EXPRESS)
@@ -77,10 +78,21 @@ link_close(Link *link)
 		worker->links->callbacks->state_lost(link->peer->id);
 }
 
+/*
+ * link_close() -- close the connections of a link, and pause.
+ */
+void
+link_close(Link *link)
+{
+	sending_close(&link->spare);
+	link_pause(link);
+	close_current(link);
+}
+
 void
 link_free(Link *link)
 {
-	if (link->out != NULL)
+	if (link->current.out != NULL)
 		link_close(link);
 	timer_clear(&link->pause);
 	set_last_error(link, NULL);
@@ -151,13 +163,28 @@ note_stranger(Peer *peer, const PeerError *error)
 }
 
 /*
- * The connection has failed.  The reason is logged unless it is the same as the
- * last time.
+ * link_report_failure() -- act on the error of a connection.  It is logged
+ * unless it is the same as the last time.
  */
+void
+link_report_failure(Link *link, const PeerError *error)
+{
+	if (take_refusal(link, error))
+		return;
+	if (link->last_error == NULL ||
+		strcmp(link->last_error, error->message) != 0)
+		ereport(LOG,
+				(errmsg("could not talk to member \"%s\": %s",
+						link->peer->name, error->message)));
+	set_last_error(link, error->message);
+	stats_add_peer(link->peer->id, PEER_STAT_FAILURES, 1);
+}
+
+/* The current connection has failed */
 static void
 link_failed(Link *link)
 {
-	const PeerError *error = network_error(link->out);
+	const PeerError *error = network_error(link->current.out);
 	Link	   *bulk = link->peer->links[LINK_BULK];
 
 	/* a connection that is refused at its first batch was no success */
@@ -167,7 +194,7 @@ link_failed(Link *link)
 	if (link->kind == LINK_EXPRESS)
 	{
 		link->peer->failure = reach_classify(error);
-		link->peer->failed_attempt = link->dialed_at;
+		link->peer->failed_attempt = link->current.dialed_at;
 		if (link->ready)
 			link->peer->link_ended_at = clock_now();
 		else if (!bulk->ready)
@@ -182,16 +209,7 @@ link_failed(Link *link)
 		note_stranger(link->peer, error);
 	link->peer->has_data |= is(error, PEER_HAS_DATA) ||
 		(is(error, PEER_STRANGER) && error->proof[0] != '\0');
-	if (!take_refusal(link, error))
-	{
-		if (link->last_error == NULL ||
-			strcmp(link->last_error, error->message) != 0)
-			ereport(LOG,
-					(errmsg("could not talk to member \"%s\": %s",
-							link->peer->name, error->message)));
-		set_last_error(link, error->message);
-		stats_add_peer(link->peer->id, PEER_STAT_FAILURES, 1);
-	}
+	link_report_failure(link, error);
 
 	/*
 	 * An idle bulk link is probably broken too, and would take another timeout
@@ -211,7 +229,8 @@ static void
 link_opened(Link *link)
 {
 	link->ready = true;
-	link->used = false;
+	link->stalled = false;
+	link->tenures_term = 0;
 	link->ready_at = clock_now();
 	link->too_old = false;
 	link->refused_pause_ms = link->pause_ms;
@@ -219,7 +238,7 @@ link_opened(Link *link)
 	stats_add_peer(link->peer->id, PEER_STAT_CONNECTS, 1);
 	/* a receiver that waits for its disk must not lose what is on its way */
 	if (link->kind != LINK_EXPRESS)
-		network_allow_pauses(link->out);
+		network_allow_pauses(link->current.out);
 	/* a joining instance may not know the ids of the peers */
 	if (link->kind == LINK_EXPRESS && !worker->meta.joining)
 	{
@@ -232,6 +251,19 @@ link_opened(Link *link)
 }
 
 /*
+ * link_take_spare() -- go on with the spare connection.  What was on its way in
+ * the current one is lost, as if that had broken.
+ */
+void
+link_take_spare(Link *link)
+{
+	close_current(link);
+	link->current = link->spare;
+	link->spare = (LinkConnection) {0};
+	link_opened(link);
+}
+
+/*
  * link_poll() -- make as much progress with a link as is possible without
  * waiting.
  */
@@ -240,21 +272,20 @@ link_poll(Link *link)
 {
 	OutgoingState state;
 
-	if (link->out == NULL)
+	if (link->current.out == NULL)
 	{
 		if (!link->wanted || timer_is_set(&link->pause))
 			return;
-		link->dialed_at = clock_now();
-		link->out = network_open(link->peer->name, link->peer->conninfo);
+		sending_open(link, &link->current);
 	}
-	state = network_poll(link->out);
+	state = network_poll(link->current.out);
 	Assert(state != OUTGOING_OPENING || !link->ready);
 	if (state == OUTGOING_FAILED)
 		link_failed(link);
 	else if (state == OUTGOING_UP && !link->ready)
 		link_opened(link);
 	/* by now the peer would have refused it */
-	else if (link->ready && link->last_error != NULL &&
+	else if (link->ready && !link->doubted && link->last_error != NULL &&
 			 clock_exceeds(link->ready_at, clock_now(), LINK_PAUSE_MAX_MS))
 	{
 		set_last_error(link, NULL);
@@ -281,98 +312,23 @@ link_retry_now(Link *link)
 }
 
 /*
- * Send a batch, in pieces if it is long.  bytes has room for a header in front
- * of the batch.  The header of each further piece is written over the end of
- * the piece before it, which the network has copied by then.
+ * link_put() -- send one batch of messages to the link's peer.
  */
-static bool
-put_pieces(Link *link, PeerHead *head, char *bytes)
+void
+link_put(Link *link, Quorum__PeerBatch *batch)
 {
-	do
-	{
-		size_t		size = Min(head->length - head->offset, PEER_PIECE_BYTES);
-
-		memcpy(bytes + head->offset, head, sizeof(PeerHead));
-		if (!network_put(link->out, bytes + head->offset,
-						 sizeof(PeerHead) + size))
-			return false;
-		head->offset += size;
-	} while (head->offset < head->length);
-	return true;
+	Assert(link->ready);
+	if (!sending_put(link, &link->current, batch))
+		link_failed(link);
 }
 
 /*
- * link_put_to() -- send one batch of messages.
- *
- * to is the id of the receiving member.  It is 0 if the receiver is the
- * instance at the link's address, whatever its id is.
+ * link_put_to() -- the same, with the receiver of sending_put_to().
  */
 void
 link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch)
 {
-	size_t		size;
-	char	   *bytes;
-	PeerHead	head;
-
 	Assert(link->ready);
-	link->used = true;
-	if (phase_is_unfounded())
-	{
-		batch->founders = worker->founders;
-		batch->founders_stored = worker->meta.npins > 0;
-	}
-	batch->founding = phase_is_unfounded();
-	if (worker->store != NULL)
-		batch->origin = store_meta(worker->store)->origin;
-	batch->etcd_position = worker->etcd_position;
-	batch->newest_version = CLUSTER_VERSION_NEWEST;
-	size = quorum__peer_batch__get_packed_size(batch);
-	bytes = MemoryContextAllocHuge(CurrentMemoryContext,
-								   sizeof(PeerHead) + size);
-
-	head.magic = PEER_MAGIC;
-	head.version = PEER_VERSION(Max(link->peer->version,
-									CLUSTER_VERSION_OLDEST));
-	head.cluster_id = worker->meta.cluster_id;
-	head.cluster_uid = worker->cluster_uid;
-	head.from = worker->meta.member_id;
-	head.from_instance = worker->meta.instance;
-	head.to = to;
-	head.to_instance = to != 0 ? instances_known(link->peer) : 0;
-	head.incarnation = worker->meta.incarnation;
-	head.nonce = worker->nonce;
-	head.heard_nonce = to != 0 ? link->peer->heard_nonce : 0;
-	head.heard_batch = to != 0 ? link->peer->heard_batch : 0;
-	head.asks = to != 0 && (link->peer->newcomer != 0 || link->peer->probe_due);
-	link->peer->probe_due = false;
-	head.link = link->kind;
-	head.batch = ++worker->links->batches;
-	head.length = size;
-	head.offset = 0;
-	quorum__peer_batch__pack(batch, (uint8_t *) bytes + sizeof(PeerHead));
-
-	if (put_pieces(link, &head, bytes))
-	{
-		stats_add(STAT_MESSAGES_SENT, batch->n_messages);
-		stats_add(STAT_BYTES_SENT, sizeof(PeerHead) + size);
-		stats_add_peer(link->peer->id, PEER_STAT_MESSAGES_SENT,
-					   batch->n_messages);
-		stats_add_peer(link->peer->id, PEER_STAT_BYTES_SENT,
-					   sizeof(PeerHead) + size);
-	}
-	else
+	if (!sending_put_to(link, &link->current, to, batch))
 		link_failed(link);
-	pfree(bytes);
-}
-
-/*
- * link_is_stalled() -- see network_is_stalled().  If it is, this stays true
- * until the link works again.
- */
-bool
-link_is_stalled(Link *link)
-{
-	if (link->ready)
-		link->stalled = network_is_stalled(link->out);
-	return link->stalled;
 }

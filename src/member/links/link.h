@@ -36,6 +36,7 @@ typedef struct Links
 	uint64		called_as;
 
 	struct Staleness *staleness;
+	struct Confirmations *confirmations;	/* reports/serving.c */
 	ClockTime	time_of_day_logged;
 
 	/* of this member, as in MemberReport (reports.c) */
@@ -49,22 +50,39 @@ typedef struct Links
 	ClockTime	key_failure_logged;
 } Links;
 
+/* A connection of a link.  It counts the messages of network_put(). */
+typedef struct LinkConnection
+{
+	Outgoing   *out;			/* NULL: there is none */
+	ClockTime	dialed_at;
+	bool		outdated;		/* the peer has started since then */
+	uint32		first_batch;
+	uint64		sent;
+
+	/* what the peer has said of it (arrivals.c) */
+	uint64		awaited;		/* so many messages must arrive */
+	uint64		arrived;
+	ClockTime	moved_at;		/* the last arrival, or start of the wait */
+	uint32		awaited_batch;	/* no awaited message has a later number */
+	ClockTime	missed_at;		/* a later batch had arrived, but not they */
+} LinkConnection;
+
 struct Link
 {
 	Peer	   *peer;
 	LinkKind	kind;
 	bool		wanted;			/* keep it open?  LINK_STATE is opened only
 								 * when it is needed */
-	Outgoing   *out;			/* NULL between two attempts */
+	LinkConnection current;		/* none between two attempts */
 	bool		ready;
 	ClockTime	ready_at;
-	bool		used;			/* a batch was sent on this connection */
+	bool		doubted;		/* see spare.c */
+	LinkConnection spare;
 	Timer		pause;			/* set until the next attempt may begin */
 	int			pause_ms;		/* after the next failure */
 	int			refused_pause_ms;	/* the same, if that is a prompt refusal */
-	ClockTime	dialed_at;
 	bool		too_old;		/* the last attempt found release 0836451 */
-	bool		stalled;
+	bool		stalled;		/* see arrivals_tick() */
 	char	   *last_error;		/* kept to log a repeated failure only once */
 
 	/* of the tenures that were last sent (reports/tenures.c) */
@@ -85,7 +103,12 @@ extern void link_free(Link *link);
 extern void link_close(Link *link);
 extern void link_retry_now(Link *link);
 extern void link_poll(Link *link);
+extern void link_put(Link *link, Quorum__PeerBatch *batch);
 extern void link_put_to(Link *link, uint64 to, Quorum__PeerBatch *batch);
-extern bool link_is_stalled(Link *link);
+
+/* For spare.c */
+extern void link_pause(Link *link);
+extern void link_report_failure(Link *link, const PeerError *error);
+extern void link_take_spare(Link *link);
 
 #endif							/* PGQ_MEMBER_LINK_H */

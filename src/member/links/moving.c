@@ -49,7 +49,7 @@ use(Peer *peer, const char *conninfo)
 		pfree(peer->conninfo);
 	peer->conninfo = MemoryContextStrdup(worker->context, conninfo);
 	for (int k = 0; k < LINK_COUNT; k++)
-		if (peer->links[k]->out != NULL)
+		if (peer->links[k]->current.out != NULL)
 			link_close(peer->links[k]);
 }
 

@@ -22,12 +22,15 @@
 #include "utils/timestamp.h"
 
 #include "member/trust/admission.h"
-#include "member/trust/history.h"
+#include "member/links/arrivals.h"
 #include "member/links/link.h"
 #include "member/links/moving.h"
 #include "member/links/peers.h"
 #include "member/links/pieces.h"
+#include "member/links/sending.h"
+#include "member/links/spare.h"
 #include "member/reports/reports.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "member/reports/tenures.h"
 #include "member/tokens/token_key.h"
@@ -48,6 +51,7 @@ peers_create(const PeerCallbacks *callbacks)
 	worker->links = MemoryContextAllocZero(worker->context, sizeof(Links));
 	worker->links->callbacks = callbacks;
 	worker->links->staleness = staleness_create();
+	worker->links->confirmations = serving_create();
 }
 
 /*
@@ -61,13 +65,68 @@ peers_poll(void)
 	int			k;
 
 	for (i = 0; i < worker->npeers; i++)
+	{
 		for (k = 0; k < LINK_COUNT; k++)
+		{
 			link_poll(worker->peers[i].links[k]);
+			spare_poll(worker->peers[i].links[k]);
+		}
+	}
 	for (i = 0; i < worker->npeers; i++)
 		moving_poll(&worker->peers[i]);
 }
 
+/* Begin an attempt to connect again, if it may be going to an old address */
+static void
+redial_if_outdated(Link *link)
+{
+	LinkConnection *attempt = link->ready ? &link->spare : &link->current;
+
+	if (attempt->sent > 0 || !sending_is_outdated(attempt))
+		return;
+	sending_close(attempt);
+	sending_open(link, attempt);
+	worker_again();
+}
+
+/*
+ * peers_tick() -- find the connections that do not deliver.
+ */
+void
+peers_tick(void)
+{
+	for (int i = 0; i < worker->npeers; i++)
+	{
+		arrivals_tick(&worker->peers[i]);
+		for (int k = 0; k < LINK_COUNT; k++)
+		{
+			redial_if_outdated(worker->peers[i].links[k]);
+			spare_tick(worker->peers[i].links[k]);
+		}
+	}
+}
+
 /* ---------- receiving ---------- */
+
+/*
+ * A member that connects is available again.  This counts once for each
+ * connection, so a member that refuses ours is not called more often.
+ */
+static void
+note_connection(Peer *peer, const PeerHead *head)
+{
+	bool		has_started = head->to != 0 && head->nonce != peer->heard_nonce;
+
+	for (int k = 0; k < LINK_COUNT; k++)
+	{
+		Link	   *link = peer->links[k];
+		LinkConnection *attempt = link->ready ? &link->spare : &link->current;
+
+		link_retry_now(link);
+		if (has_started && attempt->out != NULL)
+			attempt->outdated = true;
+	}
+}
 
 /* A NetworkDeliver */
 static const PeerError *
@@ -81,13 +140,8 @@ deliver(const char *bytes, uint32 len, bool first)
 		return refusal;
 	memcpy(&head, bytes, sizeof(head));
 	peer = peers_find(head.from);
-
-	/*
-	 * A member that connects is available again.  This counts once for each
-	 * connection, so a member that refuses ours is not called more often.
-	 */
-	for (int k = 0; first && peer != NULL && k < LINK_COUNT; k++)
-		link_retry_now(peer->links[k]);
+	if (first && peer != NULL)
+		note_connection(peer, &head);
 
 	if (head.offset == 0 && head.length == len - sizeof(head))
 		worker->links->callbacks->take(bytes, len);
@@ -110,7 +164,8 @@ static void link_send_batch(Link *link);
 static bool
 link_can_send(Link *link)
 {
-	return link->ready && network_waiting(link->out) < MAX_BYTES_WAITING;
+	return link->ready &&
+		network_waiting(link->current.out) < MAX_BYTES_WAITING;
 }
 
 /*
@@ -165,7 +220,7 @@ peers_queue_message(Peer *peer, Quorum__PeerMessage *message)
 	size_t		bytes = 0;
 	size_t		i;
 
-	if (link == NULL || (!bulk && link_is_stalled(peer->links[LINK_BULK])))
+	if (link == NULL || (!bulk && peer->links[LINK_BULK]->stalled))
 		return;
 	for (i = 0; i < message->n_entries; i++)
 		bytes += message->entries[i]->data.len;
@@ -276,33 +331,13 @@ peers_queue_answer(Peer *peer, Quorum__Answer *answer)
 		QUEUE(link, answers, answer, answer->payload.len);
 }
 
+/* Send a batch whose arrival counts, unlike that of a mere answer */
 static void
-put_with_disk_state(Link *link, Quorum__PeerBatch *batch)
+put_awaited(Link *link, Quorum__PeerBatch *batch)
 {
-	batch->disk = worker->disk;
-	batch->longest_flush_ms = worker->longest_flush_ms;
-	batch->recent_trouble = worker->recent_trouble;
-	batch->most_disks_low = worker->role == MEMBER_LEADER &&
-		gauge_get(&member_shared->most_disks_low) != 0;
-	link_put_to(link, link->peer->id, batch);
-}
-
-/*
- * Each connection to a member begins with an introduction, so that the receiver
- * takes nothing from a member of another history (trust/history.c).
- */
-static void
-link_put(Link *link, Quorum__PeerBatch *batch)
-{
-	if (!link->used)
-	{
-		Quorum__PeerBatch first = QUORUM__PEER_BATCH__INIT;
-
-		first.introduction = history_introduce();
-		put_with_disk_state(link, &first);
-	}
+	link_put(link, batch);
 	if (link->ready)
-		put_with_disk_state(link, batch);
+		arrivals_await(&link->current);
 }
 
 /*
@@ -326,9 +361,11 @@ link_send_batch(Link *link)
 			link->batch.time_of_day = (uint64) GetCurrentTimestamp();
 			token_uses_attach(link->peer, &link->batch);
 			reports_attach(link->peer, &link->batch);
+			if (link->peer->arrivals_due)
+				arrivals_attach(link->peer, &link->batch);
 		}
 		tenures_attach(link, &link->batch);
-		link_put(link, &link->batch);
+		put_awaited(link, &link->batch);
 	}
 	else
 		for (i = 0; i < link->batch.n_forwards; i++)
@@ -379,10 +416,10 @@ peers_send_state(Peer *peer, Quorum__PeerBatch *batch)
 	if (!link->wanted)
 		worker_again();
 	link->wanted = true;
-	if (!link->ready || network_waiting(link->out) > 0)
+	if (!link->ready || network_waiting(link->current.out) > 0)
 		return false;
 	if (batch->chunk != NULL)
-		link_put(link, batch);
+		put_awaited(link, batch);
 	else
 		link_put_to(link, 0, batch);
 	return link->ready;
@@ -412,10 +449,18 @@ void
 peers_greet(Peer *peer)
 {
 	Link	   *link = link_for(peer, LINK_EXPRESS);
-	Quorum__PeerBatch empty = QUORUM__PEER_BATCH__INIT;
+	Quorum__PeerBatch batch = QUORUM__PEER_BATCH__INIT;
 
-	if (link != NULL)
-		link_put(link, &empty);
+	if (link == NULL)
+		return;
+	arrivals_attach(peer, &batch);
+	link_put(link, &batch);
+}
+
+bool
+peers_take_bulk(Peer *peer)
+{
+	return peer->links[LINK_BULK]->ready && !peer->links[LINK_BULK]->stalled;
 }
 
 bool

@@ -64,6 +64,10 @@ typedef struct Peer
 	ClockTime	unanswered_since;	/* 0: no answer is awaited */
 	uint32		answered_batch; /* the last one of ours that it has named */
 
+	/* what arrives of its batches, and of ours (arrivals.c) */
+	bool		arrivals_due;	/* the next batch tells it */
+	bool		hides_arrivals; /* its release tells none */
+
 	/* commands that it has forwarded before this batch are late (batch.c) */
 	uint64		forward_nonce;
 	uint64		forward_term;
@@ -107,7 +111,7 @@ typedef struct Peer
 	/*
 	 * times of the peer's clock (staleness.c): asked_* is waiting for proof,
 	 * latest_* is the newest one received, proved_* is the last one that was
-	 * proved
+	 * proved, and confirmed_* the same without the need of a commit
 	 */
 	uint64		asked_time;
 	uint64		asked_tick;
@@ -115,6 +119,8 @@ typedef struct Peer
 	uint64		latest_tick;
 	uint64		proved_time;
 	uint64		proved_commit;
+	uint64		confirmed_time;
+	uint64		confirmed_applied;
 
 	/* the key for signing tokens (token_key.c) */
 	bool		asks_key;		/* it has asked with this public key, and has
@@ -184,6 +190,9 @@ extern bool peers_connected(Peer *peer);
 extern bool peers_any_connected(void);
 extern ClockTime peers_connected_since(Peer *peer);
 
+/* Can commands and entries get to it, as far as this member knows? */
+extern bool peers_take_bulk(Peer *peer);
+
 /* Is the express link down after an attempt that has failed? */
 extern bool peers_unreachable(Peer *peer);
 
@@ -205,7 +214,7 @@ extern void peers_queue_answer(Peer *peer, Quorum__Answer *answer);
 /* The next batch on the express link, to set a field in it; NULL: it is down */
 extern Quorum__PeerBatch *peers_batch(Peer *peer);
 
-/* Send an empty batch, whose header says who we are */
+/* Send a batch that only says who we are, and what has arrived */
 extern void peers_greet(Peer *peer);
 extern void peers_flush(void);	/* send all that is queued */
 
@@ -215,6 +224,7 @@ extern bool peers_send_join(Peer *peer, Quorum__JoinRequest *join);
 
 /* Connect, and notice failures */
 extern void peers_poll(void);
+extern void peers_tick(void);
 
 /* Take or refuse the batches that have arrived.  In a turn. */
 extern void peers_receive(void);

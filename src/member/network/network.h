@@ -20,6 +20,10 @@
 #ifndef PGQ_MEMBER_NETWORK_H
 #define PGQ_MEMBER_NETWORK_H
 
+#include "nodes/pg_list.h"
+
+#include "member/links/peer_head.h"
+
 /* Why a connection has ended.  No string is NULL; those that lack are empty. */
 typedef struct PeerError
 {
@@ -47,8 +51,8 @@ extern Outgoing *network_open(const char *member, const char *conninfo);
 
 /*
  * Go on as far as possible.  Called at least once in a tick.  A connection
- * fails if it does not come up, or if nothing reaches the other machine for
- * LINK_DEAD_MS.  It may be as slow as it likes.
+ * fails if it does not come up, or if TCP delivers nothing for LINK_DEAD_MS.  It
+ * may be as slow as it likes.  One that is up may still end in a proxy.
  */
 extern OutgoingState network_poll(Outgoing *out);
 
@@ -65,12 +69,6 @@ extern bool network_put(Outgoing *out, const char *bytes, uint32 len);
  * 0, unless it is blocked: then the bytes that were put since it last was not
  */
 extern uint64 network_waiting(const Outgoing *out);
-
-/*
- * It is up: has it lost packets, and delivered none for an election timeout?
- * A peer that is slow to read causes no loss.
- */
-extern bool network_is_stalled(Outgoing *out);
 
 /* It has failed: why?  Valid until it is closed. */
 extern const PeerError *network_error(const Outgoing *out);
@@ -96,6 +94,43 @@ extern void network_receive(NetworkDeliver deliver);
  */
 extern void network_pause(void);
 extern void network_resume(void);
+
+/* What has come on a connection, including a message that is being delivered */
+typedef struct Incoming
+{
+	uint64		from;			/* the sender of its last message to a member */
+	uint64		nonce;			/* these two are from its first header */
+	uint32		first_batch;
+	uint64		messages;
+
+	/*
+	 * from its last byte to the last network_receive(); 0 while it is paused,
+	 * since then the sender may have more
+	 */
+	long		silent_ms;
+} Incoming;
+
+/* Count a message before it is delivered */
+static inline void
+incoming_count(Incoming *incoming, const char *bytes, uint32 len)
+{
+	PeerHead	head = {0};
+
+	memcpy(&head, bytes, Min(len, sizeof(head)));
+	if (incoming->messages++ == 0)
+	{
+		incoming->nonce = head.nonce;
+		incoming->first_batch = head.batch;
+	}
+	if (head.to != 0)
+		incoming->from = head.from;
+}
+
+/* The Incomings from a member, valid until the next network_receive() */
+extern List *network_incoming(uint64 from);
+
+/* End such a connection, because its sender has given it up */
+extern void network_discard(Incoming *incoming);
 
 /*
  * Make the others connect again, because the member stops taking messages.

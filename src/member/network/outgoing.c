@@ -384,14 +384,14 @@ take_results(Outgoing *out)
 	}
 }
 
-/* Ask TCP whether it delivers, unless that was done so many ms ago */
+/* Ask TCP whether it delivers, unless that was done a moment ago */
 static void
-look_at_tcp(Outgoing *out, int interval)
+look_at_tcp(Outgoing *out)
 {
 	ClockTime	now = clock_now();
 	bool		delivers = true;
 
-	if (!clock_exceeds(out->looked_at, now, interval))
+	if (!clock_exceeds(out->looked_at, now, RETRY_MS))
 		return;
 	out->looked_at = now;
 #ifdef __linux__
@@ -417,7 +417,7 @@ look_at_tcp(Outgoing *out, int interval)
 static bool
 is_dead(Outgoing *out)
 {
-	look_at_tcp(out, RETRY_MS);
+	look_at_tcp(out);
 	return out->unanswered ||
 		clock_exceeds(out->acked_at, out->looked_at, LINK_DEAD_MS);
 }
@@ -494,15 +494,6 @@ uint64
 network_waiting(const Outgoing *out)
 {
 	return out->waiting;
-}
-
-bool
-network_is_stalled(Outgoing *out)
-{
-	/* spare each message the system call */
-	look_at_tcp(out, POLL_MS);
-	return clock_exceeds(out->acked_at, out->looked_at,
-						 setting_election_timeout);
 }
 
 const PeerError *

@@ -57,7 +57,8 @@ typedef struct PeerStream
 	StreamId	id;
 	WatchedSocket socket;
 	Wire	   *wire;
-	bool		heard;			/* has a batch been accepted? */
+	Incoming	incoming;
+	ClockTime	heard_at;		/* when its socket last had input */
 	char	   *buffer;
 	size_t		size;
 	size_t		len;			/* bytes in the buffer that are not processed
@@ -71,6 +72,7 @@ static PeerStream *streams[STREAMS_MAX];
 static int	nstreams = 0;
 static PeerStream *delivering = NULL;
 static uint64 offers_seen = 0;
+static ClockTime received_at = 0;	/* the last network_receive() */
 
 static bool receive_offer(StreamOffer *offer, int *fd);
 
@@ -293,9 +295,10 @@ take_frames(PeerStream *stream, NetworkDeliver deliver, size_t *need)
 			*need = 1 + (size_t) length;
 			break;
 		}
+		incoming_count(&stream->incoming, frame + WIRE_FRAME_HEAD,
+					   length - sizeof(uint32));
 		refusal = deliver(frame + WIRE_FRAME_HEAD, length - sizeof(uint32),
-						  !stream->heard);
-		stream->heard = true;
+						  stream->incoming.messages == 1);
 		if (refusal != NULL)
 			stream_close(stream, refusal);
 		if (stream->fd < 0)
@@ -346,6 +349,12 @@ read_stream(PeerStream *stream, NetworkDeliver deliver)
 		stream_close(stream, NULL);
 }
 
+static bool
+is_paused(const PeerStream *stream)
+{
+	return stream->fd >= 0 && stream->socket.wanted == 0;
+}
+
 /*
  * Reads the sockets for which the wait event set has reported input.
  */
@@ -356,6 +365,14 @@ network_receive(NetworkDeliver deliver)
 	int			kept = 0;
 
 	adopt();
+
+	/* the answer to a message of one stream tells of all of them */
+	received_at = clock_now();
+	for (i = 0; i < nstreams; i++)
+	{
+		if (streams[i]->socket.happened != 0 || is_paused(streams[i]))
+			streams[i]->heard_at = received_at;
+	}
 	for (i = 0; i < nstreams; i++)
 	{
 		PeerStream *stream = streams[i];
@@ -391,9 +408,40 @@ void
 network_resume(void)
 {
 	for (int i = 0; i < nstreams; i++)
-		if (streams[i]->fd >= 0 && streams[i]->socket.wanted == 0)
-			socket_watch(&streams[i]->socket, streams[i]->fd,
-						 WL_SOCKET_READABLE);
+	{
+		if (!is_paused(streams[i]))
+			continue;
+		socket_watch(&streams[i]->socket, streams[i]->fd, WL_SOCKET_READABLE);
+		streams[i]->socket.happened = WL_SOCKET_READABLE;
+	}
+}
+
+List *
+network_incoming(uint64 from)
+{
+	List	   *found = NIL;
+
+	for (int i = 0; i < nstreams; i++)
+	{
+		PeerStream *stream = streams[i];
+
+		if (stream->fd < 0 || stream->incoming.from != from)
+			continue;
+		stream->incoming.silent_ms = clock_ms_between(stream->heard_at,
+													  received_at);
+		found = lappend(found, &stream->incoming);
+	}
+	return found;
+}
+
+void
+network_discard(Incoming *incoming)
+{
+	for (int i = 0; i < nstreams; i++)
+	{
+		if (&streams[i]->incoming == incoming)
+			stream_close(streams[i], NULL);
+	}
 }
 
 void

@@ -92,7 +92,7 @@ sample_snapshot(PaceSample *sample, Backlog *backlog, Peer *peer,
 	else if (!snapshot.all_sent)
 		sample->snapshot_size = estimate_snapshot(backlog, snapshot.index);
 	sample->link_is_busy = snapshot.all_sent ||
-		(link->ready && network_waiting(link->out) > 0);
+		(link->ready && network_waiting(link->current.out) > 0);
 }
 
 static void

@@ -35,6 +35,7 @@
 #include "postgres.h"
 
 #include "member/links/link.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "member/shmem/shared.h"
 #include "member/world/world.h"
@@ -150,7 +151,8 @@ settle_evidence(void)
  * On the leader: find the times that are proved by the answers of a quorum.
  *
  * Only times from before the current tick can be proved, so usually there is
- * nothing to do.
+ * nothing to do.  Until an entry of its term is committed, the leader does not
+ * know how far the log is, and can only confirm that it leads (serving.c).
  */
 static void
 prove_times(void)
@@ -170,12 +172,12 @@ prove_times(void)
 
 	raft_status(worker->raft, &status);
 	raft_quorum_status(worker->raft, &quorum);
-	if (!status.commit_in_term ||
-		quorum.echo_ticks >= Min(s->ticks, TICK_TIMES))
+	if (quorum.echo_ticks >= Min(s->ticks, TICK_TIMES))
 		return;
 	proved = s->ticks - quorum.echo_ticks;
 
-	if (proved > s->own_proved)
+	serving_note(worker->applied, s->tick_times[proved % TICK_TIMES]);
+	if (status.commit_in_term && proved > s->own_proved)
 	{
 		s->own_proved = proved;
 		staleness_note(status.commit, s->tick_times[proved % TICK_TIMES]);
@@ -186,8 +188,13 @@ prove_times(void)
 
 		if (peer->asked_time == 0 || peer->asked_tick >= proved)
 			continue;
-		peer->proved_time = peer->asked_time;
-		peer->proved_commit = status.commit;
+		peer->confirmed_time = peer->asked_time;
+		peer->confirmed_applied = worker->applied;
+		if (status.commit_in_term)
+		{
+			peer->proved_time = peer->asked_time;
+			peer->proved_commit = status.commit;
+		}
 		peer->asked_time = peer->latest_time;
 		peer->asked_tick = peer->latest_tick;
 		peer->latest_time = 0;
@@ -204,6 +211,7 @@ staleness_turn(void)
 	if (worker->role == MEMBER_LEADER)
 		prove_times();
 	settle_evidence();
+	serving_turn();
 }
 
 /*
@@ -221,6 +229,23 @@ staleness_attach(Peer *peer, Quorum__PeerBatch *batch)
 		batch->proved_time = peer->proved_time;
 		batch->proved_commit = peer->proved_commit;
 	}
+	if (worker->role == MEMBER_LEADER)
+	{
+		batch->confirmed_time = peer->confirmed_time;
+		batch->confirmed_applied = peer->confirmed_applied;
+	}
+}
+
+/* A time that a leader has returned; 0 unless it is one of this start */
+static uint64
+own_time(uint64 returned)
+{
+	Staleness  *s = worker->links->staleness;
+	uint64		elapsed = returned - s->wire_base;
+
+	if (returned == 0 || elapsed > staleness_clock() - s->started)
+		return 0;
+	return s->started + elapsed;
 }
 
 /*
@@ -234,6 +259,7 @@ staleness_receive(uint64 from, const Quorum__PeerBatch *batch)
 {
 	Staleness  *s = worker->links->staleness;
 	Peer	   *peer = peers_find(from);
+	uint64		proved = own_time(batch->proved_time);
 
 	if (peer == NULL || batch->sent_time == 0)
 		return;
@@ -250,13 +276,14 @@ staleness_receive(uint64 from, const Quorum__PeerBatch *batch)
 		peer->latest_tick = s->ticks;
 	}
 
-	if (batch->proved_time != 0)
-	{
-		uint64		elapsed = batch->proved_time - s->wire_base;
+	if (proved != 0)
+		staleness_note(batch->proved_commit, proved);
 
-		if (elapsed <= staleness_clock() - s->started)
-			staleness_note(batch->proved_commit, s->started + elapsed);
-	}
+	/* a leader of release 1.3 only proves */
+	if (batch->confirmed_time != 0)
+		serving_note(batch->confirmed_applied, own_time(batch->confirmed_time));
+	else if (proved != 0)
+		serving_note(batch->proved_commit, proved);
 }
 
 /*

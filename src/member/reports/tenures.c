@@ -176,7 +176,7 @@ helps_to_lead(const Quorum__PeerBatch *batch)
 static bool
 is_due(const Tenures *tenures, const Link *link)
 {
-	return !link->used || link->tenures_term != tenures->term ||
+	return link->tenures_term != tenures->term ||
 		clock_exceeds(link->tenures_clock, tenures->clock,
 					  setting_heartbeat_interval);
 }

@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include "member/links/peers.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "member/requests/rounds.h"
 #include "member/shmem/stats.h"
@@ -92,6 +93,20 @@ rounds_take_answer(const struct raft_read *read)
 	rounds->confirmed = read->ctx;
 	rounds->index = read->index;
 	staleness_note(read->index, rounds->since);
+
+	/* it demands more than the leader's confirmation, but comes sooner */
+	if (member_serving() != SERVING)
+		serving_note(read->index, rounds->since);
+}
+
+/* A member that has a leader again should not send clients away any longer */
+void
+rounds_note_leader(void)
+{
+	if (!serving_is_lapse(member_serving()))
+		return;
+	worker->rounds->wanted = worker->rounds->started + 1;
+	worker_again();
 }
 
 ReadTicket

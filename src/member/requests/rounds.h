@@ -46,4 +46,7 @@ extern bool rounds_run(void);
 /* Note the core's answer to the running round: a read index, or a failure */
 extern void rounds_take_answer(const struct raft_read *read);
 
+/* The core has a leader again, or another one */
+extern void rounds_note_leader(void);
+
 #endif							/* PGQ_MEMBER_ROUNDS_H */

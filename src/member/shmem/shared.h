@@ -87,6 +87,8 @@ typedef struct MemberShared
 	 */
 	Gauge		fresh_since;
 
+	ServingTimes serving;		/* under the mutex */
+
 	/* process numbers (pgprocno); -1: not running */
 	int			worker_procno;
 	int			flusher_procno;

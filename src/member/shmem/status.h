@@ -228,6 +228,16 @@ typedef struct MemberReport
 	uint64		outlived[MEMBER_OUTLIVED];	/* as in MemberMeta */
 } MemberReport;
 
+/* See reports/serving.c.  The times are of staleness_clock(); 0: never. */
+typedef struct ServingTimes
+{
+	uint64		confirmed;		/* the last one that a leader has confirmed */
+	uint64		applied;		/* the last of those that it has caught up to */
+	uint64		resumed;		/* the end of the last lapse */
+	uint64		lapses;			/* that have ended */
+	uint32		recent_lapses;	/* those that were close to each other */
+} ServingTimes;
+
 /* A leader that this member has come to know */
 typedef struct LeaderChange
 {

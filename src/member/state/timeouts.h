@@ -59,6 +59,12 @@
 /* A member that is without a leader for so long is in no ordinary election */
 #define LEADERLESS_MS			(setting_election_timeout * 3)
 
+/*
+ * A member serves for so long after a time that its leader has confirmed.  Such
+ * a time is up to three heartbeat intervals old when all is well.
+ */
+#define SERVES_FOR_MS			(LEADERLESS_MS + 3 * setting_heartbeat_interval)
+
 /* A leader whose disk hangs wants a successor without a longer flush */
 #define SUCCESSOR_FLUSH_MS		(HAND_OVER_AFTER_MS / 2)
 
@@ -84,6 +90,9 @@
 
 /* A session rests at most, when changes of other keys wake it in vain */
 #define MAX_REST_MS				3
+
+/* Lapses in a member's service belong together unless so much lies between */
+#define LAPSES_APART_MS			60000
 
 /* The status shows a trouble that has not come again */
 #define SHOWN_MS				10000
@@ -151,8 +160,20 @@
 /* Each step of connecting may take so long */
 #define LINK_TIMEOUT_MS			5000
 
-/* A connection ends if the other machine acknowledges nothing for so long */
+/*
+ * A link dials a spare connection when nothing has arrived for so long, which
+ * mends it before an election would begin.
+ */
+#define LINK_DOUBT_MS			HAND_OVER_AFTER_MS
+
+/* A connection ends if it delivers nothing for so long */
 #define LINK_DEAD_MS			(2 * LINK_TIMEOUT_MS)
+
+/*
+ * An attempt that began before the peer's start may go to an old address.  It
+ * ends after this time, when the name is looked up anew (connect/resolve.c).
+ */
+#define LINK_OUTDATED_MS		(RECHECK_MS + RETRY_MS)
 
 /* ---------- membership ---------- */
 

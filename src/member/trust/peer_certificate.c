@@ -26,6 +26,7 @@
 #include "miscadmin.h"
 #include "utils/acl.h"
 
+#include "connect/resolve.h"
 #include "member/trust/crl.h"
 #include "member/trust/peer_certificate.h"
 #include "member/trust/peer_role.h"
@@ -157,6 +158,23 @@ resolves_to(const char *host, const char *address)
 }
 
 /*
+ * Is this the address of a member, by the links' last lookup of a name that the
+ * certificate has?  So members need no name server to connect again.
+ */
+static bool
+was_looked_up(X509 *certificate, const char *address)
+{
+	ListCell   *lc;
+
+	foreach(lc, resolve_names_of(address))
+	{
+		if (names_host(certificate, lfirst(lc)))
+			return true;
+	}
+	return false;
+}
+
+/*
  * Does the certificate name the client's address, or a host with it, or no
  * host at all?  See checkCertSAN() in etcd's client/pkg/transport.
  */
@@ -167,7 +185,8 @@ fits_address(X509 *certificate, const SockAddr *client)
 	char	   *address = address_text(socket_address, client->salen);
 	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name,
 											NULL, NULL);
-	bool		fits = X509_check_ip_asc(certificate, address, 0) == 1;
+	bool		fits = X509_check_ip_asc(certificate, address, 0) == 1 ||
+		was_looked_up(certificate, address);
 	bool		has_addresses = false;
 	bool		has_hosts = false;
 	char		host[NI_MAXHOST];

@@ -18,6 +18,7 @@
 #include "member/worker/apply.h"
 #include "member/worker/batch.h"
 #include "member/trust/admission.h"
+#include "member/links/arrivals.h"
 #include "member/links/codec.h"
 #include "member/network/network.h"
 #include "member/trust/instances.h"
@@ -257,6 +258,8 @@ batch_take(const char *bytes, uint32 len)
 		report_malformed(head.from);
 		return;
 	}
+	if (trust == SENDER_ACCEPTED)
+		arrivals_receive(&head, batch);
 	if (trust == SENDER_UNPROVED ||
 		(worker->phase == PHASE_ASKING && head.to != 0))
 	{

@@ -351,7 +351,10 @@ follow_role(const struct raft_ready *rd)
 	if (rd->leader != 0 && rd->leader != worker->last_leader)
 		stats_add(STAT_LEADER_CHANGES, 1);
 	if (rd->leader != 0)
+	{
 		worker->last_leader = rd->leader;
+		rounds_note_leader();
+	}
 	worker->role = role;
 }
 

@@ -96,6 +96,7 @@ turn_tick(ClockTime now)
 	}
 	if (worker->phase == PHASE_ASKING)
 		joining_ask();
+	peers_tick();
 	search_tick();
 	repair_tick();
 	if (!phase_takes_part())
