@@ -5,7 +5,7 @@
  *
  * A member that says that it serves has the leader's changes in time, and answers
  * its writer.  A member of a majority that works never sends its clients away,
- * however slow that majority is.
+ * however slow that majority is, as long as its raft workers run.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -18,7 +18,6 @@
 
 #include "member/reports/serving.h"
 #include "member/state/timeouts.h"
-#include "disk.h"
 #include "server.h"
 #include "service.h"
 
@@ -37,6 +36,9 @@ static uint64 nsamples;
 
 /* By server: the last look at which it has not claimed to serve */
 static ClockTime declined_at[SIM_MAX_SERVERS];
+
+/* The last look at which a worker of the majority has missed its tick */
+static ClockTime stood_still_at;
 
 static Serving
 serving_of(SimServer *server)
@@ -100,8 +102,18 @@ must_serve(const SimServer *server, const Demands *demands,
 
 	return (set_of(server) & demands->serving) != 0 && leader != NULL &&
 		(set_of(leader) & demands->laggard) == 0 &&
-		!server->disk->writes_hang &&
-		sim.now - steady_since > SERVES_FOR_MS * MS;
+		sim.now - Max(steady_since, stood_still_at) > SERVES_FOR_MS * MS;
+}
+
+/* A worker that hangs in a write or a flush neither asks nor confirms */
+static void
+look_at_workers(ServerSet set)
+{
+	foreach_server(server, set)
+	{
+		if (server->up && progress_stands_still(server))
+			stood_still_at = sim.now;
+	}
 }
 
 void
@@ -114,6 +126,7 @@ service_look(const Demands *demands, ClockTime steady_since)
 		sim.now, leader != NULL ? leader->worker->applied : 0
 	};
 	due = applied_by_leaders();
+	look_at_workers(demands->serving | (leader != NULL ? set_of(leader) : 0));
 	foreach_server(server, founders())
 	{
 		Serving		serving = serving_of(server);

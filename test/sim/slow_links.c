@@ -137,7 +137,7 @@ obstruct(const SimServer *from, const SimServer *to, Obstacle obstacle)
 static bool
 put_large(void *arg)
 {
-	(void) progress_put("large", LARGE_VALUE);
+	(void) progress_put("x", LARGE_VALUE);
 	return false;
 }
 
