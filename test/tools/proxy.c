@@ -283,7 +283,6 @@ accept_conn(Link *link)
 	struct sockaddr_in addr = {0};
 	socklen_t	length = sizeof(addr);
 	int			client;
-	int			server;
 	struct linger linger = {1, 0};
 	Conn	   *conn;
 
@@ -291,25 +290,43 @@ accept_conn(Link *link)
 	if (client < 0)
 		return;
 	link = find_link(link, ntohs(addr.sin_port));
-	server = socket(AF_INET, SOCK_STREAM, 0);
-	addr = loopback(link->target_port);
-
-	/* on the loopback interface, connect() succeeds or fails immediately */
-	if (link->mode == MODE_CUT || nconns == MAX_CONNS ||
-		connect(server, (struct sockaddr *) &addr, sizeof(addr)) < 0)
+	if (link->mode == MODE_CUT || nconns == MAX_CONNS)
 	{
 		setsockopt(client, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
 		close(client);
-		close(server);
 		return;
 	}
 	set_nonblocking(client);
-	set_nonblocking(server);
 	conn = calloc(1, sizeof(Conn));
 	conn->link = link;
 	conn->fd[0] = client;
-	conn->fd[1] = server;
+	conn->fd[1] = -1;
 	conns[nconns++] = conn;
+}
+
+/*
+ * Give the accepted connections their other side.  A server must not see one
+ * that is frozen, since its shutdown would wait a minute for the login.
+ */
+static void
+connect_servers(void)
+{
+	for (int i = nconns - 1; i >= 0; i--)
+	{
+		Conn	   *conn = conns[i];
+		struct sockaddr_in addr = loopback(conn->link->target_port);
+
+		if (conn->fd[1] >= 0 || conn->stranded ||
+			conn->link->mode == MODE_FREEZE)
+			continue;
+
+		/* on the loopback interface, connect() succeeds or fails immediately */
+		conn->fd[1] = socket(AF_INET, SOCK_STREAM, 0);
+		if (connect(conn->fd[1], (struct sockaddr *) &addr, sizeof(addr)) < 0)
+			drop_conn(i);
+		else
+			set_nonblocking(conn->fd[1]);
+	}
 }
 
 /* Move the data of one direction; false if the connection is broken */
@@ -427,6 +444,7 @@ main(int argc, char **argv)
 		int			timeout = -1;
 		int			polled;
 
+		connect_servers();
 		fds[nfds].fd = STDIN_FILENO;
 		fds[nfds++].events = POLLIN;
 		for (i = 0; i < nlinks; i++)

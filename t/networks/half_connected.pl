@@ -1,0 +1,125 @@
+# Machines that can connect to each other in one direction only.  "join" and "pg_quorum etcd --check"
+# name the port, and a member that serves on and off says so.  t/machines/random_serving.pl has what
+# clients get from such a member.
+#
+# Tier: all
+# Needs: hosts, etcd
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   t/networks/half_connected.pl
+
+use strict;
+use warnings;
+use FindBin;
+use lib "$FindBin::RealBin/../lib";
+use EtcdProcess 'member_flags';
+use Hosts;
+use Launched;
+use Test::More;
+
+my $bed = Hosts->new;
+my ($n1, $n2) = $bed->cluster(2);
+my ($n3, $n4) = map { $bed->add($_) } qw(n3 n4);
+
+# ---------- join ----------
+
+my @URL = qw(--client-url http://127.0.0.1:2379);
+
+# Returns the status and the output.
+sub try_join
+{
+	my ($host) = @_;
+	my @command = (qw(pg_quorum join), $host->own_options, @URL, $n1->address);
+	my $job = $host->start(\@command, stdin => $n1->token, merge => 1);
+	my $status = $job->finish(180);
+	return ($status == 0 ? 'success: ' : 'failure: ') . $job->output;
+}
+
+sub port_of { my ($host) = @_; return quotemeta($host->address) . ':5440' }
+
+$n1->pg_quorum(qw(transfer n1)) if $bed->leader != $n1;
+my ($port2, $port4) = map { port_of($_) } $n2, $n4;
+$bed->drop($n3, $n2, only => 'new');
+like(
+	try_join($n3),
+	qr/\Afailure: .*cannot connect to member "n2" at $port2/s,
+	'join names the port of a follower that it cannot reach');
+$bed->heal;
+like(try_join($n3), qr/\Asuccess: /, 'it succeeds when that is open');
+$n3->adopt_member;
+
+$bed->drop([ $n1, $n2, $n3 ], $n4, only => 'new');
+like(try_join($n4), qr/\Afailure: .*can connect to this machine at $port4/s,
+	'join names its own port if nobody gets in');
+$bed->heal;
+$bed->drop($n2, $n4, only => 'new');
+like(
+	try_join($n4),
+	qr/\Afailure: .*Check that "n2" can connect to this machine at $port4/s,
+	'and if only a follower does not');
+$bed->heal;
+like(try_join($n4), qr/\Asuccess: /, 'it succeeds when all do');
+
+# ---------- trouble that comes and goes ----------
+
+sub metric
+{
+	my ($name) = @_;
+	my $page = $n3->must([qw(curl -sf http://127.0.0.1:2379/metrics)]);
+	return ($page =~ /^$name (\d+)$/m)[0];
+}
+
+sub has_finding { return $n3->sql('SELECT quorum.diagnose()') =~ /"serves-on-and-off"/ }
+
+$bed->wait_until('the service of n3', sub { metric('etcd_server_has_leader') });
+my $lapses = metric('pg_quorum_serving_lapses_total');
+for my $round (1 .. 3)
+{
+	ok(!has_finding(), 'one lapse is no finding') if $round == 2 && $lapses == 0;
+	$bed->drop($n3, [ $n1, $n2, $n4 ]);
+	$bed->wait_until('a lapse', sub { metric('pg_quorum_serving_lapses_total') > $lapses });
+	is(metric('etcd_server_has_leader'), 0, "lapse $round: a member that is not heard has no leader");
+	$bed->heal;
+	$bed->wait_until('the end of the lapse', sub { metric('etcd_server_has_leader') });
+	$lapses = metric('pg_quorum_serving_lapses_total');
+}
+ok(has_finding(), 'three are, while the member serves');
+$_->switch_off for $n1, $n2, $n3, $n4;
+
+# ---------- the check before a takeover ----------
+
+my @machines = map { $bed->add("e$_", family => 4) } 1 .. 3;
+
+sub flags
+{
+	my ($host) = @_;
+	my %url = map { ($_->name => 'http://' . $_->address . ':2380') } @machines;
+	return member_flags(
+		name => $host->name,
+		data_dir => '/srv/etcd',
+		client_url => 'http://127.0.0.1:2379',
+		peer_url => $url{ $host->name },
+		cluster => [ map { ($_ => $url{$_}) } sort keys %url ]);
+}
+
+sub check { return Launched->start($machines[0], [ '--check', flags($machines[0]) ])->outcome }
+
+$bed->drop([ @machines[ 0, 1 ] ], $machines[2], only => 'new');
+my @etcds = map { Launched->start($_, [ flags($_) ], command => ['etcd']) } @machines;
+$_->await_ready for @etcds;
+my $closed = quotemeta($machines[2]->address) . ':2380';
+my $report = check();
+like($report, qr/\A1: .*Problem: member "e3" cannot be reached at its peer port, $closed/s,
+	'etcd works with a closed peer port, and the check refuses it');
+unlike($report, qr/"e2"/, 'it does not name the member that answers');
+$bed->heal;
+like(check(), qr/\A0: (?!.*cannot be reached)/s, 'it passes when the port is open');
+$etcds[2]->stop;
+like(check(), qr/\A0: .*Warning: member "e3" cannot be reached/s,
+	'a member that is stopped is a warning');
+$_->stop for @etcds[ 0, 1 ];
+like(check(), qr/\A0: (?!.*cannot be reached)/s, 'and none when all are');
+
+done_testing();
