@@ -25,10 +25,10 @@
 
 #include "util/clock.h"
 #include "address/address.h"
-#include "gateway/advertise.h"
 #include "gateway/call/call.h"
 #include "gateway/call/request.h"
 #include "gateway/publish.h"
+#include "gateway/services/advertise.h"
 #include "gateway/transport/listen.h"
 #include "member/member.h"
 #include "member/process/launcher.h"
@@ -51,6 +51,7 @@ static ClockTime look_at = 0;
 static ClockTime ask_at = 0;
 static ClockTime began = 0;
 static bool published;
+static bool is_listed;			/* the record has URLs, or needs none */
 static uint64 answered_index = PG_UINT64_MAX;	/* that the leader had applied */
 
 static long
@@ -61,19 +62,6 @@ look_soon(void)
 
 	look_at = clock_plus_ms(gateway_now, ms);
 	return ms;
-}
-
-/* The URLs that this member's record should have, palloc'd; their number */
-static size_t
-wanted_urls(const Quorum__Member *record, char **urls)
-{
-	ClientUrl  *advertised = palloc(URLS_MAX * sizeof(ClientUrl));
-	int			n = advertised_urls(record->conninfo, advertised);
-	int			i;
-
-	for (i = 0; i < n; i++)
-		urls[i] = advertised[i].text;
-	return n;
 }
 
 static bool
@@ -176,7 +164,9 @@ publish_turn(void)
 	if (record != NULL)
 		listen_stand_in(host_of(record->conninfo),
 						host_of(record->former_conninfo));
-	n = record != NULL ? wanted_urls(record, urls) : 0;
+	n = record != NULL ? advertised_urls(record->conninfo, urls) : 0;
+	is_listed = record != NULL &&
+		(record->n_client_urls > 0 || n == 0 || record->removed);
 	published = record != NULL && !record->removed &&
 		name_is_settled(record, &status) && is_published(record, urls, n);
 	if (published || (record != NULL && record->removed))
@@ -193,6 +183,22 @@ bool
 publish_is_done(void)
 {
 	return published;
+}
+
+bool
+publish_is_awaited(void)
+{
+	static ClockTime since = 0;
+	MemberStatus status;
+
+	if (likely(is_listed))
+		return false;
+	member_get_status(&status);
+	if (status.leader_id == 0)
+		return false;
+	if (since == 0)
+		since = gateway_now;
+	return !clock_exceeds(since, gateway_now, setting_request_timeout / 2);
 }
 
 void

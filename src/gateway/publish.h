@@ -24,6 +24,13 @@ extern long publish_turn(void);
 /* Did the last comparison find the URLs published? */
 extern bool publish_is_done(void);
 
+/*
+ * Should calls wait for this member's first URLs to be published?  As with
+ * etcd, a client that it has served then finds it in the list of members.
+ * Without a leader, or if that takes long, the calls go on.
+ */
+extern bool publish_is_awaited(void);
+
 /* Makes the next publish_turn() compare again; called after a reload */
 extern void publish_reload(void);
 

@@ -49,6 +49,7 @@
 #include "gateway/gateway.h"
 #include "gateway/services/watch/watch_hub.h"
 #include "gateway/pages.h"
+#include "gateway/publish.h"
 #include "gateway/ready.h"
 #include "gateway/revoked.h"
 #include "gateway/services/services.h"
@@ -440,6 +441,7 @@ gateway_start(void)
 	MemoryContextSwitchTo(gateway_context);
 	gateway_now = kept_house_at = clock_now();
 	calls_init(services, &gateway_pages);
+	calls_await_listing(publish_is_awaited);
 	gateway_requests = member_calls_attach(&gateway_timers);
 
 	poll_init();

@@ -56,6 +56,8 @@ static dlist_head storeless = DLIST_STATIC_INIT(storeless);
 static dlist_head unready = DLIST_STATIC_INIT(unready);
 static ClockTime unready_until; /* when they try again */
 
+static bool (*listing_is_awaited) (void);
+
 static dlist_head over = DLIST_STATIC_INIT(over);
 
 /* ---------- lists ---------- */
@@ -135,6 +137,7 @@ end_wait(dlist_head *waiting)
  * - While the member starts, its store may be older than what its clients have
  *   read before a crash.
  * - A cluster that takes etcd over, or is restored, has no contents at first.
+ * - A new member is not in the list of endpoints yet.
  * - A call that requires a leader waits during an election.
  * - A member that has just started gets the key for signing tokens from another
  *   one within a heartbeat or so.  Until then it cannot tell valid tokens from
@@ -148,6 +151,9 @@ must_wait(ServerCall *sc)
 		return false;
 	if (!sc->started && (member_is_starting() || leader_is_awaited(&sc->call)))
 		return true;
+	if (gateway_store != NULL && !sc->started && listing_is_awaited != NULL &&
+		listing_is_awaited())
+		return true;
 	if (gateway_store != NULL &&
 		(member_awaits_contents(gateway_store) ||
 		 caller_is_awaited(&sc->caller_wait, &sc->call)))
@@ -155,6 +161,12 @@ must_wait(ServerCall *sc)
 	return gateway_store != NULL &&
 		(sc->call.token != NULL || sc->call.method->issues_tokens) &&
 		token_key_is_missing(gateway_store);
+}
+
+void
+calls_await_listing(bool (*is_awaited) (void))
+{
+	listing_is_awaited = is_awaited;
 }
 
 long

@@ -23,6 +23,9 @@
  */
 extern void calls_init(const Method *const *services, const PageService *pages);
 
+/* New calls wait while this function returns true.  Follows calls_init(). */
+extern void calls_await_listing(bool (*is_awaited) (void));
+
 extern bool calls_runnable(void);
 
 /*

@@ -26,6 +26,7 @@
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
 #include "gateway/call/request.h"
+#include "gateway/services/advertise.h"
 #include "gateway/services/services.h"
 #include "address/address.h"
 #include "store/read/meta.h"
@@ -73,6 +74,13 @@ make_member(const Quorum__Member *record, uint64 self)
 		member->peerurls[member->n_peerurls++] = lfirst(lc);
 	member->clienturls = record->client_urls;
 	member->n_clienturls = record->n_client_urls;
+	/* a client that takes its endpoints from the list must keep this one */
+	if (record->id == self && record->n_client_urls == 0)
+	{
+		member->clienturls = palloc(URLS_MAX * sizeof(char *));
+		member->n_clienturls = advertised_urls(record->conninfo,
+											   member->clienturls);
+	}
 	member->islearner = record->is_learner && !record->promote;
 	return member;
 }

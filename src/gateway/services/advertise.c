@@ -10,19 +10,15 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/gateway/advertise.c
+ *	  src/gateway/services/advertise.c
  *
  *-------------------------------------------------------------------------
  */
 #include "postgres.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <net/if.h>
-#include <netinet/in.h>
-
-#include "gateway/advertise.h"
+#include "gateway/services/advertise.h"
 #include "address/address.h"
+#include "address/machine.h"
 #include "settings/settings.h"
 
 /* The address family of a wildcard URL; AF_UNSPEC if it is none */
@@ -53,46 +49,22 @@ leads_here(const ClientUrl *url, int family)
 		!address_is_wildcard(&addresses[0]);
 }
 
-/* Get the interface's address as text, if other machines can use it */
-static bool
-interface_address(const struct ifaddrs *interface, int family,
-				  char text[INET6_ADDRSTRLEN])
-{
-	const void *address = interface->ifa_addr;
-	const struct sockaddr_in *v4 = address;
-	const struct sockaddr_in6 *v6 = address;
-
-	if (address == NULL || interface->ifa_addr->sa_family != family ||
-		(interface->ifa_flags & (IFF_RUNNING | IFF_LOOPBACK)) != IFF_RUNNING)
-		return false;
-	if (family == AF_INET)
-		return inet_ntop(family, &v4->sin_addr, text, INET6_ADDRSTRLEN) != NULL;
-	return !IN6_IS_ADDR_LINKLOCAL(&v6->sin6_addr) &&
-		inet_ntop(family, &v6->sin6_addr, text, INET6_ADDRSTRLEN) != NULL;
-}
-
 /* Add the URL with each address of this machine, or else with the loopback */
 static int
 add_interfaces(ClientUrl *urls, int n, ClientUrl *url, int family)
 {
-	struct ifaddrs *interfaces = NULL;
-	const struct ifaddrs *interface;
-	char		host[INET6_ADDRSTRLEN];
+	MachineAddress addresses[MACHINE_ADDRESSES_MAX];
+	int			count = machine_addresses(addresses);
 	bool		found = false;
 
-	if (getifaddrs(&interfaces) != 0)
-		interfaces = NULL;
-	for (interface = interfaces; interface != NULL;
-		 interface = interface->ifa_next)
+	for (int i = 0; i < count; i++)
 	{
-		if (!interface_address(interface, family, host))
+		if (addresses[i].family != family || !addresses[i].has_link)
 			continue;
-		url_set_host(url, host);
+		url_set_host(url, addresses[i].text);
 		n = urls_add(urls, n, url);
 		found = true;
 	}
-	if (interfaces != NULL)
-		freeifaddrs(interfaces);
 	if (found)
 		return n;
 	url_set_host(url, family == AF_INET ? "127.0.0.1" : "::1");
@@ -119,9 +91,10 @@ listen_urls(ClientUrl *urls)
 }
 
 int
-advertised_urls(const char *conninfo, ClientUrl *urls)
+advertised_urls(const char *conninfo, char **texts)
 {
 	ClientUrl	given[URLS_MAX];
+	ClientUrl	urls[URLS_MAX];
 	const char *problem;
 	int			n_given = urls_parse(setting_advertise_client_urls, given,
 									 &problem);
@@ -146,5 +119,7 @@ advertised_urls(const char *conninfo, ClientUrl *urls)
 		else
 			n = add_interfaces(urls, n, url, family);
 	}
+	for (i = 0; i < n; i++)
+		texts[i] = pstrdup(urls[i].text);
 	return n;
 }

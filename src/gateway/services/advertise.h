@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/gateway/advertise.h
+ *	  src/gateway/services/advertise.h
  *
  *-------------------------------------------------------------------------
  */
@@ -16,9 +16,10 @@
 #include "address/url.h"
 
 /*
- * Fill urls, which has room for URLS_MAX, and return their number.  conninfo is
- * the address at which the other members reach this one; it may be empty.
+ * Fill urls, which has room for URLS_MAX, with palloc'd texts, and return their
+ * number.  conninfo is the address at which the other members reach this one;
+ * it may be empty.
  */
-extern int	advertised_urls(const char *conninfo, ClientUrl *urls);
+extern int	advertised_urls(const char *conninfo, char **urls);
 
 #endif							/* PGQ_GATEWAY_ADVERTISE_H */
