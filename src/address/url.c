@@ -38,6 +38,14 @@ host_is_valid(const char *host)
 }
 
 bool
+host_is_name(const char *host)
+{
+	return host_is_valid(host) && strpbrk(host, ":%") == NULL &&
+		host[0] != '.' && host[0] != '-' &&
+		host[strspn(host, DIGITS ".")] != '\0';
+}
+
+bool
 port_is_valid(const char *port)
 {
 	long		number = strtol(port, NULL, 10);
@@ -190,8 +198,8 @@ urls_parse(const char *text, ClientUrl *urls, const char **problem)
 	}
 }
 
-static bool
-parse_address(const char *host, int port, struct sockaddr_storage *address,
+bool
+address_parse(const char *host, int port, struct sockaddr_storage *address,
 			  socklen_t *len)
 {
 	struct sockaddr_in *v4 = (struct sockaddr_in *) address;
@@ -231,12 +239,12 @@ url_addresses(const ClientUrl *url, struct sockaddr_storage *addresses,
 	}
 	if (strcmp(url->host, "localhost") == 0 && max >= 2)
 	{
-		(void) parse_address("127.0.0.1", url->port, &addresses[0],
+		(void) address_parse("127.0.0.1", url->port, &addresses[0],
 							 &lengths[0]);
-		(void) parse_address("::1", url->port, &addresses[1], &lengths[1]);
+		(void) address_parse("::1", url->port, &addresses[1], &lengths[1]);
 		return 2;
 	}
-	return parse_address(url->host, url->port, &addresses[0], &lengths[0]) ? 1 :
+	return address_parse(url->host, url->port, &addresses[0], &lengths[0]) ? 1 :
 		0;
 }
 

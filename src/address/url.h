@@ -20,6 +20,9 @@
 
 /* Is this a host name or an IP address, and nothing else? */
 extern bool host_is_valid(const char *host);
+
+/* Is this a host name, and not an IP address, be it a malformed one? */
+extern bool host_is_name(const char *host);
 extern bool port_is_valid(const char *port);
 
 /* Does the text begin with http:// or https://, in upper or lower case? */
@@ -75,6 +78,9 @@ extern int	url_addresses(const ClientUrl *url,
 						  struct sockaddr_storage *addresses,
 						  socklen_t *lengths, int max);
 
+/* False if the host is no IP address, or has a zone */
+extern bool address_parse(const char *host, int port,
+						  struct sockaddr_storage *address, socklen_t *len);
 extern bool address_is_loopback(const struct sockaddr_storage *address);
 extern bool address_is_wildcard(const struct sockaddr_storage *address);
 

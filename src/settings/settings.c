@@ -394,8 +394,9 @@ urls_problem(const char *text, bool addresses)
 		return problem;
 	for (i = 0; addresses && i < n; i++)
 	{
-		if (url_addresses(&urls[i], address, lengths, 2) == 0)
-			return psprintf("The host of \"%s\" is neither an IP address nor \"localhost\".",
+		if (url_addresses(&urls[i], address, lengths, 2) == 0 &&
+			!host_is_name(urls[i].host))
+			return psprintf("The host of \"%s\" is neither an IP address nor a host name.",
 							urls[i].text);
 	}
 	return NULL;

@@ -255,7 +255,7 @@ like(ask_as('bad'), qr/200 OK/, 'revokes nothing');
 like(reload(trusted_ca_file => ''), qr/gateway cannot verify certificates of clients/, 'nobody is trusted by default');
 
 # URLs that are none
-for my $bad ('127.0.0.1:1', 'http://127.0.0.1', 'ftp://127.0.0.1:1', 'http://somewhere:1', 'http://127.0.0.1:99999', 'http://127.0.0.1:1/path', 'http://::1:1')
+for my $bad ('127.0.0.1:1', 'http://127.0.0.1', 'ftp://127.0.0.1:1', 'http://10.0.1:1', 'http://127.0.0.1:99999', 'http://127.0.0.1:1/path', 'http://::1:1')
 {
 	my ($out, $err) = ('', '');
 	$node->psql('postgres', "ALTER SYSTEM SET pg_quorum.listen_client_urls = '$bad'", stdout => \$out, stderr => \$err);

@@ -18,7 +18,7 @@ extern bool listen_wants_tls(void);
 
 /*
  * Open all sockets that are not open yet, and close those that the settings no
- * longer allow.  After a failure a timer tries again.
+ * longer allow.  A timer tries again after a failure, and follows host names.
  */
 extern void listen_open(void);
 
