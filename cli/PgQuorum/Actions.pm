@@ -114,6 +114,7 @@ sub token
 		warning('this member has no leader, and admits no machine until it has one; '
 			  . 'see "pg_quorum doctor"');
 	}
+	PgQuorum::Address::warn_if_unreachable(@$member{qw(address port)});
 	invite($member, $option);
 	return;
 }

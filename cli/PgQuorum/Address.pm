@@ -12,6 +12,8 @@ package PgQuorum::Address;
 
 use strict;
 use warnings;
+use List::Util qw(any all uniq);
+use POSIX ();
 use Socket qw(:addrinfo AF_INET AF_INET6 SOCK_STREAM inet_ntop inet_pton);
 use PgQuorum::Child;
 use PgQuorum::Common;
@@ -20,6 +22,12 @@ use PgQuorum::Files;
 # How long the name servers have for an answer
 use constant LOOKUP_SECONDS => 20;
 
+# How long a check waits for a connection, or for a name server that it can do without
+use constant CHECK_SECONDS => 5;
+
+# What Debian's installer writes into /etc/hosts for the machine's name
+use constant DEBIANS_OWN_ADDRESS => '127.0.1.1';
+
 use constant POSTGRES_PORT => 5432;
 use constant HIGHEST_PORT => 65_535;
 
@@ -27,7 +35,7 @@ use constant HIGHEST_PORT => 65_535;
 use constant DISCARD_PORT => 9;
 
 # What follows "://" in a list of URLs, which may be quoted
-my $ADDRESS_IN_URL = qr{[^/,'\s]+};
+my $ADDRESS_IN_URL = qr{[^/,;'\s]+};
 
 # Is the host written as an IP address, valid or not?
 sub is_ip
@@ -41,6 +49,13 @@ sub is_loopback
 {
 	my ($host) = @_;
 	return scalar($host =~ /\A(?:localhost|127\.[\d.]+|::1)\z/i);
+}
+
+# Does the IP address stand for all of a machine's?
+sub is_wildcard
+{
+	my ($ip) = @_;
+	return $ip eq '0.0.0.0' || $ip eq '::';
 }
 
 # The usual spelling of a host, such as "::1" for "0:0::1"; nothing if it is not valid
@@ -133,10 +148,10 @@ sub hosts_of_urls
 {
 	my ($urls) = @_;
 	my @hosts;
-	for my $address ($urls =~ m{://($ADDRESS_IN_URL)}g)
+	for my $address ($urls =~ m{https?://($ADDRESS_IN_URL)}gi)
 	{
 		my ($host) = parse($address);
-		next if !defined $host || $host eq '0.0.0.0' || $host eq '::';
+		next if !defined $host || is_wildcard($host);
 		push(@hosts, $host);
 	}
 	return @hosts;
@@ -204,11 +219,78 @@ sub open_socket
 	return scalar IO::Socket::IP->new(%arguments, GetAddrInfoFlags => 0);
 }
 
-# Does this machine have one of the host's IP addresses?  False if the name cannot be looked up.
+# ---------------------------------------------------------------------------
+# Hosts as other machines see them
+
+# The IP addresses of this machine that others can use, so neither loopback nor link-local ones
+sub machine_ips
+{
+	my ($ipv4, $ipv6) =
+	  map { -r $_ ? read_file($_) : '' } qw(/proc/net/fib_trie /proc/net/if_inet6);
+	my @ips = $ipv4 =~ m{([\d.]+)\n(?: +/.*\n)*? +/32 host LOCAL}g;
+	push(@ips, map { inet_ntop(AF_INET6, pack('H*', $_)) } $ipv6 =~ /^(?!fe80)(\w{32}) /mg);
+	return grep { !is_loopback($_) } uniq(@ips);
+}
+
+# A lookup of $host has given @ips.  Is it the machine's own name, which /etc/hosts has at the
+# loopback?  The server has the same rule (src/address/machine.c).
+sub is_own_name
+{
+	my ($host, @ips) = @_;
+	my ($label, $own_label) = map { lc(s/\..*//sr) } $host, (POSIX::uname())[1];
+	return 0 if is_ip($host) || $label eq 'localhost';
+	return any { $_ eq DEBIANS_OWN_ADDRESS || (is_loopback($_) && $label eq $own_label) } @ips;
+}
+
+# The IP addresses that the name servers have for a name, whatever /etc/hosts says
+sub ask_name_servers
+{
+	my ($name) = @_;
+	my ($status, $output) =
+	  capture(undef, undef, 'timeout', CHECK_SECONDS, qw(getent -s dns ahosts), $name);
+	return $status == 0 ? uniq($output =~ /^([\da-f.:]+)\s/mg) : ();
+}
+
+my %answer_for_own_name;
+
+# look_up(), but without the loopback for the machine's own name.  If this machine cannot know
+# which address others have for that, the result has all of its own, and a third one is true.
+sub look_up_for_others
+{
+	my ($host) = @_;
+	my ($ips, $problem) = look_up($host);
+	return ($ips, $problem) if !is_own_name($host, @$ips);
+	my $answer = $answer_for_own_name{$host} //= [ ask_name_servers($host) ];
+	my @known = grep { !is_loopback($_) } uniq(@$ips, @$answer);
+	return \@known if @known;
+	my @own = machine_ips();
+	return (@own ? \@own : $ips, undef, 1);
+}
+
+sub warn_if_unknown_to_others
+{
+	my ($host) = @_;
+	my (undef, undef, $is_unknown) = look_up_for_others($host);
+	warning("no name server knows \"$host\"; other machines need it in their /etc/hosts")
+	  if $is_unknown;
+	return;
+}
+
+# Does the host lead every machine to itself?
+sub is_for_this_machine_only
+{
+	my ($host) = @_;
+	return 1 if is_loopback($host);
+	my ($ips) = look_up($host);
+	return @$ips && !is_own_name($host, @$ips) && all { is_loopback($_) } @$ips;
+}
+
+# Does this machine have one of the IP addresses that others find for the host?  False if the name
+# cannot be looked up.
 sub is_on_this_machine
 {
 	my ($host) = @_;
-	my ($ips) = look_up($host);
+	my ($ips) = look_up_for_others($host);
 	for my $ip (@$ips)
 	{
 		# Binding alone does not tell, since ip_nonlocal_bind allows every address.
@@ -217,6 +299,30 @@ sub is_on_this_machine
 		return 1 if $socket;
 	}
 	return 0;
+}
+
+# Connect to the IP addresses that others find for the host, until one accepts.  Returns the cause
+# if none does.  This machine's own addresses come first, since a name may lead to all members.
+sub connection_problem
+{
+	my ($host, $port) = @_;
+	my ($ips, $problem) = look_up_for_others($host);
+	my @own = grep { is_on_this_machine($_) } @$ips;
+	for my $ip (@own ? @own : @$ips)
+	{
+		return if open_socket(PeerHost => $ip, PeerPort => $port, Timeout => CHECK_SECONDS);
+		$problem //= 'could not connect to ' . with_port($ip, $port) . ": $!";
+	}
+	return $problem;
+}
+
+# For the address of this machine's member, before it is printed for others
+sub warn_if_unreachable
+{
+	my ($host, $port) = @_;
+	my $problem = connection_problem($host, $port) // return;
+	warning("other machines may not reach this member: $problem; see \"pg_quorum doctor\"");
+	return;
 }
 
 1;

@@ -292,6 +292,12 @@ sub remains_for_new
 sub warn_of_foreign_address
 {
 	my ($member) = @_;
+	if ($member->{address} eq PgQuorum::Address::DEBIANS_OWN_ADDRESS)
+	{
+		warning(
+			"$member->{address} is the loopback, so no other machine can reach the member there");
+	}
+	PgQuorum::Address::warn_if_unknown_to_others($member->{address});
 	return if PgQuorum::Address::is_on_this_machine($member->{address});
 	warning("$member->{address} is not an address of this machine; the others must reach the "
 		  . 'member there, or "pg_quorum move --address" must correct it');

@@ -21,12 +21,13 @@ use JSON::PP;
 use List::Util 'first';
 use PgQuorum::Address;
 use PgQuorum::ClientCertificate;
+use PgQuorum::ClientUrl;
 use PgQuorum::Common;
+use PgQuorum::Gateway;
 use PgQuorum::Files;
 use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Roles;
-use PgQuorum::Serve;
 use PgQuorum::Trust;
 
 # An empty prefix would stand for all keys, so it counts as none.
@@ -200,14 +201,24 @@ sub report_permissions
 # ---------------------------------------------------------------------------
 # The lines of the configuration
 
-# HOST:PORT of the best URL with TLS, or undef
-sub endpoint_among
+# HOST:PORT of the best URL with TLS in a row of quorum.members, or undef.  Warns if a client on
+# another machine could not use it.
+sub endpoint_of
 {
-	my (@urls) = @_;
-	my @addresses = map { PgQuorum::Serve::addresses_of($_) } grep { /\Ahttps:/i } @urls;
-	my $address = first { !PgQuorum::Address::is_loopback($_->[0]) } @addresses;
-	$address //= $addresses[0] // return;
-	return PgQuorum::Address::with_port(@$address);
+	my ($record) = @_;
+	my @urls = PgQuorum::ClientUrl::of_setting(join(',', @{ $record->{client_urls} // [] }));
+	@urls = grep { $_->{tls} && defined $_->{host} } @urls;
+	my $url = (first { !PgQuorum::ClientUrl::is_local($_) } @urls) // $urls[0] // return;
+
+	my ($host) = PgQuorum::Address::of_conninfo($record->{conninfo} // '');
+	my $is_hidden = PgQuorum::ClientUrl::is_local($url)
+	  && !PgQuorum::Address::is_for_this_machine_only($host // 'localhost');
+	my $problem =
+	  $is_hidden
+	  ? "$url->{text} is served only to its own machine"
+	  : PgQuorum::Gateway::connection_problem($url);
+	warning("member \"$record->{name}\": $problem") if defined $problem;
+	return PgQuorum::Address::with_port(@$url{qw(host port)});
 }
 
 # The endpoints of rows of quorum.members.  Ends the command if there are none.
@@ -217,7 +228,7 @@ sub endpoints
 	my (@endpoints, @missing);
 	for my $record (@records)
 	{
-		my $endpoint = endpoint_among(@{ $record->{client_urls} // [] });
+		my $endpoint = endpoint_of($record);
 		push(@endpoints, $endpoint) if defined $endpoint;
 		push(@missing, $record->{name}) if !defined $endpoint;
 	}

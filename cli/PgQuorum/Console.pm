@@ -14,6 +14,7 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
+use PgQuorum::Gateway;
 
 # How long the server has to take a new setting
 use constant RELOAD_SECONDS => 60;
@@ -77,6 +78,14 @@ sub warn_of_gateway
 	return;
 }
 
+sub require_listener
+{
+	my ($member) = @_;
+	return if PgQuorum::Gateway::own_report($member) !~ /\Alistens on nothing/;
+	my $problem = PgQuorum::Gateway::problem($member) // return;
+	return fail("the console cannot be reached: $problem", 'See "pg_quorum doctor".');
+}
+
 sub warn_of_certificate
 {
 	my ($member) = @_;
@@ -129,6 +138,7 @@ sub show
 		say_line("The console of member \"$member->{name}\" is off.");
 		return;
 	}
+	require_listener($member);
 	for my $url (@urls)
 	{
 		say_line($url);

@@ -23,10 +23,11 @@ use PgQuorum::Access;
 use PgQuorum::Actions;
 use PgQuorum::Address;
 use PgQuorum::Certificates;
+use PgQuorum::ClientUrl;
 use PgQuorum::Common;
-use PgQuorum::Console;
 use PgQuorum::Diagnosis;
 use PgQuorum::Doctor;
+use PgQuorum::Gateway;
 use PgQuorum::History;
 use PgQuorum::Member;
 use PgQuorum::Peers;
@@ -112,23 +113,39 @@ sub warn_of_other_members
 	return;
 }
 
-# End the command if a port of --client-url is taken.  An instance that exists may have it itself.
-sub require_free_client_ports
+# May Debian's defaults for new clusters let other machines do without TLS?
+sub defaults_allow_plain
+{
+	my ($member) = @_;
+	my @files = grep { -r } glob('/etc/postgresql-common/createcluster.{conf,d/*.conf}');
+	return $member->{cluster} && any { read_file($_) =~ /^[^#\n]*allow_plain_listen/m } @files;
+}
+
+# End the command if --client-url cannot be served.  An instance that exists may have the port itself.
+sub require_servable_urls
 {
 	my ($member, $option) = @_;
-	for my $address (PgQuorum::Serve::addresses_of($option->{'client-url'} // ''))
-	{
-		my ($host, $port) = @$address;
-		next if !$port || $member->exists;
-		my $is_taken =
-		  $port == $member->{port} || (!$member->can_listen($host, $port) && $!{EADDRINUSE});
-		if ($is_taken)
-		{
-			fail("the port $port of --client-url is in use",
-				'Choose another one, or stop the program that has it.');
-		}
-	}
-	return;
+	my @urls = PgQuorum::ClientUrl::of_setting($option->{'client-url'} // '');
+	return if !@urls || $member->exists;
+	my %rules =
+	  (allows_plain => $option->{anonymous} || defaults_allow_plain($member), is_option => 1);
+	return PgQuorum::Gateway::require_servable($member, \%rules, @urls);
+}
+
+# Why the running member does not serve --client-url, or undef
+sub url_problem
+{
+	my ($member, $option) = @_;
+	return $option->{'client-url'} ? scalar PgQuorum::Gateway::problem($member) : undef;
+}
+
+# The last step.  The member is complete by then, so that "serve" can correct its URLs.
+sub fail_if_not_served
+{
+	my ($member, $problem) = @_;
+	return if !defined $problem;
+	return fail("member \"$member->{name}\" runs, but $problem",
+		'Remove the cause, or choose another URL with "pg_quorum serve URL".');
 }
 
 # Check that the member's ports and folders are free, and write its description.
@@ -136,7 +153,7 @@ sub reserve_member
 {
 	my ($member, $option, $what_it_is) = @_;
 	warn_of_other_members($member, $what_it_is);
-	require_free_client_ports($member, $option);
+	require_servable_urls($member, $option);
 	$member->reserve;
 	PgQuorum::Repeat::begin($member) if $member->is_only_named || $member->stage;
 	return;
@@ -191,7 +208,7 @@ sub create
 			warning("--$unused is not used: member \"$name\" exists already");
 		}
 		PgQuorum::Actions::start($member);
-		return;
+		return fail_if_not_served($member, url_problem($member, $option));
 	}
 	if (was_made_by_join($member))
 	{
@@ -208,13 +225,13 @@ sub create
 
 	my $address = PgQuorum::Address::with_port($member->{address}, $member->{port});
 	say_line("Member \"$name\" runs at $address.");
-	PgQuorum::Serve::describe($member);
-	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
+	my $problem = url_problem($member, $option);
+	PgQuorum::Serve::describe($member) if !defined $problem;
 	PgQuorum::History::set_default_retention($member);
 	PgQuorum::Repeat::note_success($member, $option);
 	PgQuorum::Actions::invite($member, $option);
 	$member->set_stage('');
-	return;
+	return fail_if_not_served($member, $problem);
 }
 
 # ---------------------------------------------------------------------------
@@ -296,11 +313,24 @@ sub require_own_cluster
 	return 1;
 }
 
+# End the command if the member's address is the loopback, and the cluster is on other machines.
+sub require_reachable_address
+{
+	my ($member, $host) = @_;
+	return if !PgQuorum::Address::is_for_this_machine_only($member->{address});
+	my ($ips) = PgQuorum::Address::look_up($host);
+	return if !@$ips || PgQuorum::Address::is_on_this_machine($host);
+	return fail(
+		"the member at $host cannot reach this machine at $member->{address}, which is the loopback",
+		'Give --address an address or a name by which the other machines know this one.');
+}
+
 # Have the cluster add the member, and make its certificate and its instance.
 sub make_joining_member
 {
 	my ($member, $option, $host, $port) = @_;
 	fail('the address of a running member is missing') if !defined $host;
+	require_reachable_address($member, $host);
 	my $token = ask_token($option);
 	my $request = { token => $token, learner => $option->{learner} };
 	$request->{keeps_authority} = require_own_cluster($member, $token);
@@ -525,9 +555,8 @@ sub join_cluster
 	PgQuorum::Repeat::note_success($member, $option);
 	report_joined($member, $stays_learner);
 	PgQuorum::Access::warn_of_changes_not_copied($member, initial_peers($member)) if !$was_made;
-	PgQuorum::Console::warn_of_gateway($member) if $option->{'client-url'};
 	PgQuorum::Doctor::show_members($member);
-	return;
+	return fail_if_not_served($member, url_problem($member, $option));
 }
 
 1;

@@ -25,6 +25,7 @@ use PgQuorum::Common;
 use PgQuorum::Console;
 use PgQuorum::DefaultCluster;
 use PgQuorum::Diagnosis;
+use PgQuorum::Gateway;
 use PgQuorum::History;
 use PgQuorum::Member;
 use PgQuorum::Membership;
@@ -109,7 +110,8 @@ sub has_addresses
 	return 1 if !defined $urls;
 	my %wanted = ('pg_quorum.listen_client_urls' => $urls);
 	%wanted = $member->gateway_settings($urls, 1) if $option->{anonymous};
-	return !PgQuorum::Serve::differing_settings($member, %wanted);
+	return 0 if PgQuorum::Gateway::differing_settings($member, %wanted);
+	return !defined PgQuorum::Gateway::problem($member);
 }
 
 sub is_moved

@@ -23,9 +23,11 @@ use warnings;
 use List::Util qw(any first);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
+use PgQuorum::ClientUrl;
 use PgQuorum::Common;
 use PgQuorum::Diagnosis;
 use PgQuorum::Error;
+use PgQuorum::Gateway;
 use PgQuorum::Judge;
 use PgQuorum::Library;
 use PgQuorum::Member;
@@ -100,13 +102,13 @@ sub former_host
 	return $host;
 }
 
-# The IP addresses at which the gateway can listen for the host $address
+# Those IP addresses of this machine that others are known to find for the host $address
 sub listen_ips_for
 {
 	my ($address) = @_;
 	return $address if PgQuorum::Address::is_ip($address);
-	my ($ips) = PgQuorum::Address::look_up($address);
-	return grep { PgQuorum::Address::is_on_this_machine($_) } @$ips;
+	my ($ips, undef, $is_unknown) = PgQuorum::Address::look_up_for_others($address);
+	return $is_unknown ? () : grep { PgQuorum::Address::is_on_this_machine($_) } @$ips;
 }
 
 sub is_ipv6
@@ -115,28 +117,45 @@ sub is_ipv6
 	return $ip =~ /:/ ? 1 : 0;
 }
 
-# The gateway listens at $urls, and only on IP addresses.  Returns the one of them that must
-# change when the member moves to $address, and its replacement; or an empty list.
-sub listen_ip_change
+# The replacement for an IP address in the client URLs if the member moves to $address, or undef
+sub replacement_of_ip
+{
+	my ($old_ip, $address) = @_;
+	my @new_ips = listen_ips_for($address);
+	return if any { $_ eq $old_ip } @new_ips;
+	return (first { is_ipv6($_) == is_ipv6($old_ip) } @new_ips) // $new_ips[0] if @new_ips;
+
+	# Only others know the address behind the machine's own name.
+	return if PgQuorum::Address::is_on_this_machine($old_ip);
+	return PgQuorum::Address::is_on_this_machine($address) ? $address : undef;
+}
+
+# The gateway listens at $urls.  Returns the host in them that must change when the member moves to
+# $address, and its replacement; or an empty list.  An IP address stays one if possible.
+sub listen_host_change
 {
 	my ($member, $address, $urls) = @_;
-	my @listen_ips = PgQuorum::Address::hosts_of_urls($urls);
-	return if !@listen_ips;
-	my @new_ips = listen_ips_for($address);
-	my %is_new = map { ($_ => 1) } @new_ips;
-
-	my $old_ip = first { PgQuorum::Address::is_same_host($_, $member->{address}) } @listen_ips;
-	my $had_host_name = !PgQuorum::Address::is_ip($member->{address});
-	my $listens_at_new_ip = any { $is_new{$_} } @listen_ips;
-	if (!defined $old_ip && $had_host_name && !$listens_at_new_ip)
+	my @hosts = PgQuorum::Address::hosts_of_urls($urls);
+	my $old = first { PgQuorum::Address::is_same_host($_, $member->{address}) } @hosts;
+	if (!defined $old && !PgQuorum::Address::is_ip($member->{address}))
 	{
 		# The name may have stood for an IP address that this machine has lost.
-		$old_ip = first { !PgQuorum::Address::is_on_this_machine($_) } @listen_ips;
+		my %is_new = map { ($_ => 1) } listen_ips_for($address);
+		return if any { $is_new{$_} } @hosts;
+		$old = first { PgQuorum::Address::is_ip($_) && !PgQuorum::Address::is_on_this_machine($_) }
+		  @hosts;
 	}
-	return if !$old_ip || !@new_ips || $is_new{$old_ip};
+	return if !defined $old || PgQuorum::Address::is_same_host($old, $address);
 
-	my $of_same_family = first { is_ipv6($_) == is_ipv6($old_ip) } @new_ips;
-	return ($old_ip, $of_same_family // $new_ips[0]);
+	# A URL without TLS on the loopback is not meant for other machines.
+	my $is_plain =
+	  any { !$_->{tls} && ($_->{host} // '') eq $old } PgQuorum::ClientUrl::of_setting($urls);
+	my ($was_local, $is_local) = map { !!PgQuorum::Address::is_for_this_machine_only($_) } $old,
+	  $address;
+	return if $is_plain && $was_local && !$is_local;
+
+	my $new = PgQuorum::Address::is_ip($old) ? replacement_of_ip($old, $address) : $address;
+	return defined $new ? ($old, $new) : ();
 }
 
 # In the text of a configuration file, replace a host in the URLs of the settings whose names
@@ -150,10 +169,10 @@ sub replace_host_in_settings
 }
 
 # Replace the member's address by $address in its settings, also in those that a person has
-# written.  @ip_change is what listen_ip_change() has returned.
+# written.  @host_change is what listen_host_change() has returned.
 sub move_settings
 {
-	my ($member, $address, @ip_change) = @_;
+	my ($member, $address, @host_change) = @_;
 	my $conninfo = $member->conninfo($address);
 	my $advertised_urls = qr/pg_quorum\.advertise_client_urls/;
 	my $all_client_urls = qr/pg_quorum\.(?:listen|advertise)_client_urls/;
@@ -161,7 +180,7 @@ sub move_settings
 		sub {
 			my ($text) = @_;
 			$text = replace_host_in_settings($text, $advertised_urls, $member->{address}, $address);
-			$text = replace_host_in_settings($text, $all_client_urls, @ip_change) if @ip_change;
+			$text = replace_host_in_settings($text, $all_client_urls, @host_change) if @host_change;
 
 			# initial_cluster has the form 'NAME=CONNINFO;NAME=CONNINFO'.
 			$text =~
@@ -205,7 +224,7 @@ sub refuse_loss_of_majority
 #   updates_record  --address is given, and the member takes part in a cluster
 #   recorded_host   the host in its record, if updates_record
 #   listen_urls     the URLs at which the gateway listens now
-#   ip_change       an array with the result of listen_ip_change()
+#   host_change     an array with the result of listen_host_change()
 #   is_needed       the new address is missing somewhere, or an earlier move is unfinished
 #   is_here         is_needed, and this machine has the address
 sub examine_move
@@ -220,9 +239,9 @@ sub examine_move
 	  $updates_record && !PgQuorum::Address::is_same_host($recorded_host // '', $address);
 
 	my $listen_urls = $member->sql('SHOW pg_quorum.listen_client_urls');
-	my @ip_change = $option->{address} ? listen_ip_change($member, $address, $listen_urls) : ();
+	my @host_change = $option->{address} ? listen_host_change($member, $address, $listen_urls) : ();
 	my $settings_differ =
-	  @ip_change || !PgQuorum::Address::is_same_host($member->{address}, $address);
+	  @host_change || !PgQuorum::Address::is_same_host($member->{address}, $address);
 
 	my $is_needed = $record_differs || $settings_differ;
 	if (!$is_needed && $updates_record)
@@ -241,20 +260,19 @@ sub examine_move
 		updates_record => $updates_record,
 		recorded_host => $recorded_host,
 		listen_urls => $listen_urls,
-		ip_change => \@ip_change,
+		host_change => \@host_change,
 		is_needed => $is_needed,
 		is_here => $is_here,
 	};
 }
 
-# The URLs at which the gateway shall listen after the restart
-sub new_listen_urls
+# The URLs at which the gateway listens after the move, unless --client-url names others
+sub moved_listen_urls
 {
-	my ($option, $move) = @_;
-	return $option->{'client-url'} if defined $option->{'client-url'};
-	my @ip_change = @{ $move->{ip_change} };
-	return $move->{listen_urls} if !@ip_change;
-	return PgQuorum::Address::replace_in_urls($move->{listen_urls}, @ip_change);
+	my ($move) = @_;
+	my @host_change = @{ $move->{host_change} };
+	return $move->{listen_urls} if !@host_change;
+	return PgQuorum::Address::replace_in_urls($move->{listen_urls}, @host_change);
 }
 
 sub gateway_serves_tls
@@ -278,24 +296,48 @@ sub new_gateway_settings
 	return %settings;
 }
 
+# End the command if the gateway could not serve one of $urls that it does not have now.  A URL with
+# a new address that the machine lacks cannot be tried yet.  Returns whether all were tried.
+sub require_servable_urls
+{
+	my ($member, $option, $move, $urls) = @_;
+	my @urls = PgQuorum::ClientUrl::of_setting($urls);
+	my %is_present = map { ($_ => 1) } PgQuorum::ClientUrl::split_list($move->{listen_urls});
+	@urls = grep { !$is_present{ $_->{text} } } @urls if !defined $option->{'client-url'};
+	return 1 if !@urls;
+
+	my $comes_later = $move->{is_needed} && !$move->{is_here} ? $move->{address} : '';
+	my @tried = grep { !PgQuorum::Address::is_same_host($_->{host} // '/', $comes_later) } @urls;
+
+	# During an unfinished move, the gateway has its ports at the former host too.
+	my @own_urls = PgQuorum::Gateway::own_urls($member);
+	my $former_host = former_host($member);
+	push(@own_urls, map { +{ %$_, host => $former_host } } @own_urls) if defined $former_host;
+	my %rules = (
+		allows_plain => $option->{anonymous}
+		  || $member->sql('SHOW pg_quorum.allow_plain_listen') eq 'on',
+		is_option => defined $option->{'client-url'},
+		own_urls => \@own_urls);
+	PgQuorum::Gateway::require_servable($member, \%rules, @tried);
+	return @tried == @urls;
+}
+
 # Warn of each client URL that the gateway does not serve.  One with the member's new address
 # also counts as served if it answers at the former host.
 sub warn_of_unserved_urls
 {
 	my ($member, $former_host) = @_;
-	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
-	for my $address (PgQuorum::Serve::addresses_of($urls))
+	for my $url (grep { defined $_->{host} } PgQuorum::Gateway::running_urls($member))
 	{
-		my ($host, $port) = @$address;
-		next if !$port;
-
+		my ($host, $port) = @$url{qw(host port)};
 		my @possible_hosts = ($host);
 		if ($former_host && PgQuorum::Address::is_same_host($host, $member->{address}))
 		{
 			push(@possible_hosts, $former_host);
 		}
 		my $local_host = first { PgQuorum::Address::is_on_this_machine($_) } @possible_hosts;
-		next if $local_host && PgQuorum::Serve::await_listener($local_host, $port);
+		my $answers = sub { !defined PgQuorum::Address::connection_problem($local_host, $port) };
+		next if $local_host && wait_for(PgQuorum::Gateway::START_SECONDS, $answers);
 
 		my $host_and_port = PgQuorum::Address::with_port($host, $port);
 		warning("etcd's API is not served at $host_and_port; see \"pg_quorum doctor\"");
@@ -379,9 +421,14 @@ sub finish_move
 sub renew_and_restart
 {
 	my ($member, $option) = @_;
-	PgQuorum::Trust::withdraw_token($member);
 	my $move = examine_move($member, $option);
 	my $address = $move->{address};
+	my $moved_urls = moved_listen_urls($move);
+	my $urls = $option->{'client-url'} // $moved_urls;
+	my $can_try_urls = require_servable_urls($member, $option, $move, $urls);
+	my %gateway_settings = new_gateway_settings($member, $option);
+	PgQuorum::Gateway::require_own_settings($member, %gateway_settings);
+	PgQuorum::Trust::withdraw_token($member);
 
 	# To reach a majority for the change of its record, the member may need the old certificate
 	# or the new one.  So try it before the restart, and again afterwards if it is refused.
@@ -389,13 +436,11 @@ sub renew_and_restart
 	if ($move->{updates_record})
 	{
 		wait_for(LEADER_SECONDS, sub { $member->has_leader });
-		my $is_reachable_there = $move->{is_here} && !PgQuorum::Address::is_loopback($address);
+		my $is_reachable_there =
+		  $move->{is_here} && !PgQuorum::Address::is_for_this_machine_only($address);
 		my $force = $option->{force} || $option->{yes} || $is_reachable_there;
 		@refusals = update_record($member, $member->conninfo($address), $force);
 	}
-
-	my $urls = new_listen_urls($option, $move);
-	my %gateway_settings = new_gateway_settings($member, $option);
 
 	# The certificate must be valid at each host that the others may still use.
 	my $former_host = former_host($member);
@@ -412,25 +457,28 @@ sub renew_and_restart
 	$member->pause;
 	if ($move->{is_needed})
 	{
-		move_settings($member, $address, @{ $move->{ip_change} });
+		move_settings($member, $address, @{ $move->{host_change} });
 		$member->{address} = $address;
 		$member->save;
 	}
-	$member->set_own_settings(%gateway_settings);
+	my $former_text = PgQuorum::Serve::replace_settings($member, %gateway_settings);
 	$member->start;
 
-	if (defined $option->{'client-url'}
-		&& $member->sql('SHOW pg_quorum.listen_client_urls') ne $urls)
+	my $has_new_urls = $can_try_urls && %gateway_settings;
+	my @failure = $has_new_urls ? PgQuorum::Serve::failure($member, %gateway_settings) : ();
+	if (@failure)
 	{
-		warning(
-			'--client-url has no effect: postgresql.conf or ALTER SYSTEM sets "pg_quorum.listen_client_urls"'
-		);
+		my %certificate = (urls => $moved_urls, hosts => \@hosts);
+		PgQuorum::Serve::restore_settings($member, $former_text, %certificate);
+		$member->pause;
+		$member->start;
 	}
 	if ($move->{is_needed})
 	{
 		retry_record_update($member) if @refusals;
 		finish_move($member, $option, $move, $former_host);
 	}
+	PgQuorum::Serve::fail_after_restoring($member, @failure) if @failure;
 	return;
 }
 
@@ -439,7 +487,9 @@ sub confirm_foreign_address
 {
 	my ($member, $option) = @_;
 	my $address = $option->{address};
-	return if !$address || PgQuorum::Address::is_on_this_machine($address);
+	return if !$address;
+	PgQuorum::Address::warn_if_unknown_to_others($address);
+	return if PgQuorum::Address::is_on_this_machine($address);
 	return if PgQuorum::Address::is_same_host($address, $member->{address});
 
 	warning("this machine does not have the address $address; "

@@ -15,6 +15,7 @@ use strict;
 use warnings;
 use List::Util qw(any uniq);
 use PgQuorum::Address;
+use PgQuorum::ClientUrl;
 use PgQuorum::Commands;
 use PgQuorum::Common;
 
@@ -322,22 +323,17 @@ sub split_address
 	return;
 }
 
-# Check one URL of --client-url.  With --anonymous, warn if other machines can reach it.
-sub check_client_url
+# Check the URLs of --client-url, and put commas between them.  With --anonymous, warn of those that
+# other machines can reach.
+sub check_client_urls
 {
-	my ($url, $is_anonymous) = @_;
-	my ($host_and_port) = $url =~ m{^\s*https?://([^/\s]+)/?\s*\z}i;
-	my ($host) = defined $host_and_port ? PgQuorum::Address::parse($host_and_port) : ();
-	my $is_ipv6_without_brackets = $url =~ m{//[^[]*:.*:};
-	if (!defined $host || $is_ipv6_without_brackets)
+	my ($option) = @_;
+	$option->{'client-url'} =~ s/;|[^,;\s]\K\s+(?=[^,;\s])/,/ga;
+	for my $url (PgQuorum::ClientUrl::of_argument($option->{'client-url'}))
 	{
-		fail("\"$url\" is not a URL for etcd's API",
-			'Write it as http://127.0.0.1:2379 or http://[::1]:2379.');
-	}
-	if ($is_anonymous && !PgQuorum::Address::is_loopback($host))
-	{
-		warning(
-			"whoever reaches $url can read and write the store, unless authentication is enabled");
+		next if !$option->{anonymous} || PgQuorum::ClientUrl::is_local($url);
+		warning("whoever reaches $url->{text} can read and write the store, "
+			  . 'unless authentication is enabled');
 	}
 	return;
 }
@@ -354,10 +350,7 @@ sub check_values
 	}
 	$option->{port} = checked_port($option->{port}) if defined $option->{port};
 	split_address($option) if defined $option->{address};
-	for my $url (split(/\s*,\s*/, $option->{'client-url'} // ''))
-	{
-		check_client_url($url, $option->{anonymous});
-	}
+	check_client_urls($option) if defined $option->{'client-url'};
 	return;
 }
 

@@ -23,6 +23,7 @@ use List::Util 'uniq';
 use MIME::Base64 'decode_base64';
 use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
 use PgQuorum::Access;
+use PgQuorum::Address;
 use PgQuorum::Auth;
 use PgQuorum::Common;
 use PgQuorum::Error;
@@ -280,6 +281,9 @@ sub connection_string
 	my ($member, $name, $method) = @_;
 	my @servers = grep { $_->{host} && (!$_->{is_learner} || $_->{is_self}) } $member->records;
 	@servers = ({ host => $member->{address}, port => $member->{port} }) if !@servers;
+
+	# The members of a larger cluster try each other's addresses all the time.
+	PgQuorum::Address::warn_if_unreachable(@{ $servers[0] }{qw(host port)}) if @servers == 1;
 	my @hosts = map { $_->{host} } @servers;
 	my @ports = map { $_->{port} } @servers;
 

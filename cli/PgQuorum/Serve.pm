@@ -16,67 +16,30 @@ use warnings;
 use List::Util 'any';
 use PgQuorum::Address;
 use PgQuorum::Certificates;
+use PgQuorum::ClientUrl;
 use PgQuorum::Common;
+use PgQuorum::Gateway 'running_settings';
 use PgQuorum::Options;
 use PgQuorum::Restart;
-
-# How long the gateway may take to listen after a start
-use constant LISTEN_SECONDS => 60;
-
-# Only root can listen at a port below this one.
-use constant FIRST_UNPRIVILEGED_PORT => 1024;
-
-# The settings "pg_quorum.*" of the running server, as a hash by their names
-sub running_settings
-{
-	my ($member) = @_;
-	my $rows =
-	  $member->sql(q{SELECT name || '=' || setting FROM pg_settings WHERE name LIKE 'pg_quorum.%'});
-	return map { /([^=]+)=(.*)/ } split(/\n/, $rows);
-}
-
-sub split_urls
-{
-	my ($urls) = @_;
-	my @urls = split(/\s*,\s*/, $urls);
-	return @urls;
-}
 
 sub uses_tls
 {
 	my ($urls) = @_;
-	return $urls =~ /https:/i ? 1 : 0;
+	return any { $_->{tls} } PgQuorum::ClientUrl::of_setting($urls);
 }
 
-# Returns [HOST, PORT] for each URL in $urls.  The port is undef if the URL has none, and the
-# array is empty if its address is not valid.
-sub addresses_of
-{
-	my ($urls) = @_;
-	my @hosts_with_ports = $urls =~ m{://([^/,\s]+)}g;
-	return map { [ PgQuorum::Address::parse($_) ] } @hosts_with_ports;
-}
-
-# The host and the port of a single URL
-sub host_and_port_of
-{
-	my ($url) = @_;
-	my ($address) = addresses_of($url);
-	return @{ $address // [] };
-}
-
-# In words, who can use the gateway at $url, given a reference to the running_settings()
+# In words, who can use the gateway at a URL, given a reference to the running_settings()
 sub audience_of
 {
 	my ($url, $settings) = @_;
-	if (uses_tls($url) && $settings->{'pg_quorum.trusted_ca_file'} ne '')
+	if ($url->{tls} && $settings->{'pg_quorum.trusted_ca_file'} ne '')
 	{
 		return 'clients with a certificate; "pg_quorum client-certificate NAME" makes one';
 	}
-	my ($host) = host_and_port_of($url);
-	return 'all programs on this machine' if PgQuorum::Address::is_loopback($host);
+	return 'the programs that may open this socket' if defined $url->{path};
+	return 'all programs on this machine' if PgQuorum::ClientUrl::is_local($url);
 	return 'whoever reaches it'
-	  if uses_tls($url) || $settings->{'pg_quorum.allow_plain_listen'} eq 'on';
+	  if $url->{tls} || $settings->{'pg_quorum.allow_plain_listen'} eq 'on';
 	return 'nobody: plain HTTP for other machines needs "pg_quorum serve --anonymous"';
 }
 
@@ -86,11 +49,11 @@ sub describe
 {
 	my ($member) = @_;
 	my %settings = running_settings($member);
-	my @urls = split_urls($settings{'pg_quorum.listen_client_urls'});
+	my @urls = PgQuorum::ClientUrl::of_setting($settings{'pg_quorum.listen_client_urls'});
 	for my $url (@urls)
 	{
 		my $audience = audience_of($url, \%settings);
-		say_line("etcd's API at $url is for $audience.");
+		say_line("etcd's API at $url->{text} is for $audience.");
 	}
 	return scalar @urls;
 }
@@ -104,89 +67,18 @@ sub report_gateway
 	return;
 }
 
-# End the command if the gateway could not, or must not, serve $url.  The member would otherwise
-# restart and serve nothing.  @own_ports are those at which the gateway listens now.
-sub require_servable
-{
-	my ($option, $url, @own_ports) = @_;
-	my ($host, $port) = host_and_port_of($url);
-	fail("\"$url\" has no port", "etcd's usual one is 2379.") if !$port;
-	if (!uses_tls($url) && !$option->{anonymous} && !PgQuorum::Address::is_loopback($host))
-	{
-		fail(
-			"$url would let other machines write without a login",
-			'Use https, or add --anonymous if you want that.');
-	}
-
-	my $is_own_port = any { $_ == $port } @own_ports;
-	my $can_listen = defined PgQuorum::Address::open_socket(
-		LocalHost => $host,
-		LocalPort => $port,
-		Listen => 1,
-		ReuseAddr => 1);
-	my $is_used_by_gateway = !$can_listen && $!{EADDRINUSE} && $is_own_port;
-	if (!$can_listen && !$is_used_by_gateway)
-	{
-		fail("$url cannot be served: $!", 'Choose an address of this machine, and a free port.');
-	}
-
-	# Root has passed that test, but the server runs as another user.
-	if ($port < FIRST_UNPRIVILEGED_PORT && $> == 0)
-	{
-		fail("only root could serve $url", 'Choose a port above 1023.');
-	}
-	return;
-}
-
 # Returns the value of pg_quorum.listen_client_urls for the argument of "serve", which is a list
-# of URLs or "off".  Ends the command if one of them cannot be served.
+# of URLs or "off".  Ends the command if one of them is not valid.
 sub checked_urls
 {
-	my ($member, $option, $argument) = @_;
+	my ($option, $argument) = @_;
 	return '' if $argument eq 'off';
-	fail('the URL is empty', 'To serve nothing, write "off".') if $argument !~ /[^\s,]/;
+	fail('the URL is empty', 'To serve nothing, write "off".') if $argument !~ /[^\s,;]/;
 
 	# The argument gets the checks of the option --client-url.
 	my %as_option = ('client-url' => $argument, anonymous => $option->{anonymous} // 0);
 	PgQuorum::Options::check_values(\%as_option);
-	my @urls = split_urls($as_option{'client-url'} =~ s/\A\s+|\s+\z//gr);
-
-	my %settings = running_settings($member);
-	my @own_ports = map { $_->[1] // () } addresses_of($settings{'pg_quorum.listen_client_urls'});
-	require_servable($option, $_, @own_ports) for @urls;
-	return join(',', @urls);
-}
-
-# Wait until something accepts connections at this host and port.  Returns false if nothing does
-# after LISTEN_SECONDS.
-sub await_listener
-{
-	my ($host, $port) = @_;
-	return wait_for(LISTEN_SECONDS,
-		sub { PgQuorum::Address::open_socket(PeerHost => $host, PeerPort => $port, Timeout => 5) });
-}
-
-# Wait until the gateway listens at all $urls, or end the command.
-sub await_gateway
-{
-	my ($member, $urls) = @_;
-	for my $address (addresses_of($urls))
-	{
-		my ($host, $port) = @$address;
-		next if await_listener($host, $port);
-		my $explanation = $member->try_sql('SELECT reason FROM quorum.status');
-		fail('the member does not serve ' . PgQuorum::Address::with_port($host, $port),
-			$explanation || 'See the log of its server.');
-	}
-	return;
-}
-
-# The names of the settings in %wanted that have another value in the running server
-sub differing_settings
-{
-	my ($member, %wanted) = @_;
-	my %running = running_settings($member);
-	return grep { $running{$_} ne $wanted{$_} } sort keys %wanted;
+	return join(',', PgQuorum::ClientUrl::split_list($as_option{'client-url'}));
 }
 
 # Does the member's certificate lack a host of $urls, although these use TLS?
@@ -203,8 +95,8 @@ sub describe_effect_on_clients
 {
 	my ($member, %wanted) = @_;
 	my %running = running_settings($member);
-	my @old_urls = split_urls($running{'pg_quorum.listen_client_urls'});
-	my @new_urls = split_urls($wanted{'pg_quorum.listen_client_urls'});
+	my @old_urls = PgQuorum::ClientUrl::split_list($running{'pg_quorum.listen_client_urls'});
+	my @new_urls = PgQuorum::ClientUrl::split_list($wanted{'pg_quorum.listen_client_urls'});
 	my %stays = map { (lc($_) => 1) } @new_urls;
 	my @sentences;
 
@@ -245,15 +137,82 @@ sub is_served
 {
 	my ($member, $option, $argument) = @_;
 	return 0 if !$member->is_running;
-	my $urls = checked_urls($member, $option, $argument);
-	my @differing = differing_settings($member, wanted_settings($member, $option, $urls));
-	return !@differing && !needs_new_certificate($member, $urls);
+	my $urls = checked_urls($option, $argument);
+	my %wanted = wanted_settings($member, $option, $urls);
+	return 0 if PgQuorum::Gateway::differing_settings($member, %wanted);
+	return !needs_new_certificate($member, $urls) && !defined PgQuorum::Gateway::problem($member);
+}
+
+# Returns a message and a hint if the member does not have the settings %wanted, or does not serve
+# their URLs.
+sub failure
+{
+	my ($member, %wanted) = @_;
+	my ($overridden) = PgQuorum::Gateway::differing_settings($member, %wanted);
+	return PgQuorum::Gateway::overridden($overridden) if $overridden;
+	my $problem = PgQuorum::Gateway::problem($member) // return;
+	return ($problem, 'See the log of the server.');
+}
+
+# Write the settings %wanted.  Returns the former text of their file, for restore_settings().
+sub replace_settings
+{
+	my ($member, %wanted) = @_;
+	my $former_text = read_file($member->config_folder . '/pg_quorum.conf', $member->{user});
+	$member->set_own_settings(%wanted);
+	return $former_text;
+}
+
+# After a failure(): put the former settings back, for the next start.  %with describes the
+# certificate that they need, as for Certificates::make().
+sub restore_settings
+{
+	my ($member, $former_text, %with) = @_;
+	$member->edit_settings(sub { return $former_text }, $member->config_folder . '/pg_quorum.conf');
+	PgQuorum::Certificates::make($member, %with) if needs_new_certificate($member, $with{urls});
+	return;
+}
+
+# End the command with a failure(), and say what the member serves after that start.
+sub fail_after_restoring
+{
+	my ($member, $message, $hint) = @_;
+	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
+	my $problem = PgQuorum::Gateway::problem($member);
+	my $state = defined $problem ? ", but $problem" : $urls ne '' ? ", and serves $urls" : '';
+	return fail($message, "$hint The member has its former settings for etcd's API$state.");
+}
+
+# Restart the member in such a way that a repeated "serve" starts it, if this one is interrupted.
+sub restart
+{
+	my ($member, $restart_option) = @_;
+	write_file($member->file('serve-restarts'), '', oct(644));
+	PgQuorum::Restart::restart($member, $restart_option);
+	remove_file($member->file('serve-restarts'));
+	return;
+}
+
+# Restart the member with the settings %wanted.  If their URLs are not served then, restart it
+# with the former ones, and end the command.
+sub try_settings
+{
+	my ($member, $restart_option, %wanted) = @_;
+	my $urls = $wanted{'pg_quorum.listen_client_urls'};
+	my $former_urls = $member->sql('SHOW pg_quorum.listen_client_urls');
+	PgQuorum::Certificates::make($member, urls => $urls) if needs_new_certificate($member, $urls);
+	my $former_text = replace_settings($member, %wanted);
+	restart($member, $restart_option);
+	my @failure = failure($member, %wanted);
+	return if !@failure;
+	restore_settings($member, $former_text, urls => $former_urls);
+	restart($member, $restart_option);
+	return fail_after_restoring($member, @failure);
 }
 
 # "pg_quorum serve [URLS|off]": let the member serve etcd's API at these URLs, or without an
 # argument say where it does.  If that changes anything, the member restarts when the cluster can
-# spare it.  Ends the command if the URLs or the restart are refused, or if the gateway does not
-# listen.
+# spare it.  Ends the command if the URLs or the restart are refused, or if a URL is not served.
 sub serve
 {
 	my ($member, $option, $argument) = @_;
@@ -265,51 +224,41 @@ sub serve
 		remove_file($restarting);
 	}
 	$member->must_run;
-	return report_gateway($member) if !defined $argument;
+	if (!defined $argument)
+	{
+		report_gateway($member);
+		warning($_) for PgQuorum::Gateway::problem($member);
+		return;
+	}
 
-	my $urls = checked_urls($member, $option, $argument);
+	my $urls = checked_urls($option, $argument);
+	my %rules = (
+		allows_plain => $option->{anonymous},
+		own_urls => [ PgQuorum::Gateway::own_urls($member) ]);
+	PgQuorum::Gateway::require_servable($member, \%rules, PgQuorum::ClientUrl::of_setting($urls));
 	my %wanted = wanted_settings($member, $option, $urls);
-	my $needs_certificate = needs_new_certificate($member, $urls);
-	my @differing = differing_settings($member, %wanted);
-	my $must_restart = @differing || $needs_certificate;
-	if ($must_restart)
-	{
-		my $change = $urls eq '' ? "no longer serve etcd's API" : "serve etcd's API at $urls";
-		plan("Member \"$member->{name}\" will restart, and $change.");
-	}
-	plan(describe_effect_on_clients($member, %wanted));
+	PgQuorum::Gateway::require_own_settings($member, %wanted);
 
-	if ($must_restart)
-	{
-		# The files change only once the restart is allowed, so that a command that is refused
-		# leaves nothing for the next start.  The restart also ends the connections that the
-		# earlier settings have let in.
-		my %restart_option = (force => $option->{force});
-		PgQuorum::Restart::in_turn(
-			$member,
-			\%restart_option,
-			sub {
-				PgQuorum::Certificates::make($member, urls => $urls) if $needs_certificate;
-				$member->set_own_settings(%wanted);
-				write_file($restarting, '', oct(644));
-				PgQuorum::Restart::restart($member, \%restart_option);
-				remove_file($restarting);
-			});
-	}
-	else
+	my @differing = PgQuorum::Gateway::differing_settings($member, %wanted);
+	if (!@differing && !needs_new_certificate($member, $urls))
 	{
 		$member->set_own_settings(%wanted);
+		my @failure = failure($member, %wanted);
+		fail(@failure) if @failure;
+		return report_gateway($member);
 	}
 
-	my ($overridden) = differing_settings($member, %wanted);
-	if ($overridden)
-	{
-		fail("postgresql.conf or ALTER SYSTEM sets \"$overridden\" otherwise",
-			'Remove that setting, and repeat this command.');
-	}
-	await_gateway($member, $urls);
-	report_gateway($member);
-	return;
+	my $change = $urls eq '' ? "no longer serve etcd's API" : "serve etcd's API at $urls";
+	plan("Member \"$member->{name}\" will restart, and $change.");
+	plan(describe_effect_on_clients($member, %wanted));
+
+	# The files change only once the restart is allowed, so that a command that is refused leaves
+	# nothing for the next start.  The restart also ends the connections that the earlier settings
+	# have let in.
+	my %restart_option = (force => $option->{force});
+	PgQuorum::Restart::in_turn($member, \%restart_option,
+		sub { try_settings($member, \%restart_option, %wanted) });
+	return report_gateway($member);
 }
 
 1;
