@@ -26,6 +26,7 @@
 
 #include "member/links/peers.h"
 #include "member/membership/handover.h"
+#include "member/reports/disk_meter.h"
 #include "member/reports/standing.h"
 #include "member/shmem/damage.h"
 #include "member/state/timeouts.h"
@@ -94,23 +95,12 @@ peer_damage_level(const Peer *peer)
 						peer->report.damage.handicap);
 }
 
-/*
- * Have a member's recent flushes all been short?  Only such a member can win
- * its election before the transfer is given up.  And leadership stays where it
- * is if all disks are slow, or hang in turn.
- */
-static bool
-is_fast_disk(uint32 longest_flush_ms)
-{
-	return longest_flush_ms <= (uint32) SUCCESSOR_FLUSH_MS;
-}
-
 /* Would this peer, as the leader, hand back because of its flushes? */
 static bool
 has_hanging_disk(const Peer *peer)
 {
-	return peer->longest_flush_ms >= (uint32) HAND_OVER_AFTER_MS &&
-		is_fast_disk(worker->longest_flush_ms);
+	return flush_grade(peer->longest_flush_ms) == FLUSH_HUNG &&
+		flush_grade(worker->longest_flush_ms) == FLUSH_PROMPT;
 }
 
 /*
@@ -125,8 +115,10 @@ is_improvement(const Peer *peer, HandoverReason reason)
 
 	if (peer_damage_level(peer) > own_damage)
 		return false;
+
+	/* leadership stays where it is if all disks are slow, or hang in turn */
 	if (reason == HANDOVER_DISK_HANGS)
-		return is_fast_disk(peer->longest_flush_ms);
+		return flush_grade(peer->longest_flush_ms) == FLUSH_PROMPT;
 	if (reason == HANDOVER_DAMAGE)
 		return peer_damage_level(peer) < own_damage &&
 			(peer->recent_trouble < reason || worker->handicap != HANDICAP_NONE);

@@ -15,15 +15,12 @@
  */
 #include "postgres.h"
 
+#include "member/reports/disk_meter.h"
 #include "member/reports/effort.h"
 #include "member/reports/pace.h"
 #include "member/shmem/shared.h"
-#include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "member/volume/throttle.h"
-
-/* A few slow flushes in a row show a slow disk too, if they take so long */
-#define SLOW_ROW_MS		5000
 
 typedef struct EffortMeter
 {
@@ -36,14 +33,6 @@ typedef struct EffortMeter
 	int64		processor_usec; /* processor_time() at that sample */
 	int64		turns_usec;
 	double		unflushed_usec; /* bytes times their wait */
-
-	/* flushes */
-	raft_seq	durable;
-	ClockTime	waits_since;	/* for the present one; 0: there is none */
-	PaceMean	flush_usec;
-	uint64		slow_row_usec;	/* of the slow ones since the last fast one */
-	int			slow_row;		/* their number, up to two */
-	ClockTime	flushed_at;
 } EffortMeter;
 
 static int64
@@ -65,48 +54,6 @@ unflushed_bytes(void)
 	raft_status(worker->raft, &status);
 	return raft_log_offset(worker->raft, status.last) -
 		raft_log_offset(worker->raft, status.durable);
-}
-
-static void
-note_flushes(EffortMeter *meter, ClockTime now)
-{
-	if (meter->durable != worker->seq_durable)
-	{
-		bool		slow = worker->flush_usec > SLOW_DISK_MS * 1000;
-
-		pace_mean_add(&meter->flush_usec, (double) worker->flush_usec);
-		meter->slow_row = slow ? Min(meter->slow_row + 1, 2) : 0;
-		meter->slow_row_usec = slow ?
-			meter->slow_row_usec + worker->flush_usec : 0;
-		meter->durable = worker->seq_durable;
-		meter->flushed_at = now;
-		meter->waits_since = 0;
-	}
-	if (meter->waits_since == 0 && worker->seq_written != worker->seq_durable)
-		meter->waits_since = now;
-}
-
-long
-effort_flush_waits(void)
-{
-	const EffortMeter *meter = worker->effort;
-
-	if (meter == NULL || meter->waits_since == 0)
-		return 0;
-	return clock_ms_between(meter->waits_since, meter->turn_ended_at);
-}
-
-/* One slow flush that has ended is no slow disk */
-static bool
-has_slow_row(const EffortMeter *meter, ClockTime now)
-{
-	long		waits = effort_flush_waits();
-
-	if (waits >= SLOW_ROW_MS)
-		return true;
-	return meter->slow_row + (waits > SLOW_DISK_MS) >= 2 &&
-		meter->slow_row_usec / 1000 + waits >= SLOW_ROW_MS &&
-		!clock_exceeds(meter->flushed_at, now, SHOWN_MS);
 }
 
 static uint32
@@ -134,17 +81,6 @@ take_sample(EffortMeter *meter, ClockTime now)
 	meter->unflushed_usec = 0;
 }
 
-/* A slow disk may have changed too much to wait for the end of its flushes */
-static double
-flush_ms(const EffortMeter *meter)
-{
-	double		mean = meter->flush_usec.value / 1000;
-	double		lately = Max(worker->flush_usec / 1000.0, effort_flush_waits());
-
-	return meter->shown.slow_disk && lately > PACE_OUTLIER * mean ? lately :
-		mean;
-}
-
 static EffortMeter *
 create_meter(ClockTime now)
 {
@@ -158,7 +94,7 @@ create_meter(ClockTime now)
 }
 
 void
-effort_note_turn(ClockTime now, bool slow_flushes)
+effort_note_turn(ClockTime now)
 {
 	ClockTime	began = (ClockTime) gauge_get(&member_shared->worker_seen);
 	EffortMeter *meter;
@@ -171,9 +107,9 @@ effort_note_turn(ClockTime now, bool slow_flushes)
 		(double) meter->unflushed * (now - meter->turn_ended_at);
 	meter->turn_ended_at = now;
 	meter->unflushed = unflushed_bytes();
-	note_flushes(meter, now);
-	meter->shown.slow_disk = slow_flushes || has_slow_row(meter, now);
-	meter->shown.flush_ms = pace_steady(meter->shown.flush_ms, flush_ms(meter));
+	meter->shown.slow_disk = disk_is_slow();
+	meter->shown.flush_ms = pace_steady(meter->shown.flush_ms,
+										disk_usual_flush_ms());
 	if (clock_exceeds(meter->sampled_at, now, PACE_SAMPLE_MS))
 		take_sample(meter, now);
 }

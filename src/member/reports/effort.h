@@ -15,12 +15,9 @@
 
 #include "member/shmem/status.h"
 
-/* At the end of each turn.  slow_flushes: many in a row have been slow. */
-extern void effort_note_turn(ClockTime now, bool slow_flushes);
+/* At the end of each turn */
+extern void effort_note_turn(ClockTime now);
 
 extern Effort effort_get(void);
-
-/* For how long the log has waited for the present flush, in ms */
-extern long effort_flush_waits(void);
 
 #endif							/* PGQ_MEMBER_EFFORT_H */

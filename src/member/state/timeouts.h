@@ -173,11 +173,11 @@
 
 /* ---------- the disk ---------- */
 
-/* The status calls the disk slow if many flushes in a row take so long */
+/* A disk is slow if several flushes in a row take longer than this */
 #define SLOW_DISK_MS			200
 
 /* The worker avoids work that waits for flushes if they take longer */
-#define FLUSH_WAIT_MAX_MS		(setting_election_timeout / 8)
+#define FLUSH_WAIT_MAX_USEC		(setting_election_timeout * INT64CONST(1000) / 8)
 
 /* The file pg_quorum.identity changes so often while the member writes */
 #define FENCE_EVERY_MS			100

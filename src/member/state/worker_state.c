@@ -33,9 +33,3 @@ worker_may_log(ClockTime *last)
 	*last = now;
 	return true;
 }
-
-bool
-worker_disk_is_slow(void)
-{
-	return worker->flush_usec / 1000 > (uint64) FLUSH_WAIT_MAX_MS;
-}

@@ -177,7 +177,6 @@ typedef struct Worker
 	raft_seq	seq_written;	/* written to WAL, which ends at lsn_written */
 	raft_seq	seq_durable;
 	XLogRecPtr	lsn_written;
-	uint64		flush_usec;		/* how long the last flush took */
 
 	/* apply */
 	uint64		apply_to;		/* committed entries up to here may be
@@ -187,7 +186,7 @@ typedef struct Worker
 	uint64		applied_term;
 	bool		applying;		/* a batch is half applied; see worker/apply.c */
 
-	/* of the last minute or two (worker/flush.c) */
+	/* of the last minute or two (reports/disk_meter.c) */
 	uint32		longest_flush_ms;
 
 	/* from the secret of the cluster (trust/proof.c); 0: not known yet */
@@ -277,6 +276,7 @@ typedef struct Worker
 	/* reports/ */
 	struct AgeKeeper *ages;		/* NULL while no time limits the history */
 	struct Tenures *tenures;
+	struct DiskMeter *disk_meter;
 	struct EffortMeter *effort; /* NULL before the first turn */
 	struct Backlogs *backlogs;	/* NULL unless this member leads */
 	CatchUpReport catch_up;		/* what a leader has last said of this one, */
@@ -305,11 +305,6 @@ worker_again(void)
 {
 	worker_wake_at(&worker->again, CLOCK_START);
 }
-
-/*
- * Are flushes so slow that the others would miss a worker that waits for a few?
- */
-extern bool worker_disk_is_slow(void);
 
 /* May a message that repeats be logged again? */
 extern bool worker_may_log(ClockTime *last);

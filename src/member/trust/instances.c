@@ -45,7 +45,9 @@
 
 #include "member/trust/instances.h"
 #include "member/links/link.h"
+#include "member/reports/disk_meter.h"
 #include "member/reports/reach.h"
+#include "member/state/timeouts.h"
 #include "member/world/world.h"
 
 PeerPin *
@@ -141,7 +143,8 @@ pin_sender(Peer *peer, PeerPin *pin, const PeerHead *head)
 	pin->nonce = head->nonce;
 	peer->pin_lsn = logring_write_meta(worker->log_rel, &worker->meta,
 									   sizeof(MemberMeta));
-	if (worker_disk_is_slow() && member_shared->flusher_procno >= 0)
+	if (!disk_flushes_within(FLUSH_WAIT_MAX_USEC) &&
+		member_shared->flusher_procno >= 0)
 		flusher_ask(peer->pin_lsn);
 	else
 		world_flush(peer->pin_lsn);

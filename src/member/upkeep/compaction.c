@@ -36,6 +36,7 @@
 #include "executor/instrument.h"
 
 #include "member/membership/catchup.h"
+#include "member/reports/disk_meter.h"
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/compaction.h"
@@ -105,7 +106,7 @@ compaction_rest(int64 work, int64 written, bool hurry)
 		return Min(work, STEP_USEC);
 	if (hurry)
 		return work;
-	work = Max(work, Min((int64) worker->flush_usec, COMPACT_FLUSH_USEC));
+	work = Max(work, Min((int64) disk_last_flush_usec(), COMPACT_FLUSH_USEC));
 	return Max(REST_FACTOR * work, COMPACT_PAGE_USEC * written);
 }
 

@@ -22,6 +22,7 @@
 
 #include "executor/instrument.h"
 
+#include "member/reports/disk_meter.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 #include "member/state/timeouts.h"
@@ -277,7 +278,8 @@ shrink_run(void)
 		return;
 
 	/* each cut waits for several flushes, and the whole member with it */
-	if (worker_disk_is_slow() && !s->begun && !space_is_short())
+	if (!disk_flushes_within(FLUSH_WAIT_MAX_USEC) && !s->begun &&
+		!space_is_short())
 		return;
 	if (!s->busy)
 	{

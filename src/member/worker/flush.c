@@ -23,6 +23,7 @@
 
 #include "member/worker/flush.h"
 #include "member/membership/fence.h"
+#include "member/reports/disk_meter.h"
 #include "member/worker/ready.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
@@ -31,12 +32,6 @@
 #include "member/state/worker_state.h"
 #include "member/volume/wal_ahead.h"
 #include "member/world/world.h"
-
-/* So many flushes in a row show that the disk is slow */
-#define IN_A_ROW		10
-
-/* The moving average of the durations spans about so many flushes */
-#define AVERAGE_OVER	8
 
 /* What even a modest disk writes */
 #define BYTES_PER_USEC	50
@@ -49,18 +44,8 @@ typedef struct Flush
 	raft_seq	seq;			/* what the flusher is flushing, */
 	XLogRecPtr	lsn;
 	ClockTime	since;			/* and since when; 0: nothing */
-	bool		hangs;
 	bool		hang_is_logged;
 	ClockTime	hang_logged_at;
-
-	uint64		average_usec;	/* of recent flushes, whoever did them */
-	int			slow;			/* in a row */
-	ClockTime	slow_at;		/* the last one of a full row */
-	ClockTime	slow_logged_at;
-
-	/* the longest flush of the present period and of the one before, in ms */
-	uint32		longest[2];
-	ClockTime	period_began;
 
 	int64		pages_written;	/* when the flusher was last woken for them */
 	uint64		stretch;		/* last one reported; see WAL_STRETCH_BYTES */
@@ -72,32 +57,19 @@ flush_create(void)
 	return palloc0(sizeof(Flush));
 }
 
-bool
-flush_hangs(void)
-{
-	return worker->flush->hangs;
-}
-
 /*
- * Does it hang, while the others commit entries?  If there are no such others,
- * a change of leader would not help.
+ * Does a flush hang, while the others commit entries?  If there are no such
+ * others, a change of leader would not help.
  */
 bool
 flush_hangs_alone(void)
 {
 	struct raft_status status;
 
-	if (!flush_hangs())
+	if (!disk_hangs())
 		return false;
 	raft_status(worker->raft, &status);
 	return status.commit > status.durable;
-}
-
-bool
-flush_is_slow(void)
-{
-	return worker->flush->slow == IN_A_ROW &&
-		!clock_exceeds(worker->flush->slow_at, clock_now(), SHOWN_MS);
 }
 
 static void
@@ -108,61 +80,14 @@ persisted(raft_seq seq)
 	ready_require(raft_persisted(worker->raft, seq));
 }
 
-/*
- * Note a flush that has taken so long, or has not ended after that time.  The
- * others learn of the longest recent one (membership/handover.c).
- */
-static void
-note_longest(Flush *flush, uint64 usec)
-{
-	ClockTime	now = clock_now();
-	uint32		ms = (uint32) Min(usec / 1000, PG_UINT32_MAX);
-
-	/* after a pause, such as a suspension, both periods are over */
-	if (clock_exceeds(flush->period_began, now, 2 * YIELD_EVERY_MS))
-		flush->longest[0] = 0;
-	if (clock_exceeds(flush->period_began, now, YIELD_EVERY_MS))
-	{
-		flush->longest[1] = flush->longest[0];
-		flush->longest[0] = 0;
-		flush->period_began = now;
-	}
-	flush->longest[0] = Max(flush->longest[0], ms);
-	worker->longest_flush_ms = Max(flush->longest[0], flush->longest[1]);
-}
-
-/*
- * Note how long a flush took, and report a disk that stays slow.
- */
-static void
-note_duration(Flush *flush, uint64 usec)
-{
-	note_longest(flush, usec);
-	worker->flush_usec = usec;
-	flush->average_usec =
-		(flush->average_usec * (AVERAGE_OVER - 1) + usec) / AVERAGE_OVER;
-	if (usec <= SLOW_DISK_MS * 1000)
-		flush->slow = 0;
-	else if (flush->slow < IN_A_ROW && ++flush->slow == IN_A_ROW &&
-			 worker_may_log(&flush->slow_logged_at))
-		ereport(LOG,
-				(errmsg("disk is slow"),
-				 errdetail("Each of the last %d flushes of the WAL took more than %d ms.",
-						   IN_A_ROW, SLOW_DISK_MS),
-				 errhint("Check the disk that holds the WAL.")));
-	if (flush->slow == IN_A_ROW)
-		flush->slow_at = clock_now();
-}
-
 static void
 flusher_is_done(Flush *flush, uint64 usec)
 {
-	note_duration(flush, usec);
-	if (flush->hangs && flush->hang_is_logged)
+	if (disk_hangs() && flush->hang_is_logged)
 		ereport(LOG,
 				(errmsg("flush of the WAL has ended after %ld ms",
 						clock_ms_between(flush->since, clock_now()))));
-	flush->hangs = false;
+	disk_meter_note_flush(usec);
 	flush->since = 0;
 	persisted(flush->seq);
 }
@@ -175,12 +100,11 @@ flusher_is_done(Flush *flush, uint64 usec)
 static void
 watch_flusher(Flush *flush)
 {
-	ClockTime	now = clock_now();
+	bool		has_hung = disk_hangs();
 
-	note_longest(flush, now - flush->since);
-	if (flush->hangs || !clock_exceeds(flush->since, now, HAND_OVER_AFTER_MS))
+	disk_meter_note_wait(clock_now() - flush->since);
+	if (has_hung || !disk_hangs())
 		return;
-	flush->hangs = true;
 	flush->hang_is_logged = worker_may_log(&flush->hang_logged_at);
 	if (flush->hang_is_logged)
 		ereport(LOG,
@@ -192,17 +116,16 @@ watch_flusher(Flush *flush)
 
 /* Will the next flush be short?  A disk that has just hung may do so again. */
 static bool
-expects_short_flush(const Flush *flush)
+expects_short_flush(void)
 {
-	uint64		usec = flush->average_usec +
-		world_bytes_to_flush() / BYTES_PER_USEC;
+	int64		writing = (int64) (world_bytes_to_flush() / BYTES_PER_USEC);
 
-	return usec <= STEP_USEC &&
-		worker->longest_flush_ms < (uint32) HAND_OVER_AFTER_MS;
+	return disk_flushes_within(STEP_USEC - writing) &&
+		flush_grade(worker->longest_flush_ms) != FLUSH_HUNG;
 }
 
 static void
-flush_here(Flush *flush)
+flush_here(void)
 {
 	ClockTime	began = clock_now();
 	uint64		usec;
@@ -212,7 +135,7 @@ flush_here(Flush *flush)
 	stats_add(STAT_FSYNCS, 1);
 	stats_add(STAT_FSYNC_USEC, usec);
 	stats_observe(HISTOGRAM_FSYNC, usec);
-	note_duration(flush, usec);
+	disk_meter_note_flush(usec);
 }
 
 static void
@@ -301,17 +224,17 @@ flush_run(void)
 	}
 	if (worker->seq_written == worker->seq_durable)
 	{
-		note_longest(flush, 0);
+		disk_meter_note_wait(0);
 		return;
 	}
 	if (worker->lsn_written > world_flushed())
 	{
-		if (member_shared->flusher_procno >= 0 && !expects_short_flush(flush))
+		if (member_shared->flusher_procno >= 0 && !expects_short_flush())
 		{
 			delegate(flush);
 			return;
 		}
-		flush_here(flush);
+		flush_here();
 	}
 	fence_advance(worker->lsn_written);
 	persisted(worker->seq_written);

@@ -19,12 +19,8 @@ extern struct Flush *flush_create(void);
 extern void flush_run(void);
 extern bool flush_is_due(void);
 extern bool flush_delays_apply(void);
+extern bool flush_hangs_alone(void);
 extern void flush_write_back(void);
 extern void flush_report_stretch(void);
-
-/* For the status */
-extern bool flush_hangs(void);
-extern bool flush_hangs_alone(void);
-extern bool flush_is_slow(void);
 
 #endif							/* PGQ_MEMBER_FLUSH_H */

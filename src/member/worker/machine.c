@@ -30,6 +30,7 @@
 #include "member/worker/batch.h"
 #include "member/worker/boot.h"
 #include "member/worker/entries.h"
+#include "member/reports/disk_meter.h"
 #include "member/worker/flush.h"
 #include "member/leases/keywait.h"
 #include "member/shmem/recent_changes.h"
@@ -135,6 +136,7 @@ begin(MemoryContext context, MemoryContext turn)
 	worker->apply = apply_create();
 	worker->entries = entries_create();
 	worker->flush = flush_create();
+	worker->disk_meter = disk_meter_create();
 
 	/* upkeep/ */
 	worker->compaction = compaction_create();

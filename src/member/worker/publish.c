@@ -19,6 +19,7 @@
 #include "member/lineage/search.h"
 #include "member/links/peers.h"
 #include "member/reports/backlog.h"
+#include "member/reports/disk_meter.h"
 #include "member/reports/effort.h"
 #include "member/reports/reach.h"
 #include "member/reports/reports.h"
@@ -260,8 +261,6 @@ name_damage(MemberStatus *status)
 	}
 }
 
-#define REASON_FLUSH_HANGS		"A flush of the WAL takes too long."
-
 /*
  * Does a hanging flush keep this member from serving?  A mere delay must not
  * fail its health checks, which would then fail on all members at once.
@@ -269,10 +268,10 @@ name_damage(MemberStatus *status)
 static bool
 flush_impairs(void)
 {
-	if (!flush_hangs())
+	if (!disk_hangs())
 		return false;
 	return flush_delays_apply() ||
-		effort_flush_waits() >= setting_request_timeout;
+		disk_present_flush_ms() >= setting_request_timeout;
 }
 
 /*
@@ -290,9 +289,9 @@ add_notice(MemberStatus *status)
 		strlcpy(status->reason, "The disk is almost full.",
 				sizeof(status->reason));
 	name_trouble(status, TROUBLE_DISKS);
-	if (status->reason[0] == '\0' && flush_is_slow())
+	if (status->reason[0] == '\0' && disk_is_slow())
 		strlcpy(status->reason, "The disk is slow.", sizeof(status->reason));
-	if (status->reason[0] == '\0' && flush_hangs())
+	if (status->reason[0] == '\0' && disk_hangs())
 		strlcpy(status->reason, REASON_FLUSH_HANGS, sizeof(status->reason));
 	name_trouble(status, TROUBLE_SLOW_DISK);
 	if (status->reason[0] == '\0')
@@ -358,7 +357,7 @@ publish_status(void)
 	MemberShared *s = member_shared;
 	MemberStatus status;
 
-	effort_note_turn(now, flush_is_slow());
+	effort_note_turn(now);
 	backlog_note_turn(now, catchup_progress);
 
 	memset(&status, 0, sizeof(status));
@@ -405,7 +404,7 @@ publish_status(void)
 		strlcpy(status.reason, REASON_FLUSH_HANGS, sizeof(status.reason));
 		/* until then it can only delay clients */
 		if (!worker->locked_out &&
-			effort_flush_waits() < setting_request_timeout)
+			disk_present_flush_ms() < setting_request_timeout)
 			name_trouble(&status, TROUBLE_SLOW_DISK);
 	}
 	if (worker->locked_out)

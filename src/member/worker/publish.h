@@ -15,6 +15,7 @@
 
 #define REASON_LOCKED_OUT \
 	"Another session has locked \"quorum.mvcc\" or \"quorum.raft_log\" exclusively."
+#define REASON_FLUSH_HANGS		"A flush of the WAL takes too long."
 
 extern void publish_applied(void);
 extern void publish_status(void);
