@@ -23,6 +23,7 @@
 #include "member/damage/damage_file.h"
 #include "util/fault.h"
 #include "gateway/gateway.h"
+#include "health/refusals.h"
 #include "host/defaults.h"
 #include "host/hooks.h"
 #include "member/member.h"
@@ -70,6 +71,7 @@ shmem_request(void)
 	RequestAddinShmemSpace(open_commits_shmem_size());
 	RequestAddinShmemSpace(proxy_shmem_size());
 	RequestAddinShmemSpace(progress_shmem_size());
+	RequestAddinShmemSpace(refusals_shmem_size());
 	gate_shmem_request();
 }
 
@@ -88,6 +90,7 @@ shmem_startup(void)
 	open_commits_shmem_init();
 	proxy_shmem_init();
 	progress_shmem_init();
+	refusals_shmem_init();
 	gate_shmem_init();
 	LWLockRelease(AddinShmemInitLock);
 }

@@ -34,10 +34,13 @@
 #include "gateway/call/stats.h"
 #include "gateway/services/watch/watch_hub.h"
 #include "gateway/metrics.h"
+#include "gateway/refusing.h"
 #include "gateway/services/version.h"
 #include "gateway/transport/stats.h"
+#include "health/refusals.h"
 #include "member/upkeep/space.h"
 #include "member/member.h"
+#include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
 #include "settings/settings.h"
 #include "storage/tree/tree.h"
@@ -197,6 +200,43 @@ member_metrics(StringInfo text, const MemberStatus *status)
 			metrics_health_passed);
 	counter(text, "etcd_server_health_failures",
 			"Checks of health that failed.", metrics_health_failed);
+}
+
+static void
+refusal_metrics(StringInfo text, const MemberStatus *status)
+{
+	bool		present[REFUSING_COUNT];
+
+	refusing_find(status, present);
+	begin(text, "pg_quorum_refusing", "gauge",
+		  "Whether this member refuses clients for this cause.");
+	for (Refusing state = 0; state < REFUSING_COUNT; state++)
+		appendStringInfo(text, "pg_quorum_refusing{cause=\"%s\"} %d\n",
+						 refusing_name(state), present[state]);
+	begin(text, "pg_quorum_sql_refusals_total", "counter",
+		  "Calls and logins of SQL clients that were refused, by cause.");
+	for (int i = 0; refusals_cause(i) != NULL; i++)
+		appendStringInfo(text,
+						 "pg_quorum_sql_refusals_total{cause=\"%s\"} " UINT64_FORMAT "\n",
+						 refusals_cause(i), refusals_count(i));
+}
+
+static void
+disk_metrics(StringInfo text)
+{
+	uint64		free_bytes = gauge_get(&member_shared->disk_free);
+	MemberReport report;
+
+	member_get_report(&report);
+	gauge(text, "pg_quorum_disk_slow", "Whether this member's disk is slow.",
+		  report.effort.slow_disk);
+	if (free_bytes == PG_UINT64_MAX)
+		return;
+	gauge(text, "pg_quorum_disk_free_bytes",
+		  "Free space on the fullest of this member's disks.", free_bytes);
+	gauge(text, "pg_quorum_disk_reserve_bytes",
+		  "Free space below which writes can be refused.",
+		  gauge_get(&member_shared->disk_reserve));
 }
 
 static void
@@ -545,6 +585,9 @@ client_metrics(StringInfo text)
 		  transport_stats.connections);
 	gauge(text, "pg_quorum_gateway_buffered_bytes", "Memory held for clients.",
 		  transport_stats.buffered);
+	gauge(text, "pg_quorum_gateway_memory_limit_bytes",
+		  "Most memory that is held for clients.",
+		  setting_client_memory * 1024.0);
 	counter(text, "pg_quorum_gateway_refused_connections_total",
 			"Connections refused because there were too many.",
 			transport_stats.refused);
@@ -690,6 +733,8 @@ metrics_text(void)
 	initStringInfo(&text);
 	member_get_status(&status);
 	member_metrics(&text, &status);
+	refusal_metrics(&text, &status);
+	disk_metrics(&text);
 	duration_metrics(&text);
 	peer_metrics(&text, status.member_id);
 	if (call_store() != NULL)

@@ -16,6 +16,10 @@
  */
 #include "postgres.h"
 
+#include "util/reason.h"
+
+void		(*reason_report_hook) (int sqlstate) = NULL;
+
 /*
  * SQLSTATEs whose errors a program must tell apart are left out.
  * t/manual/reasons.pl demands errreason() for all that are not here.
@@ -80,6 +84,8 @@ __wrap_errfinish(const char *filename, int lineno, const char *funcname)
 {
 	int			sqlstate = geterrcode();
 
+	if (reason_report_hook != NULL)
+		reason_report_hook(sqlstate);
 	if (ERRCODE_TO_CATEGORY(sqlstate) == ERRCODE_SYSTEM_ERROR)
 		sqlstate = ERRCODE_SYSTEM_ERROR;
 	for (size_t i = 0; i < lengthof(implied) && !is_given; i++)

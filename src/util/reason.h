@@ -25,4 +25,7 @@
  */
 #define errreason(word) err_generic_string(PG_DIAG_CONSTRAINT_NAME, (word))
 
+/* Is told the SQLSTATE of each report of this library.  It must not fail. */
+extern void (*reason_report_hook) (int sqlstate);
+
 #endif							/* PGQ_REASON_H */
