@@ -17,7 +17,7 @@ package PgQuorum::Diagnosis;
 use strict;
 use warnings;
 use JSON::PP;
-use List::Util qw(any first max sum);
+use List::Util qw(any first max none sum);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
@@ -25,11 +25,12 @@ use PgQuorum::Commands;
 use PgQuorum::Common;
 use PgQuorum::Control;
 use PgQuorum::Error;
-use PgQuorum::Finding 'finding';
+use PgQuorum::Finding qw(finding restart_remedy);
 use PgQuorum::Installation;
 use PgQuorum::Library;
 use PgQuorum::Lineage ();
 use PgQuorum::Member;
+use PgQuorum::NoAnswer;
 
 # How long the findings with these ids must last before they are reported.  A script may ask right
 # after a start, during an election or a short pause of a worker, and must not fail for that.
@@ -44,6 +45,12 @@ my %GRACE_SECONDS = (
 	'election' => 10,
 	'leader-unreachable' => 10,
 	'worker-hangs' => 10);
+
+# Findings with these ids are faces of one trouble.
+my %TROUBLE_OF = map { ($_ => 'leader') } qw(no-quorum election leader-unreachable);
+
+# A trouble has passed when it has stayed away for as long as it was there, and at least so long.
+use constant CALM_SECONDS => 3;
 
 # The worst comes first.
 my @SEVERITIES = qw(critical warning advice);
@@ -92,15 +99,6 @@ sub cannot_tell
 	my $sentence = "Member \"$member->{name}\" $state, "
 	  . 'so this machine cannot tell whether the cluster works.';
 	return blank_diagnosis($member, $sentence, @findings);
-}
-
-# The last two arguments of finding() for a restart.  This command cannot restart a member of
-# "pg_quorum etcd".
-sub restart_remedy
-{
-	my ($member) = @_;
-	return if $member->is_launched;
-	return ('pg_quorum restart', $member->{name});
 }
 
 # ---------------------------------------------------------------------------
@@ -210,11 +208,7 @@ sub ask
 		return diagnosis_from_views($member, JSON::PP->new->decode($output)) if $status == 0;
 	}
 
-	my $first_line = $output =~ s/\n.*//sr;
-	$first_line =~ s/\Apsql:\S* +//;
-	my $text = "$first_line. If that lasts, read the server's log, and restart the member.";
-	my $no_answer = finding('no-answer', 'critical', $text, restart_remedy($member));
-	return cannot_tell($member, 'does not answer', $no_answer);
+	return cannot_tell($member, 'does not answer', PgQuorum::NoAnswer::explain($member, $output));
 }
 
 # Have all findings lasted for their GRACE_SECONDS?  $first_seen has the time from which each id is
@@ -245,6 +239,57 @@ sub of_server
 		return have_findings_lasted($diagnosis, \%first_seen);
 	};
 	wait_for(sum(values %GRACE_SECONDS), $is_settled);
+	return $diagnosis;
+}
+
+# The findings of a diagnosis that can pass and return, by their trouble.  A start does not return.
+sub passing_troubles
+{
+	my ($diagnosis) = @_;
+	my @findings =
+	  grep { $GRACE_SECONDS{ $_->{id} } && $_->{id} ne 'starting' && $_->{severity} ne 'advice' }
+	  @{ $diagnosis->{findings} };
+	return map { ($TROUBLE_OF{ $_->{id} } // $_->{id}, $_) } @findings;
+}
+
+# Note the troubles of a diagnosis in $spells, which has the time at which each "began" and "ended".
+# Returns the findings of those that had ended, and are back.
+sub note_troubles
+{
+	my ($diagnosis, $spells) = @_;
+	my $now = clock_gettime(CLOCK_MONOTONIC);
+	my %present = passing_troubles($diagnosis);
+	$spells->{$_} //= { began => $now } for keys %present;
+	$spells->{$_}{ended} //= $now for grep { !$present{$_} } keys %$spells;
+	return map { $present{$_} } grep { defined $spells->{$_}{ended} } keys %present;
+}
+
+sub may_return
+{
+	my ($spell) = @_;
+	return 0 if !defined $spell->{ended};
+	my $calm = clock_gettime(CLOCK_MONOTONIC) - $spell->{ended};
+	return $calm < max(CALM_SECONDS, $spell->{ended} - $spell->{began});
+}
+
+# The same as of_server(), but a trouble that has gone is watched for a while, and counts if it
+# returns.  Otherwise a member that fails most of the time would be judged by its best moment.
+sub watched
+{
+	my ($member) = @_;
+	my ($diagnosis, @returned, %first_seen, %spells);
+	my $is_settled = sub {
+		$diagnosis = ask($member);
+		@returned = note_troubles($diagnosis, \%spells);
+		return 1 if @returned;
+		return 0 if !have_findings_lasted($diagnosis, \%first_seen);
+
+		# What has lasted is reason enough for a report.
+		return 1 if passing_troubles($diagnosis);
+		return none { may_return($_) } values %spells;
+	};
+	wait_for(sum(values %GRACE_SECONDS), $is_settled);
+	$_->{text} .= '  This had passed a moment ago, and has come back.' for @returned;
 	return $diagnosis;
 }
 
@@ -465,7 +510,7 @@ sub of_remains
 	return cannot_tell({ name => $name }, 'is not complete', $finding);
 }
 
-# Returns what of_server() does, with the findings of this machine added, and the worst first.
+# Returns what watched() does, with the findings of this machine added, and the worst first.
 # Within a severity those of the machine come first, as they may be the cause of the others.
 sub with_machine
 {
@@ -473,7 +518,7 @@ sub with_machine
 	my @missing = $member->is_launched ? () : PgQuorum::Installation::check_programs($member);
 	return cannot_tell($member, 'has no PostgreSQL', @missing) if @missing;
 
-	my $diagnosis = is_incomplete($member) ? diagnose_incomplete($member) : of_server($member);
+	my $diagnosis = is_incomplete($member) ? diagnose_incomplete($member) : watched($member);
 	my @findings = (check_library($member, $diagnosis), check_one_machine($diagnosis));
 	push(@findings, check_stage($member, $diagnosis));
 	if ($member->is_made && !$member->is_launched)

@@ -11,7 +11,7 @@ use strict;
 use warnings;
 use Exporter 'import';
 
-our @EXPORT_OK = qw(finding);
+our @EXPORT_OK = qw(finding restart_remedy);
 
 # $command mends the problem if it is run on the member $run_on; both may be missing.
 sub finding
@@ -24,6 +24,15 @@ sub finding
 		command => $command,
 		run_on => $run_on
 	};
+}
+
+# The last two arguments of finding() for a restart.  This command cannot restart a member of
+# "pg_quorum etcd".
+sub restart_remedy
+{
+	my ($member) = @_;
+	return if $member->is_launched;
+	return ('pg_quorum restart', $member->{name});
 }
 
 1;

@@ -23,6 +23,18 @@
 /* The part of the quota from which there is a warning */
 #define NEARLY_FULL		0.8
 
+/* The command removes no member of its own machine.  NULL: any will do. */
+static const char *
+where_to_remove(const Diagnosis *d, const Known *member)
+{
+	if (!member->is_self || d->tool != TOOL_COMMAND)
+		return NULL;
+	for (const Known *m = d->members; m < d->members + d->nmembers; m++)
+		if (m != member && is_working_voter(m))
+			return m->record->name;
+	return NULL;
+}
+
 static void
 examine_corruption(Diagnosis *d)
 {
@@ -52,6 +64,7 @@ examine_corruption(Diagnosis *d)
 								  shell_word(record->name)),
 						 psprintf("etcdctl member remove %llx",
 								  (unsigned long long) record->id));
+			finding->run_on = where_to_remove(d, &d->members[j]);
 		}
 	}
 	if (named)

@@ -209,6 +209,8 @@ $bed->wait_until(
 	});
 configure_all('RESET pg_quorum.corrupt_check_interval');
 causes('corrupt', sub { $n1->try_sql('SELECT quorum.diagnose()') });
+like(causes('corrupt', sub { $n3->try_sql('SELECT quorum.diagnose()') })->{run_on},
+	qr/\An[12]\z/, 'the member itself is sent to another, since it cannot remove itself');
 bad_day(
 	'a member with other contents',
 	$n1,

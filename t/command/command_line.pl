@@ -268,6 +268,35 @@ for my $case (
 		$reported, "only what has lasted is reported at once: $id for $seconds s");
 }
 
+# What "doctor" reports of a member whose trouble changes so.  Each word is one second, "." a good one.
+sub reported_of
+{
+	my (@seconds) = @_;
+	my $now = 0;
+	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
+	local *PgQuorum::Diagnosis::clock_gettime = sub { return $now };
+	local *PgQuorum::Diagnosis::wait_for = sub { $now += 0.5 until $_[1]->() || $now > $_[0] };
+	local *PgQuorum::Diagnosis::ask = sub {
+		my @ids = grep { $_ ne '.' } $seconds[$now] // '.';
+		return { findings => [ map { { id => $_, severity => 'critical', text => '' } } @ids ] };
+	};
+	return join(' ', map { $_->{id} } @{ PgQuorum::Diagnosis::watched()->{findings} });
+}
+
+for my $case (
+	[ 'one election', '', qw(leader-unreachable no-quorum election election) ],
+	[ 'a start, and then an election', '', qw(starting election . . .) ],
+	[ 'two troubles that pass', '', qw(election . logins . prefix) ],
+	[ 'an election long after another', '', qw(election . . . . . election) ],
+	[ 'an election that lasts', 'election', ('election') x 12 ],
+	[ 'a leader that is lost again', 'no-quorum', qw(election . . no-quorum) ],
+	[ 'a worker that hangs again', 'worker-hangs', qw(worker-hangs . worker-hangs) ],
+	[ 'no leader for most of the time', 'election', (('election') x 8, ('.') x 6) x 2 ])
+{
+	my ($title, $reported, @seconds) = @$case;
+	is(reported_of(@seconds), $reported, ($reported ? 'a finding' : 'no finding') . " for $title");
+}
+
 my %audiences = (off => qr/^nobody/, on => qr/^whoever reaches it/);
 for my $allowed (sort keys %audiences)
 {

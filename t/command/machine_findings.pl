@@ -62,12 +62,32 @@ my $hba = $host->config_dir . '/pg_hba.conf';
 my $rules = $host->read_file($hba);
 $host->write_file($hba, "local all all reject\n");
 pg_ctl($host, 'reload');
-like(
-	causes('no-answer', \&doctor)->{text},
-	qr/pg_hba.conf rejects/,
-	'it says why the server does not answer');
+my $finding = causes('no-answer', \&doctor);
+like($finding->{text}, qr/pg_hba.conf rejects/, 'it says why the server does not answer');
+is($finding->{command}, undef, 'and advises no restart, which would keep the rules');
 $host->write_file($hba, $rules);
 pg_ctl($host, 'restart');
+
+my $catalog =
+  $host->sql("SELECT current_setting('data_directory') || '/' || pg_relation_filepath('pg_class')");
+for my $harm (
+	[ 'damaged', "printf 'not a page' | dd of=$catalog bs=1 seek=8 conv=notrunc", 'invalid page' ],
+	[ 'missing', "rm $catalog", 'could not open file' ])
+{
+	my ($state, $command, $error) = @$harm;
+	pg_ctl($host, 'stop');
+	$host->must("cp -p $catalog /srv/catalog && $command");
+	pg_ctl($host, 'start');
+	$finding = causes('no-answer', \&doctor);
+	like(
+		$finding->{text},
+		qr/$error.*"pg_quorum replace n1"/,
+		"a $state catalog needs a new member");
+	is($finding->{command}, undef, 'and no restart');
+	pg_ctl($host, 'stop');
+	$host->must("cp -p /srv/catalog $catalog");
+	pg_ctl($host, 'start');
+}
 
 # Without its workers the member stays at its start, and renews no certificate.
 restart_with('SET max_worker_processes = 0');
