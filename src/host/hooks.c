@@ -16,14 +16,18 @@
 #include "postgres.h"
 
 #include "libpq/auth.h"
+#include "miscadmin.h"
 #include "optimizer/planner.h"
 #include "tcop/utility.h"
+#include "utils/acl.h"
 
 #include "authority/authority.h"
 #include "hooks.h"
 #include "member/leases/session_lease.h"
+#include "member/trust/client_identity.h"
 #include "member/trust/confine.h"
 #include "member/trust/peer_certificate.h"
+#include "member/trust/peer_role.h"
 #include "member/network/reserve.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_sessions.h"
@@ -55,6 +59,22 @@ static ClientAuthentication_hook_type next_authentication;
 static planner_hook_type next_planner;
 static ProcessUtility_hook_type next_utility;
 
+/* Enter a session with a certificate in the table of clients, but no member */
+static void
+count_client(const Port *port)
+{
+	Oid			role;
+	Client		client;
+
+	if (!port->peer_cert_valid)
+		return;
+	role = get_role_oid(port->user_name, true);
+	if (peer_role_is_granted(role) && !superuser_arg(role))
+		return;
+	client = client_of_session(port);
+	(void) clients_enter(&client);
+}
+
 /* Called when a client has been authenticated, or has failed to be */
 static void
 client_authentication(Port *port, int status)
@@ -72,6 +92,7 @@ client_authentication(Port *port, int status)
 		logins_sessions_enter(port, logins_privileges_of(port->user_name));
 		reserve_check_login(port);
 		require_leader_check_login(port);
+		count_client(port);
 	}
 	proxy_note_database(port->database_name);
 }

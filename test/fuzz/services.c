@@ -36,6 +36,7 @@
 #include "member/process/launcher.h"
 #include "member/shmem/open_store.h"
 #include "member/shmem/status.h"
+#include "member/trust/client_identity.h"
 #include "settings/settings.h"
 #include "util/pbmem.h"
 #include "v3electionpb.pb-c.h"
@@ -85,6 +86,25 @@ poll_forget(Pollable *pollable)
 {
 }
 
+/* ---------- the table of clients: not kept ---------- */
+
+Client
+client_identify(int socket, const struct stack_st_X509 *chain, bool is_proven)
+{
+	return (Client) {0};
+}
+
+ClientTicket
+clients_enter(const Client *client)
+{
+	return 1;
+}
+
+void
+clients_leave(ClientTicket ticket)
+{
+}
+
 /* ---------- TLS: not supported ---------- */
 
 Tls *
@@ -114,6 +134,12 @@ char *
 tls_peer_user(const Tls *tls)
 {
 	return NULL;
+}
+
+ClientTicket
+tls_count_client(const Tls *tls)
+{
+	return 0;
 }
 
 TlsResult

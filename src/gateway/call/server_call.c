@@ -71,6 +71,7 @@ server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 	sc->began = gateway_now;
 	if (method != NULL)
 	{
+		stream_count_client(&sc->stream);
 		sc->stream.endless_body = method->client_streams;
 		sc->stats = method_stats(method);
 		sc->stats->started++;

@@ -161,6 +161,7 @@ free_conn(Conn *conn)
 	conn_wait(conn, -(ssize_t) conn->own_waiting);
 	conn_charge(conn, -(ssize_t) (conn->tls_bytes + sizeof(Conn)));
 	Assert(conn->buffered == 0 && conn->waiting == 0);
+	clients_leave(conn->ticket);
 	free(conn->peer_user);
 	free(conn);
 }

@@ -71,6 +71,7 @@ struct Conn
 	Tls		   *tls;			/* NULL: no TLS */
 	char	   *peer_user;		/* common name of the client's verified
 								 * certificate, or NULL */
+	ClientTicket ticket;		/* 0: not yet in the table of clients */
 	OutBuffer  *out;
 	size_t		buffered;		/* all bytes held for it; see conn_hold() */
 	size_t		allocated;		/* those from conn_realloc() */

@@ -211,6 +211,7 @@ shake_hands(Conn *conn)
 	{
 		case TLS_DONE:
 			conn->peer_user = tls_peer_user(conn->tls);
+			conn->ticket = tls_count_client(conn->tls);
 			conn->state = CONN_DETECT;
 			conn->write_blocked = false;
 			if (tls_is_h2(conn->tls) && !begin_protocol(conn, &http2_protocol))

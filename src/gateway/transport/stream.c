@@ -22,6 +22,7 @@
 #include "util/bytes.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/stream.h"
+#include "member/trust/client_identity.h"
 
 const StreamHandler *stream_handler;
 
@@ -157,6 +158,17 @@ const char *
 stream_peer_user(const Stream *stream)
 {
 	return stream->conn->peer_user;
+}
+
+void
+stream_count_client(Stream *stream)
+{
+	Client		client;
+
+	if (likely(stream->conn->ticket != 0))
+		return;
+	client = client_identify(stream->conn->poll.fd, NULL, false);
+	stream->conn->ticket = clients_enter(&client);
 }
 
 const void *

@@ -284,6 +284,12 @@ extern Purpose stream_purpose(const Stream *stream);
 extern const char *stream_peer_user(const Stream *stream);
 
 /*
+ * Enter the connection in the table of clients.  One without a certificate gets
+ * there with its first call, so that probes and Prometheus do not.
+ */
+extern void stream_count_client(Stream *stream);
+
+/*
  * Stands for the address of the client, only to be compared with that of other
  * streams.  NULL if the client has gone.
  */

@@ -24,8 +24,6 @@
  */
 #include "postgres.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -38,6 +36,7 @@
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 #include "member/process/launcher.h"
+#include "member/trust/client_identity.h"
 #include "member/trust/crl.h"
 #include "member/trust/revocations.h"
 #include "settings/cipher_suites.h"
@@ -68,6 +67,7 @@
 static List *revocations = NIL;
 static CrlFile *crl_file;		/* in etcd's place; else OpenSSL has the lists */
 static SSL_CTX *context;
+static Client refused;			/* by the present step of a handshake */
 static bool load_failed;		/* do the settings name files that could not be
 								 * loaded? */
 static char load_cause[256];	/* then the setting and the cause; no paths, since
@@ -236,7 +236,7 @@ chain_is_revoked(X509_STORE_CTX *ctx)
 }
 
 /*
- * Verification callback for the chain of a client's certificate.
+ * OpenSSL's verdict on a certificate of a client's chain, as we change it.
  */
 static int
 judge_chain(int ok, X509_STORE_CTX *ctx)
@@ -280,6 +280,28 @@ judge_chain(int ok, X509_STORE_CTX *ctx)
 	}
 	X509_STORE_CTX_set_error(ctx, X509_V_OK);
 	return 1;
+}
+
+/*
+ * Verification callback.  OpenSSL keeps nothing of a chain that is refused, so
+ * this notes whose it is.  It checks the signatures from the root downward,
+ * each before the times of that certificate.
+ */
+static int
+verify_client(int ok, X509_STORE_CTX *ctx)
+{
+	int			error = X509_STORE_CTX_get_error(ctx);
+	bool		is_proven = X509_STORE_CTX_get_error_depth(ctx) == 0 &&
+		(ok || error == X509_V_ERR_CERT_HAS_EXPIRED ||
+		 error == X509_V_ERR_CERT_NOT_YET_VALID);
+	const SSL  *ssl =
+		X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
+
+	if (judge_chain(ok, ctx))
+		return 1;
+	refused = client_identify(SSL_get_fd(ssl), X509_STORE_CTX_get0_chain(ctx),
+							  is_proven);
+	return 0;
 }
 
 /*
@@ -374,7 +396,7 @@ load_files(SSL_CTX *ctx)
 	SSL_CTX_set_client_CA_list(ctx,
 							   SSL_load_client_CA_file(setting_trusted_ca_file));
 	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-					   judge_chain);
+					   verify_client);
 
 	/*
 	 * OpenSSL does not verify the certificate of a resumed session, and issues
@@ -623,7 +645,34 @@ is_news(const char *cause)
 	return true;
 }
 
-/* Log why a handshake has failed, unless the client has only gone away */
+/* REFUSAL_NONE if the handshake has not failed for the client's certificate */
+static Refusal
+refusal_of(long verdict, unsigned long error)
+{
+	switch (verdict)
+	{
+		case X509_V_OK:
+			return ERR_GET_REASON(error) ==
+				SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE ?
+				REFUSAL_NO_CERTIFICATE : REFUSAL_NONE;
+		case X509_V_ERR_CERT_HAS_EXPIRED:
+			return REFUSAL_EXPIRED;
+		case X509_V_ERR_CERT_NOT_YET_VALID:
+			return REFUSAL_NOT_YET_VALID;
+		case X509_V_ERR_CERT_REVOKED:
+			return REFUSAL_REVOKED;
+		case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+		case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+		case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+		case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+		case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+			return REFUSAL_UNKNOWN_AUTHORITY;
+		default:
+			return REFUSAL_OTHER;
+	}
+}
+
+/* Note and log why a handshake has failed, unless the client has only gone */
 static void
 report_handshake(SSL *ssl)
 {
@@ -631,27 +680,23 @@ report_handshake(SSL *ssl)
 	unsigned long error = ERR_peek_error();
 	const char *cause = verdict != X509_V_OK ?
 		X509_verify_cert_error_string(verdict) : ERR_reason_error_string(error);
-	struct sockaddr_storage address = {0};
-	socklen_t	len = sizeof(address);
-	char		host[INET6_ADDRSTRLEN] = "[local]";
+	Refusal		refusal = refusal_of(verdict, error);
+	Client		client = refused.fingerprint != 0 ? refused :
+		client_identify(SSL_get_fd(ssl), NULL, false);
 
+	if (refusal != REFUSAL_NONE)
+		clients_refuse(&client, refusal);
 #ifdef SSL_R_UNEXPECTED_EOF_WHILE_READING
 	if (ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
 		return;
 #endif
 	if (cause == NULL || !is_news(cause))
 		return;
-	if (getpeername(SSL_get_fd(ssl), (struct sockaddr *) &address, &len) != 0)
-		strlcpy(host, "[unknown]", sizeof(host));
-	else if (address.ss_family == AF_INET)
-		(void) inet_ntop(AF_INET, &((struct sockaddr_in *) &address)->sin_addr,
-						 host, sizeof(host));
-	else if (address.ss_family == AF_INET6)
-		(void) inet_ntop(AF_INET6,
-						 &((struct sockaddr_in6 *) &address)->sin6_addr,
-						 host, sizeof(host));
 	ereport(LOG,
-			(errmsg("TLS handshake of gateway client %s failed: %s", host, cause),
+			(errmsg("TLS handshake of gateway client %s failed: %s",
+					client.address, cause),
+			 client.name[0] != '\0' ?
+			 errdetail("Its certificate has the name \"%s\".", client.name) : 0,
 			 verdict != X509_V_OK ?
 			 errhint("Certificates of clients are checked against pg_quorum.trusted_ca_file, pg_quorum.client_crl_file and pg_quorum.client_cert_allowed_hostname.") : 0));
 }
@@ -662,6 +707,7 @@ tls_handshake(Tls *tls)
 	int			rc;
 
 	ERR_clear_error();
+	refused.fingerprint = 0;
 	rc = SSL_do_handshake(ssl_of(tls));
 	if (rc != 1 && SSL_get_error(ssl_of(tls), rc) == SSL_ERROR_SSL)
 	{
@@ -670,6 +716,19 @@ tls_handshake(Tls *tls)
 		return TLS_FAILED;
 	}
 	return rc == 1 ? TLS_DONE : result_of(ssl_of(tls), rc);
+}
+
+ClientTicket
+tls_count_client(const Tls *tls)
+{
+	const SSL  *ssl = ssl_of(tls);
+	Client		client;
+
+	if (SSL_get0_verified_chain(ssl) == NULL)
+		return 0;
+	client = client_identify(SSL_get_fd(ssl), SSL_get0_verified_chain(ssl),
+							 true);
+	return clients_enter(&client);
 }
 
 bool

@@ -13,6 +13,8 @@
 #ifndef PGQ_GATEWAY_TLS_H
 #define PGQ_GATEWAY_TLS_H
 
+#include "member/shmem/clients.h"
+
 typedef struct Tls Tls;
 
 typedef enum TlsResult
@@ -47,11 +49,13 @@ extern const char *tls_problem(void);
 extern const char *tls_trial(bool as_old_client);
 
 /* Refuse handshakes by these revocations, which the caller must keep */
-struct List;
-extern void tls_set_revocations(struct List *list);
+extern void tls_set_revocations(List *list);
 
 /* Would they refuse the certificate that this client has shown? */
 extern bool tls_is_revoked(const Tls *tls);
+
+/* After the handshake: clients_enter(), or 0 if it has shown no certificate */
+extern ClientTicket tls_count_client(const Tls *tls);
 
 extern Tls *tls_new(int fd);
 extern void tls_free(Tls *tls);
