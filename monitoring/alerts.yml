@@ -31,3 +31,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The store of {{ $labels.instance }} has almost used up its space."}
+      - alert: QuorumClientCertificateExpires
+        expr: pg_quorum_client_certificate_expiry_timestamp_seconds{job="pg_quorum"} > 0
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of client {{ $labels.name }} expires at {{ $value | humanizeTimestamp }}."}
+      - alert: QuorumClientRefused
+        expr: pg_quorum_client_certificate_refused{job="pg_quorum",reason!="revoked"} == 1
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} refuses the certificate of client {{ $labels.name }}: {{ $labels.reason }}."}
+      - alert: QuorumCertificatesRefused
+        expr: increase(pg_quorum_client_certificate_refusals_total{job="pg_quorum"}[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} keeps refusing clients: {{ $labels.reason }}. pg_quorum doctor says which."}

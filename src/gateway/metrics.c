@@ -32,6 +32,7 @@
 
 #include "gateway/call/request.h"
 #include "gateway/call/stats.h"
+#include "gateway/certificate_metrics.h"
 #include "gateway/services/watch/watch_hub.h"
 #include "gateway/metrics.h"
 #include "gateway/services/version.h"
@@ -696,6 +697,7 @@ metrics_text(void)
 		store_metrics(&text, call_store());
 	service_metrics(&text);
 	client_metrics(&text);
+	certificate_metrics(&text);
 	process_metrics(&text);
 	return text.data;
 }

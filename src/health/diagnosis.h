@@ -169,6 +169,10 @@ extern void examine_setup(Diagnosis *d);
 extern void examine_names(Diagnosis *d);
 extern void examine_connections(Diagnosis *d);
 extern void examine_certificates(Diagnosis *d);
+extern void examine_clients(Diagnosis *d);
+
+/* The field "clients", as JSON */
+extern const char *clients_document(void);
 
 /* The command for a member whose certificate is not valid */
 extern const char *expiry_remedy(void);

@@ -330,7 +330,7 @@ put_leader_changes(StringInfo out)
 }
 
 static char *
-write_document(const Diagnosis *d)
+write_document(const Diagnosis *d, bool with_setup)
 {
 	bool		has_contents = d->meta != NULL && d->meta->applied_index != 0;
 	StringInfoData out;
@@ -360,6 +360,7 @@ write_document(const Diagnosis *d)
 	for (int i = 0; i < d->nmembers; i++)
 		put_member(&out, d, &d->members[i]);
 	appendStringInfoChar(&out, ']');
+	put_raw(&out, "clients", with_setup ? clients_document() : "null");
 	put_lineage(&out, d);
 	put_leader_changes(&out);
 	appendStringInfoChar(&out, '}');
@@ -380,7 +381,7 @@ health_diagnose(Relation store, bool with_setup)
 	examine_slowness(d);
 	if (with_setup)
 		examine_setup(d);
-	return write_document(d);
+	return write_document(d, with_setup);
 }
 
 static bool

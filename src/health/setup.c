@@ -161,6 +161,7 @@ examine_setup(Diagnosis *d)
 	examine_manager(d, "repmgr",
 					strstr(shared_preload_libraries_string, "repmgr") != NULL);
 	examine_certificates(d);
+	examine_clients(d);
 	examine_extension(d);
 	examine_names(d);
 	examine_connections(d);

@@ -25,6 +25,7 @@
 #include "member/rows/row_lock_keeper.h"
 #include "member/tokens/token_uses.h"
 #include "member/requests/slots.h"
+#include "member/shmem/clients.h"
 #include "member/shmem/recent_changes.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
@@ -49,6 +50,7 @@ member_shmem_size(void)
 	size = add_size(size, session_leases_shmem_size());
 	size = add_size(size, held_rows_shmem_size());
 	size = add_size(size, logins_sessions_shmem_size());
+	size = add_size(size, clients_shmem_size());
 	return size;
 }
 
@@ -72,4 +74,5 @@ member_shmem_init(void)
 	session_leases_shmem_init();
 	held_rows_shmem_init();
 	logins_sessions_shmem_init();
+	clients_shmem_init();
 }

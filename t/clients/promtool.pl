@@ -42,7 +42,10 @@ sub evaluates_to
 	my ($page, $expression, $labels, $title) = @_;
 	my @series = map {
 		/^(\w+)(?:\{(.*)\})? (\S+)$/
-		  ? { series => "$1\{job=\"pg_quorum\"," . ($2 // '') . '}', values => "$3+0x20" }
+		  ? {
+			series => "$1\{job=\"pg_quorum\"," . ($2 // '') . '}',
+			values => $3 . (index($3, 'x') < 0 ? '+0x20' : '')
+		  }
 		  : ()
 	} split(/\n/, $page);
 	my $file = PostgreSQL::Test::Utils::tempdir() . '/test.yml';
@@ -81,6 +84,22 @@ evaluates_to(
 	$firing,
 	['{alertname="QuorumDamaged"}'],
 	'one for lasting damage');
+my $certificate = "${metrics}pg_quorum_client_certificate";
+evaluates_to(
+	"${certificate}_expiry_timestamp_seconds{name=\"a\"} 1800000000",
+	$firing,
+	['{alertname="QuorumClientCertificateExpires"}'],
+	"one for a client's near end");
+evaluates_to(
+	"${certificate}_refused{name=\"a\",reason=\"expired\"} 1",
+	$firing,
+	['{alertname="QuorumClientRefused"}'],
+	'one for a client that is refused');
+evaluates_to(
+	$metrics =~ s/(refusals_total\{reason="unknown_authority"\}) 0/$1 0+1x20/r,
+	$firing,
+	['{alertname="QuorumCertificatesRefused"}'],
+	'one for strangers that keep trying');
 evaluates_to(
 	$metrics,
 	'group('

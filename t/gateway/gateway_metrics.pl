@@ -63,7 +63,7 @@ my @panels =
 my @used =
   uniq(map { /\b((?:etcd|grpc_server|pg_quorum)_\w+)/g } @panels, slurp_file("$files/alerts.yml"));
 cmp_ok(scalar @used, '>', 10, 'the dashboard and the alerts use metrics');
-is(join(' ', grep { $metrics !~ /^$_[ {]/m } @used), '', 'a member has all of them');
+is(join(' ', grep { $metrics !~ /^(?:# TYPE )?$_[ {]/m } @used), '', 'a member has all of them');
 
 # Kubernetes writes only with transactions.
 post('kv/txn',

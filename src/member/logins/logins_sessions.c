@@ -30,6 +30,7 @@
 #include "storage/spin.h"
 #include "utils/acl.h"
 
+#include "member/trust/client_identity.h"
 #include "member/trust/peer_role.h"
 #include "member/trust/revocations.h"
 #include "member/logins/logins_file.h"
@@ -146,10 +147,15 @@ void
 logins_sessions_check_own(List *logins, List *revocations)
 {
 	if (revocations_refuse(revocations, &own.certificate))
+	{
+		Client		client = client_of_session(MyProcPort);
+
+		clients_refuse(&client, REFUSAL_REVOKED);
 		ereport(FATAL,
 				(errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
 				 errmsg("this certificate of \"%s\" is revoked",
 						own.certificate.name)));
+	}
 	if (must_end(&own, logins, revocations))
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),

@@ -25,6 +25,7 @@
 #include "member/network/reserve.h"
 #include "member/reports/ages.h"
 #include "member/reports/backlog.h"
+#include "member/reports/client_report.h"
 #include "member/reports/effort.h"
 #include "member/reports/naming.h"
 #include "member/reports/reports.h"
@@ -159,6 +160,7 @@ describe_self(MemberReport *report)
 	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
 	report->clients = reserve_clients();
 	report->room = reserve_room();
+	clients_get_report(&report->client_report);
 	report->damage = describe_damage();
 	report->effort = effort_get();
 	if (!clock_exceeds(worker->catch_up_at, clock_now(), SHOWN_MS))
@@ -238,6 +240,7 @@ encode(Peer *peer)
 	message->stalled = report->stalled;
 	message->clients = report->clients;
 	message->room = report->room;
+	message->client_report = client_report_encode(&report->client_report);
 	message->damage = encode_damage(&report->damage);
 	message->effort = encode_effort(&report->effort);
 	message->catch_up = encode_catch_up(&report->catch_up);
@@ -287,6 +290,7 @@ decode(const Quorum__Report *message, MemberReport *report)
 	report->stalled = message->stalled;
 	report->clients = message->clients;
 	report->room = message->room;
+	client_report_take(message->client_report, &report->client_report);
 	report->damage = decode_damage(message->damage);
 	report->nunreached = (int) Min(message->n_unreached, MEMBER_MAX_PEERS);
 	for (int i = 0; i < report->nunreached; i++)
@@ -304,6 +308,7 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 	{
 		sender->report.version[0] = '\0';
 		sender->report.effort = (Effort) {0};
+		client_report_take(NULL, &sender->report.client_report);
 	}
 	if (batch->n_reports == 0)
 		return;

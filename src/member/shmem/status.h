@@ -16,6 +16,7 @@
 #include "datatype/timestamp.h"
 
 #include "judge/judge.h"
+#include "member/shmem/clients.h"
 #include "member/shmem/contact.h"
 #include "util/clock.h"
 
@@ -217,6 +218,7 @@ typedef struct MemberReport
 	bool		stalled;		/* one of its workers makes no progress */
 	uint32		clients;		/* sessions, without those of members */
 	uint32		room;			/* for so many of them; 0: not known */
+	ClientReport client_report;
 	DamageReport damage;
 	Effort		effort;
 	CatchUpReport catch_up;
