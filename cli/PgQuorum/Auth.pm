@@ -10,6 +10,7 @@ package PgQuorum::Auth;
 use strict;
 use warnings;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Majority;
 
 use constant UNCHANGED => 'authentication was not changed';
@@ -53,15 +54,38 @@ sub is_switched
 	return !enables($word) || !lacks_root_password($member);
 }
 
+# Names that a query has returned in hexadecimal, one in each line
+sub printable_names
+{
+	my ($lines) = @_;
+	return map { PgQuorum::Connected::printable(pack('H*', $_)) } split(/\n/, $lines);
+}
+
+# The roles that have no user in the store: the cluster's, and others that may use the store and
+# have a session on this member
+sub roles_without_user
+{
+	my ($member) = @_;
+	my $names = $member->answer('the users are not known', <<'SQL');
+SELECT encode(convert_to(l.name, getdatabaseencoding()), 'hex') FROM (SELECT name FROM quorum.logins() UNION
+	SELECT usename FROM pg_stat_activity, pg_extension
+	WHERE extname = 'pg_quorum' AND EXISTS (SELECT FROM pg_roles WHERE oid = usesysid)
+		AND NOT pg_has_role(usesysid, extowner, 'USAGE')
+		AND EXISTS (SELECT FROM pg_roles r WHERE rolname IN ('quorum_reader', 'quorum_writer', 'quorum_admin')
+			AND pg_has_role(usesysid, r.oid, 'USAGE'))) l
+WHERE NOT EXISTS (SELECT FROM quorum.users u WHERE l.name = u.name OR l.name = ANY (u.mapped_roles))
+ORDER BY l.name
+SQL
+	return printable_names($names);
+}
+
 # Warn of those roles for applications that authentication locks out; of all without a $name.
 sub warn_of_roles_without_user
 {
 	my ($member, $name) = @_;
-	my $names = $member->answer('the users are not known', <<'SQL');
-SELECT l.name FROM quorum.logins() l, quorum.auth_status()
-WHERE enabled AND NOT EXISTS (SELECT FROM quorum.users u WHERE l.name = u.name OR l.name = ANY (u.mapped_roles))
-SQL
-	for my $role (grep { $_ eq ($name // $_) } split(/\n/, $names))
+	my $query = 'SELECT enabled FROM quorum.auth_status()';
+	return if $member->answer('the users are not known', $query) ne 't';
+	for my $role (grep { $_ eq ($name // $_) } roles_without_user($member))
 	{
 		warning("authentication is on, and the store has no user for role \"$role\", "
 			  . "so its calls are refused\n"
@@ -71,12 +95,35 @@ SQL
 	return;
 }
 
+# Name whom authentication would shut out, and let a person stop the command.  No client can log
+# in while it is off, so nobody knows which of them have a password.
+sub announce_enabling
+{
+	my ($member, $option) = @_;
+	my $names = $member->answer('the users are not known', <<'SQL');
+SELECT encode(convert_to(name, getdatabaseencoding()), 'hex') FROM (SELECT name FROM quorum.users UNION SELECT 'root') u
+WHERE current_setting('pg_quorum.client_cert_auth')::boolean OR current_setting('pg_quorum.listen_client_urls') = ''
+SQL
+	my %is_user = map { ($_ => 1) } printable_names($names);
+	my $clients = PgQuorum::Connected::announce(
+		PgQuorum::Connected::of_cluster($member),
+		'These clients will be shut out, unless they log in with a password:',
+		sub { $_[0]{interface} eq 'etcd' && !$is_user{ $_[0]{name} // '' } });
+
+	my $roles = join(', ', map { "\"$_\"" } roles_without_user($member));
+	plan("These roles have no user in the store, so their calls will be refused: $roles.")
+	  if $roles ne '';
+	confirm($option, optional => 1, if_typed => 1) if $clients || $roles ne '';
+	return;
+}
+
 # "pg_quorum auth [on|off]"
 sub command
 {
-	my ($member, undef, $word) = @_;
+	my ($member, $option, $word) = @_;
 	if (defined $word && enables($word) != is_enabled($member))
 	{
+		announce_enabling($member, $option) if enables($word);
 		my $sql = enables($word) ? ENABLE_SQL : 'SELECT quorum.auth_disable()';
 		PgQuorum::Majority::change($member, UNCHANGED, $sql);
 	}

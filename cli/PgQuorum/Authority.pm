@@ -26,10 +26,12 @@ package PgQuorum::Authority;
 
 use strict;
 use warnings;
+use JSON::PP;
 use List::Util qw(any first);
 use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Diagnosis;
 use PgQuorum::Judge;
 use PgQuorum::Membership;
@@ -93,6 +95,24 @@ sub what_to_copy
 	  . 'and run "pg_quorum renew" there.';
 }
 
+# Name the clients of these peers whose authority ends: each that the command has made, except the
+# certificates in @$staying.  Returns their number.
+sub announce_clients
+{
+	my ($staying, @peers) = @_;
+	my @trusted = map { @{ $_->{authorities} // [] } } @peers;
+	my %ends = map { (unpack('H*', key_id($_)) => 1) } grep { is_signed_by_pg_quorum($_) } @trusted;
+	delete @ends{ map { unpack('H*', key_id($_)) } @$staying };
+	return 0 if !%ends;
+
+	# The report of this member is as old as the command.
+	$_->ask for grep { $_->{is_local} } @peers;
+	return PgQuorum::Connected::announce(
+		PgQuorum::Connected::of_peers(@peers),
+		'These clients will be shut out until they have a new certificate:',
+		sub { $ends{ $_[0]{issuer} // '' } });
+}
+
 # ---------------------------------------------------------------------------
 # The change on all members
 
@@ -107,7 +127,14 @@ sub announce_change
 	my $member_list = join(', ', sort @members);
 	plan("$ANNOUNCEMENT{$kind}, while they serve: $member_list.");
 	my $unfinished = PgQuorum::Rollover::unfinished_change_of($rollover->{own}{notes});
-	return if ($kind || $unfinished || 'routine') eq 'routine';
+	my $root = PgQuorum::Rollover::root_of($rollover->{own});
+	if (($kind || $unfinished || 'routine') eq 'routine')
+	{
+		# A member that was left out may still serve clients of an authority that has ended.
+		my @staying = ($root, $rollover->all_noted('trusts'));
+		announce_clients(\@staying, grep { $_->{was_left_out} } $rollover->present);
+		return;
+	}
 
 	my $lost_list = join(', ', map { "\"$_\"" } $rollover->lost);
 	plan("The old key may still be on the machine of $lost_list.") if $lost_list ne '';
@@ -129,6 +156,7 @@ sub announce_change
 	{
 		plan('For a routine change, --keep-clients gives them time.');
 	}
+	announce_clients([ $kind eq 'revoke' ? () : $root ], $rollover->present, $rollover->absent);
 
 	# Scripts for a release run "renew --authority" without --yes.  "revoke" needs an answer.
 	my $is_renew = $option->{authority};
@@ -315,16 +343,15 @@ sub report_on_clients
 # After a change, say what the clients and the members that were left out need now.
 sub report_change
 {
-	my ($rollover) = @_;
+	my ($rollover, @left_out) = @_;
 	my @trusted_earlier = noted('trusts', $rollover->{own}{notes});
 	my @expiry_dates = map { PgQuorum::Certificates::expiry_date($_) } @trusted_earlier;
-	my @absent = $rollover->absent;
-	my $who = @absent ? 'The members that answer' : 'All members';
+	my $who = $rollover->absent ? 'The members that answer' : 'All members';
 	say_line("$who have the new authority. Earlier tokens for \"join\" have ended.");
 	report_on_clients($rollover, @expiry_dates);
-	return if !@absent;
+	return if !@left_out;
 
-	for my $peer (@absent)
+	for my $peer (@left_out)
 	{
 		warning("member \"$peer->{name}\" was left out, "
 			  . "and still trusts the old authority: $peer->{problem}");
@@ -382,18 +409,48 @@ sub change_locally
 	my @members = $own->members;
 	my $is_alone = @members == 1 || $own->reported('role') eq 'removed';
 	my $problem = "member \"$member->{name}\" cannot change the authority of the others: $cause";
-	if (!$option->{force})
+	my $hint = '--force changes only its own, which cuts it off until they have a copy.';
+	if (noted('left-out', $own->{notes} // {}))
 	{
-		my $hint = '--force changes only its own, which cuts it off until they have a copy.';
-		fail($problem, $hint) if $option->{'keep-clients'};
-		fail($problem, $hint) if !$is_alone && is_local_change_declined($cause);
+		$hint =
+			'Start the members that were left out of the last change, and repeat this command. '
+		  . 'Or copy '
+		  . what_to_copy($member);
 	}
+	fail($problem, $hint) if $option->{'keep-clients'} && !$option->{force};
+	announce_clients([], $own);
+	fail($problem, $hint) if !$option->{force} && !$is_alone && is_local_change_declined($cause);
 	if (!$is_alone)
 	{
 		warning("$problem\nOnly its own is changed, which cuts it off until they have a copy.");
 	}
 	PgQuorum::Move::renew($member, $option);
 	return;
+}
+
+# If members that were left out of the last change answer, give them this member's authority.
+# Returns whether there were any.  That needs neither a leader nor all members, because it changes
+# nothing for the others.  And without those that were left out there may be no majority.
+sub take_in_left_out
+{
+	my ($own, $option) = @_;
+	return 0 if PgQuorum::Rollover::obstacle($own) || !$own->takes_part;
+	return 0 if !noted('left-out', $own->{notes});
+
+	my $json = $own->{member}->sql('SELECT json_agg(m) FROM quorum.members m');
+	my $rollover = PgQuorum::Rollover->survey($own, @{ JSON::PP->new->decode($json) });
+	return 0 if !$rollover->lacks_only_left_out;
+
+	announce_change($rollover, $option, '');
+	my ($cause) = $rollover->bring($rollover->own_authority, sub { 1 });
+	if ($cause)
+	{
+		fail(
+			"the change of the authority is not finished: $cause",
+			'Repeat this command, or copy ' . what_to_copy($own->{member}));
+	}
+	report_change($rollover, $rollover->still_left_out);
+	return 1;
 }
 
 # The command "renew".  Without --authority, only the member's own certificate is new.
@@ -409,6 +466,9 @@ sub renew
 
 	$member->start;
 	my $own = PgQuorum::Peers->own($member);
+	my $has_new_hosts = defined $option->{address} || defined $option->{'client-url'};
+	return if $option->{'keep-clients'} && !$has_new_hosts && take_in_left_out($own, $option);
+
 	my $cause = cause_of_local_change($own, $option);
 	if ($cause)
 	{
@@ -417,7 +477,7 @@ sub renew
 	}
 
 	# The change keeps the hosts of each member's certificate, so new ones must be in it before.
-	if (defined $option->{address} || defined $option->{'client-url'})
+	if ($has_new_hosts)
 	{
 		PgQuorum::Move::renew($member, { %$option, authority => 0 });
 	}
@@ -427,7 +487,7 @@ sub renew
 	}
 	my $kind = $option->{'keep-clients'} ? 'routine' : 'revoke';
 	my $rollover = change_authority($own, $option, $kind);
-	report_change($rollover);
+	report_change($rollover, $rollover->absent);
 	return;
 }
 
@@ -517,7 +577,7 @@ sub revoke
 
 	# This is needed also if a machine of this name was shut out before: its successor may be lost.
 	my $rollover = change_authority($own, $option, 'revoke', $name);
-	report_change($rollover);
+	report_change($rollover, $rollover->absent);
 
 	say_line("The old machine of \"$name\" is shut out of these members. This cannot be ended:");
 	say_line('  It keeps the data that it had, with the hashes of passwords. '

@@ -22,6 +22,7 @@ use List::Util 'first';
 use PgQuorum::Address;
 use PgQuorum::ClientCertificate;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Files;
 use PgQuorum::Majority;
 use PgQuorum::Member;
@@ -287,6 +288,11 @@ sub command
 	my $kept = $replaces_password ? undef : kept_password($option, $name);
 	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
 	my $password = $kept // PgQuorum::Trust::random_word();
+	if (!defined $kept && $option->{'new-password'})
+	{
+		my $heading = 'These clients will need the new password, if they log in with one:';
+		keep_stdout_for_data(sub { PgQuorum::Connected::announce_name($member, $name, $heading) });
+	}
 
 	if (!PgQuorum::ClientCertificate::stays($member, $option, $name))
 	{

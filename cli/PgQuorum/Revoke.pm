@@ -21,6 +21,7 @@ use List::Util 'any';
 use PgQuorum::Access;
 use PgQuorum::Authority;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Error;
 use PgQuorum::Majority;
 use PgQuorum::Roles;
@@ -102,7 +103,9 @@ sub revoke_client
 	plan(
 		"All certificates made for \"$name\" so far will be refused on all members, and its connections will end."
 	);
-	if (!$is_known_client)
+	my $is_connected =
+	  PgQuorum::Connected::announce_name($member, $name, 'These clients will be shut out:');
+	if (!$is_known_client && !$is_connected)
 	{
 		plan(
 			'No role or user has this name, and the cluster keeps no list of certificates, so check the spelling.'

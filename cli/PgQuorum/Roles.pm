@@ -25,6 +25,7 @@ use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
 use PgQuorum::Access;
 use PgQuorum::Auth;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Error;
 use PgQuorum::Majority;
 use PgQuorum::Member;
@@ -220,6 +221,7 @@ sub drop_role
 	{
 		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
 			  . 'Certificates for this name will be revoked.');
+		PgQuorum::Connected::announce_name($member, $name, 'These clients will be shut out:');
 		confirm($option);
 	}
 

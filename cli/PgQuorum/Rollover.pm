@@ -262,6 +262,24 @@ sub is_settled
 	return all { $self->has_own_authority($_) } $self->present;
 }
 
+# Is the last change finished on the present members, except for some that were left out of it?
+sub lacks_only_left_out
+{
+	my ($self) = @_;
+	my @up_to_date = grep { !$_->{was_left_out} } $self->present;
+	return 0 if !$self->{own}{seen} || @up_to_date == $self->present;
+	return all { $self->has_own_authority($_) && !unfinished_change_of($_->{notes}) } @up_to_date;
+}
+
+# Returns the absent peers that have missed a change.  The others got this member's authority
+# before they fell silent.
+sub still_left_out
+{
+	my ($self) = @_;
+	my %is_left_out = map { (s/ .*//r => 1) } noted('left-out', $self->{own}{notes});
+	return grep { $is_left_out{ $_->{id} } } $self->absent;
+}
+
 # Has a command begun a change of the kind "revoke" that has not reached this member yet?
 sub is_being_revoked
 {

@@ -32,6 +32,10 @@
 /* Advice must lock no client out.  This also finishes a change that does. */
 #define ROUTINE_CHANGE	"pg_quorum renew --authority --keep-clients"
 
+/* The other way to take in a member that was left out of a change */
+#define COPY_ADVICE \
+	"copy ca.crt and ca.key from the folder \"tls\" of \"%s\" to that of \"%s\", and run \"pg_quorum renew\" there"
+
 /* A file of certificates.  It is kept, because a long one takes time to read */
 typedef struct Certificates
 {
@@ -153,6 +157,19 @@ has_note(const char *kind, const char *value)
 	return false;
 }
 
+static bool
+was_left_out(const Diagnosis *d, const Known *member)
+{
+	ListCell   *cell;
+
+	foreach(cell, authority_notes("left-out"))
+	{
+		if (member_of_note(d, lfirst(cell)) == member)
+			return true;
+	}
+	return false;
+}
+
 static void
 examine_unfinished_change(Diagnosis *d)
 {
@@ -197,7 +214,6 @@ static void
 examine_notes(Diagnosis *d)
 {
 	Finding    *finding;
-	List	   *told = NIL;
 	ListCell   *cell;
 
 	examine_unfinished_change(d);
@@ -206,22 +222,26 @@ examine_notes(Diagnosis *d)
 		if (d->leader != NULL && member_of_note(d, lfirst(cell)) == NULL)
 			examine_lost_machine(d, lfirst(cell));
 	}
-	foreach(cell, authority_notes("left-out"))
+	for (int i = 0; i < d->nmembers; i++)
 	{
-		const Known *member = member_of_note(d, lfirst(cell));
+		const Known *member = &d->members[i];
 
-		if (member == NULL || member->reachable == ANSWER_YES ||
-			list_member_ptr(told, member))
+		if (member->reachable == ANSWER_YES || !was_left_out(d, member))
 			continue;
-		told = lappend(told, unconstify(Known *, member));
-		finding = finding_add(d, "left-out", SEVERITY_WARNING,
-							  "Member \"%s\" was left out when the certificate authority was changed.  When it runs, give it the new one.",
+		finding = finding_add(d, "left-out",
+							  d->leader != NULL ? SEVERITY_WARNING :
+							  SEVERITY_CRITICAL,
+							  "Member \"%s\" was left out when the certificate authority was changed.  When it runs, give it the new one with this command.  Or " COPY_ADVICE ".",
+							  member->record->name, d->status.name,
 							  member->record->name);
 		finding_mend_here(d, finding, NULL, ROUTINE_CHANGE, NULL);
 	}
 }
 
-/* The other side of that: a majority and this member reject each other */
+/*
+ * The other side of that: this member and others reject each other, and those
+ * are the majority, or it has no leader without them.
+ */
 static void
 examine_rejections(Diagnosis *d)
 {
@@ -235,17 +255,20 @@ examine_rejections(Diagnosis *d)
 		if (d->members[i].record->is_learner)
 			continue;
 		voters++;
-		if (d->members[i].contact == CONTACT_CERTIFICATE)
+		if (d->members[i].contact == CONTACT_CERTIFICATE &&
+			!was_left_out(d, &d->members[i]))
 		{
 			other = &d->members[i];
 			rejecting++;
 		}
 	}
-	if (d->tool != TOOL_COMMAND || other == NULL || 2 * rejecting <= voters)
+	if (d->tool != TOOL_COMMAND || other == NULL ||
+		(2 * rejecting <= voters && d->leader != NULL))
 		return;
 	finding = finding_add(d, "left-out", SEVERITY_CRITICAL,
-						  "Most members seem to have another certificate authority.  If this one was left out of the change, let them take it in.  %s",
-						  SHUT_OUT_ADVICE);
+						  "%s members seem to have another certificate authority.  If this one was left out of the change, let them take it in.  Or " COPY_ADVICE ".  %s",
+						  2 * rejecting > voters ? "Most" : "Some",
+						  other->record->name, d->status.name, SHUT_OUT_ADVICE);
 	finding->command = ROUTINE_CHANGE;
 	finding->run_on = other->record->name;
 }
