@@ -23,8 +23,9 @@ use PgQuorum::Address;
 use PgQuorum::ClientCertificate;
 use PgQuorum::ClientUrl;
 use PgQuorum::Common;
-use PgQuorum::Gateway;
+use PgQuorum::Connected;
 use PgQuorum::Files;
+use PgQuorum::Gateway;
 use PgQuorum::Majority;
 use PgQuorum::Member;
 use PgQuorum::Roles;
@@ -298,6 +299,11 @@ sub command
 	my $kept = $replaces_password ? undef : kept_password($option, $name);
 	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
 	my $password = $kept // PgQuorum::Trust::random_word();
+	if (!defined $kept && $option->{'new-password'})
+	{
+		my $heading = 'These clients will need the new password, if they log in with one:';
+		keep_stdout_for_data(sub { PgQuorum::Connected::announce_name($member, $name, $heading) });
+	}
 
 	if (!PgQuorum::ClientCertificate::stays($member, $option, $name))
 	{

@@ -26,6 +26,7 @@ use PgQuorum::Access;
 use PgQuorum::Address;
 use PgQuorum::Auth;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Error;
 use PgQuorum::Majority;
 use PgQuorum::Member;
@@ -221,6 +222,7 @@ sub drop_role
 	{
 		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
 			  . 'Certificates for this name will be revoked.');
+		PgQuorum::Connected::announce_name($member, $name, 'These clients will be shut out:');
 		confirm($option);
 	}
 

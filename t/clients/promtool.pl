@@ -328,6 +328,24 @@ evaluate(
 		'{alertname="QuorumGatewayMemory"}'
 	]);
 
+my $certificate = 'pg_quorum_client_certificate';
+my %certificate_series = (
+	QuorumClientCertificateExpires => "${certificate}_expiry_timestamp_seconds{name=\"a\"}",
+	QuorumClientRefused => "${certificate}_refused{name=\"a\",reason=\"expired\"}");
+for my $alert (sort keys %certificate_series)
+{
+	my $state = { %$healthy, $certificate_series{$alert} => 1 };
+	evaluate($alert, [ [ ($state) x 20 ], "count by (alertname) ($firing)", "{alertname=\"$alert\"}" ]);
+}
+my $strangers = "${certificate}_refusals_total{reason=\"unknown_authority\"}";
+evaluate(
+	'QuorumCertificatesRefused: strangers that keep trying',
+	[
+		[ map { +{ %$healthy, $strangers => $_ } } 0 .. 20 ],
+		"count by (alertname) ($firing)",
+		'{alertname="QuorumCertificatesRefused"}'
+	]);
+
 my @causes = sort map { /\Apg_quorum_refusing\{cause="(\w+)"/ } keys %$healthy;
 is_deeply([ sort keys %is_tested ], \@causes, 'each cause was tested');
 my @explained =
