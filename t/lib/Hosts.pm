@@ -18,6 +18,7 @@
 #   Hosts::Debian    a machine that boots with systemd, and installs packages
 #   Hosts::Member    the command pg_quorum and SQL; a host has these methods too
 #   Hosts::Slow      a narrow link and a slow disk; likewise
+#   Hosts::Sidecar   a TCP proxy for its connections; likewise
 #   Hosts::Wire      the delay between a host and the bridge
 #   Hosts::Job       a command that runs in the background
 #
@@ -72,6 +73,7 @@ sub obstacle
 #
 #   logs         folder for each host's /var/log (default: "hosts" among the logs of the test)
 #   disks        folder for the images of the disks (default: in memory)
+#   by_name      members know each other by their names, not by their addresses
 #   slow_disks   'flushes' permits delay_flushes(), and 'writes' stall_disk() too.  Each
 #                such system call then takes a detour through another process.
 #   volatile_disks
@@ -99,6 +101,7 @@ sub new
 		disks => $args{disks}
 		? tempdir(DIR => File::Spec->rel2abs($args{disks}), CLEANUP => 1)
 		: '/run/bed',
+		by_name => $args{by_name},
 		slow_disks => $args{slow_disks},
 		volatile_disks => $args{volatile_disks},
 		hosts => [],

@@ -1,7 +1,7 @@
 # The test bed does what the other tests on hosts rely on.
 #
 # Tier: all
-# Needs: hosts
+# Needs: hosts, haproxy
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -111,6 +111,33 @@ call_is($one, $two->ipv4, 'echo', 'small packets pass');
 call_is($one, $two->ipv4, 'silence', 'large ones do not', 'x' x 1200);
 $bed->heal;
 
+$open = dial($one, $two->ipv4, 'silence');
+$bed->forget_connections([ $one, $two ]);
+is(answer($open), 'silence', 'a firewall forgets a connection');
+call_is($one, $two->ipv4, 'echo', 'and lets a new one pass');
+$bed->heal;
+
+my $back = serve($one);
+for my $case ([ drop => 'silence' ], [ reject => 'closed' ])
+{
+	my ($how, $expected) = @$case;
+	$open = dial($one, $two->ipv4, $expected);
+	$bed->bar($one, $two, 7, $how);
+	is(answer($open), $expected, "$how: a bar ends the connections that a host has dialled");
+	call_is($one, $_, 'no connection', "$how: it cannot dial $_") for $two->addresses;
+	call_is($two, $one->ipv4, 'echo', "$how: but it can be dialled");
+	$bed->heal;
+}
+call_is($one, $two->ipv4, 'echo', 'the bars are gone');
+
+my $four = $bed->add('four', family => 4);
+my $sidecar = $four->start_sidecar(7);
+call_is($four, $two->ipv4, 'echo', 'a sidecar forwards');
+$sidecar->signal('STOP');
+call_is($four, $two->ipv4, 'silence', 'a stopped one only accepts');
+$four->start_sidecar(7);
+call_is($four, $two->ipv4, 'echo', 'the next one takes new connections');
+
 $bed->forget_idle($one, 1);
 $open = dial($one, $two->ipv4, 'silence');
 sleep(2);
@@ -143,6 +170,10 @@ call_is($one, $old, 'no connection', 'an old address');
 call_is($one, 'two.test', 'echo', 'the name gives the new one');
 $bed->silence_names;
 is(($one->run('timeout 1 getent hosts two.test'))[0], 124, 'a silent name server');
+$bed->answer_names;
+$bed->silence_names(from => $one, reject => 1);
+is(($one->run('getent hosts two.test'))[0], 2, 'it rejects one host');
+call_is($six, 'two.test', 'echo', 'and answers another');
 $bed->answer_names;
 
 $one->set_clock(-86400);

@@ -14,7 +14,7 @@ package Hosts::Host;
 
 use strict;
 use warnings;
-use parent qw(Hosts::Member Hosts::Slow);
+use parent qw(Hosts::Member Hosts::Sidecar Hosts::Slow);
 use Carp;
 use Cwd 'abs_path';
 use Dice;
@@ -414,6 +414,14 @@ sub delay
 	$self->{wire} = Hosts::Wire->new($self->{bed}{folder}, $self->{id}, $milliseconds, $jitter // 0)
 	  if $milliseconds;
 	$self->plug if $self->is_running;
+	return;
+}
+
+# Execute commands of nft on the host, all or none.  Its rules go with its power.
+sub nft
+{
+	my ($self, @commands) = @_;
+	$self->must([qw(nft -f -)], stdin => join("\n", @commands, ''));
 	return;
 }
 

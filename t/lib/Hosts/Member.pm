@@ -46,11 +46,18 @@ sub pg_quorum { my ($self, @arguments) = @_; return $self->must([ 'pg_quorum', @
 
 sub token { my ($self) = @_; return ($self->pg_quorum('token') =~ /(\S+)\s*\z/)[0] }
 
+# What the other members dial
+sub member_address
+{
+	my ($self) = @_;
+	return $self->{bed}{by_name} ? $self->dns_name : $self->address;
+}
+
 # The options that "create" and "join" need.  Later ones override them.
 sub own_options
 {
 	my ($self) = @_;
-	return ('--name', $self->name, '--address', $self->address, '--bin', bin());
+	return ('--name', $self->name, '--address', $self->member_address, '--bin', bin());
 }
 
 sub create

@@ -81,13 +81,18 @@ sub name
 }
 
 # The server gets no questions any more, or gets them again.
+#
+#   from     only those of this host are lost
+#   reject   who asks learns of that at once
 sub silence_names
 {
-	my ($self) = @_;
+	my ($self, %args) = @_;
+	my $sender = $args{from} ? 'ether saddr ' . $args{from}->mac : '';
+	my $verdict = $args{reject} ? 'reject' : 'drop';
 	$self->nft(
 		'add table inet names',
 		'add chain inet names questions { type filter hook input priority 0; }',
-		'add rule inet names questions meta l4proto { tcp, udp } th dport 53 drop');
+		"add rule inet names questions $sender meta l4proto { tcp, udp } th dport 53 $verdict");
 	return;
 }
 

@@ -1,8 +1,9 @@
 # Hosts::Network - the bridge between the hosts, and what goes wrong on it.
 #
 # The faults are rules of nftables on the bridge, so a host learns nothing of
-# them.  They do not touch the traffic of the test's own process, nor ARP.  Where
-# a method takes a host, it also takes a list of them: [$n2, $n3].
+# them; only bar() has its rules on a host.  They do not touch the traffic of the
+# test's own process, nor ARP.  Where a method takes a host, it also takes a list
+# of them: [$n2, $n3].
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -129,10 +130,51 @@ sub forget_idle
 	return;
 }
 
+# Drop all packets of the connections that exist now between these hosts.  New ones work.
+sub forget_connections
+{
+	my ($self, $hosts) = @_;
+	my $name = 'wall' . ++$self->{walls};
+	my $key = 'ether saddr . ether daddr . tcp sport . tcp dport';
+	$self->nft(
+		"add set bridge faults ${name}_new { typeof $key; flags dynamic; size 65535; }",
+		rule($hosts, $hosts, "tcp flags & syn != 0 add \@${name}_new { $key }"),
+		rule($hosts, $hosts, "$key != \@${name}_new drop"));
+	return;
+}
+
+# One host cannot dial a port of the other, and such connections that exist carry nothing more.
+# Those that the other dials work.  $how is 'drop' or 'reject'.  The rule is in the other's own
+# firewall, because not every kernel can reject on a bridge.
+sub bar
+{
+	my ($self, $from, $to, $port, $how) = @_;
+	my $verdict = { drop => 'drop', reject => 'reject with tcp reset' }->{$how}
+	  or croak "unknown way to bar a host \"$how\"";
+	my $macs = join(', ', map { $_->mac } list($from));
+	my @addresses = map { $_->addresses } list($from);
+	for my $host (list($to))
+	{
+		$self->{firewalls}{ $host->name } = $host;
+		$host->nft(
+			'add table inet bars',
+			'add chain inet bars in { type filter hook input priority 0; }',
+			'add chain inet bars out { type filter hook output priority 0; }',
+			"add rule inet bars in ether saddr { $macs } tcp dport $port $verdict",
+			map {
+				my $family = /:/ ? 'ip6' : 'ip';
+				"add rule inet bars out $family daddr $_ tcp sport $port tcp flags & rst == 0 $verdict"
+			} @addresses);
+	}
+	return;
+}
+
 # End all drops and firewalls.
 sub heal
 {
 	my ($self) = @_;
+	$_->nft('add table inet bars', 'delete table inet bars')
+	  for grep { $_->is_on } values %{ delete $self->{firewalls} // {} };
 	$self->nft(
 		'add table bridge faults',
 		'delete table bridge faults',
