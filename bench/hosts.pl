@@ -13,6 +13,7 @@ use Bench::OnHosts::CatchUp;
 use Bench::OnHosts::Distance;
 use Bench::OnHosts::Etcd;
 use Bench::OnHosts::Failures;
+use Bench::OnHosts::Links;
 use Bench::OnHosts::Quorum;
 use Bench::OnHosts::RemoteClients;
 use Bench::OnHosts::SlowDisks;
@@ -21,14 +22,14 @@ use Hosts;
 use List::Util 'max';
 
 my %option = (
-	only => 'follower,leader,crash,far,lossy,leases,flushes,log,snapshot,large,tls',
+	only => 'follower,leader,crash,far,lossy,leases,flushes,log,snapshot,large,tls,'
+	  . 'moved,silence,watcher',
 	rounds => 15,
 	leases => 10_000,
 	delays => '300,1000',
 	links => '10,20',
 	missing => 48,
-	store => 2000,
-	limit => 180);
+	store => 2000);
 GetOptions(
 	\%option,
 	qw(only=s rounds=i seconds=f leases=i delays=s links=s missing=f store=i limit=f alone),
@@ -58,21 +59,32 @@ my %parts = (
 	log => [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'log', link => $_ ] } @links ],
 	snapshot =>
 	  [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'snapshot', link => $_ ] } @links ],
+	moved => [ [ \&Bench::OnHosts::Links::moved_member, sidecars => 1, limit => 60 ] ],
+	silence =>
+	  [ map { [ \&Bench::OnHosts::Links::silent_connections, sidecars => $_, limit => 60 ] } 0, 1 ],
+	watcher => [ [ \&Bench::OnHosts::Links::half_connected_watcher, limit => 60 ] ],
 	tls => [ [ \&Bench::OnHosts::RemoteClients::puts ] ],
 	large => [ [ \&Bench::OnHosts::CatchUp::large_store, room => max(8192, 4 * $option{store}) ] ]);
 my @parts = map { $parts{$_} ? $_ : die "unknown part \"$_\"\n" } split(/,/, $option{only});
 
 # Run a measurement on new clusters.  "slow_disks" is the option of the bed, and "room" is what
-# a store may take, in MB, where etcd's default quota is too small.
+# a store may take, in MB, where etcd's default quota is too small.  With "sidecars", members know
+# each other by name, and dial through a proxy on their host.
 sub measure
 {
 	my ($name, $function, %args) = @_;
 	my $bed = Hosts->new(
 		disks => $option{disks},
 		logs => "$option{logs}/$name",
+		by_name => $args{sidecars},
 		slow_disks => $args{slow_disks});
 	my $disk = 4096 + 2 * ($args{room} // 0);
-	$bed->add($_, disk => "${disk}M") for qw(n1 n2 n3), $option{alone} ? () : qw(e1 e2 e3);
+	for my $name (qw(n1 n2 n3), $option{alone} ? () : qw(e1 e2 e3))
+	{
+		my $host = $bed->add($name, disk => "${disk}M", family => $args{sidecars} ? 4 : 0);
+		my $side = $name =~ /^n/ ? 'Bench::OnHosts::Quorum' : 'Bench::OnHosts::Etcd';
+		$host->start_sidecar($side->PEER_PORT) if $args{sidecars};
+	}
 
 	my $quorum = Bench::OnHosts::Quorum->start($bed);
 	my @quota = $args{room} ? ('--quota-backend-bytes', $args{room} * 2**20) : ();
@@ -82,7 +94,7 @@ sub measure
 		: Bench::OnHosts::Etcd->start($bed, $option{etcd}, $quorum->timeouts, @quota),
 		$quorum);
 	$_->settle for @sides;
-	$function->($bed, \@sides, %option, %args);
+	$function->($bed, \@sides, limit => 180, %args, %option);
 	$_->power_cut for grep { $_->is_on } $bed->hosts;
 	return;
 }

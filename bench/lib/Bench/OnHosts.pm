@@ -1,8 +1,8 @@
 # Bench::OnHosts - three members of pg_quorum or of etcd on hosts of their own
 # (t/lib/Hosts.pm), and their clients, which use etcd's API only.
 #
-# Bench::OnHosts::Quorum and Bench::OnHosts::Etcd add what differs: start(), stop_member(),
-# start_member(), crash_member(), serve_tls() and snapshots_sent().
+# Bench::OnHosts::Quorum and Bench::OnHosts::Etcd add what differs: PEER_PORT, start(),
+# stop_member(), start_member(), crash_member(), serve_tls() and snapshots_sent().
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -88,27 +88,47 @@ sub start_load
 }
 
 # Start a client on each of these hosts that sends "rate" puts a second, with values of "bytes".
-sub start_puts
+sub launch_puts
 {
 	my ($self, $hosts, %puts) = @_;
 	my @command = ('perl', tool('steady.pl'), ENDPOINT, 1 / $puts{rate}, $puts{bytes} // 256);
 	$self->{clients} = [ map { $_->start(\@command) } @$hosts ];
+	return;
+}
+
+# The same, and wait until each has had a put acknowledged.
+sub start_puts
+{
+	my ($self, $hosts, %puts) = @_;
+	$self->launch_puts($hosts, %puts);
 	$_->hear(qr/ ok$/m) or die "$self->{name} takes no puts\n" for @{ $self->{clients} };
 	return;
 }
 
-# Their puts that have ended, as hashes: sent and ended in seconds, ms, and ok.
-sub puts
+# The puts of a client that have ended, as hashes: sent and ended in seconds, ms, and ok.
+sub puts_of
 {
-	my ($self) = @_;
+	my ($client) = @_;
 	my @puts;
-	for my $line (map { $_->output =~ /(.*)\n/g } @{ $self->{clients} })
+	for my $line ($client->output =~ /(.*)\n/g)
 	{
 		my ($sent, $ended, $outcome) = split(' ', $line);
 		push @puts,
 		  { sent => $sent, ended => $ended, ms => 1000 * ($ended - $sent), ok => $outcome eq 'ok' };
 	}
 	return @puts;
+}
+
+sub puts
+{
+	my ($self) = @_;
+	return map { puts_of($_) } @{ $self->{clients} };
+}
+
+sub puts_by_client
+{
+	my ($self) = @_;
+	return map { [ puts_of($_) ] } @{ $self->{clients} };
 }
 
 # End the clients; returns all their puts.

@@ -15,6 +15,7 @@ use EtcdProcess 'member_flags';
 use List::Util 'sum';
 
 use constant LOG => '/var/log/etcd.log';
+use constant PEER_PORT => 2380;
 
 sub start
 {
@@ -22,7 +23,7 @@ sub start
 	my ($version) = capture($program, '--version') =~ /etcd Version: (\S+)/
 	  or die "$program is not an etcd\n";
 	my @hosts = map { $bed->host("e$_") // $bed->add("e$_") } 1 .. 3;
-	my %url = map { ($_->name => 'https://' . $_->address . ':2380') } @hosts;
+	my %url = map { ($_->name => 'https://' . $_->member_address . ':' . PEER_PORT) } @hosts;
 	my @cluster = map { ($_ => $url{$_}) } sort keys %url;
 	my $self = bless { name => "etcd $version", hosts => \@hosts }, $class;
 	for my $host (@hosts)
@@ -33,6 +34,9 @@ sub start
 			client_url => 'http://' . Bench::OnHosts::ENDPOINT,
 			peer_url => $url{ $host->name },
 			cluster => \@cluster);
+
+		# etcd listens on no name
+		push @member, '--listen-peer-urls', 'https://0.0.0.0:' . PEER_PORT if $bed->{by_name};
 		$self->{commands}{$host} =
 		  [ $program, @member, qw(--peer-auto-tls --logger zap --log-outputs), LOG, @flags ];
 		$self->start_member($host);

@@ -10,9 +10,9 @@ package Bench::OnHosts::Failures;
 use strict;
 use warnings;
 use Bench::Common qw(median wait_until);
-use Bench::OnHosts::Puts qw(now between);
+use Bench::OnHosts::Puts qw(now between longest_pause);
 use Bench::OnHosts::Table;
-use List::Util qw(any max);
+use List::Util 'any';
 use POSIX 'ceil';
 use Time::HiRes 'sleep';
 
@@ -72,12 +72,12 @@ sub pause
 		sub {
 			any { $_->{ok} && $_->{sent} > $failed } $side->puts;
 		});
-	my @ends = sort { $a <=> $b } map { $_->{ended} } grep { $_->{ok} } $side->stop_puts;
+	my @puts = $side->stop_puts;
 	$fault{recover}->($side, $leader);
 
 	# so that the member's return does not disturb the other side's turn
 	$side->settle;
-	return 1000 * max(map { $ends[$_] - $ends[ $_ - 1 ] } grep { $ends[$_] > $began } 1 .. $#ends);
+	return longest_pause($began, @puts);
 }
 
 sub pauses

@@ -12,6 +12,8 @@ use warnings;
 use parent 'Bench::OnHosts';
 use List::Util 'sum';
 
+use constant PEER_PORT => 5440;
+
 sub start
 {
 	my ($class, $bed) = @_;
