@@ -19,7 +19,7 @@ jobs:
         campaigns:
           - simulate sim interleave fuzz
           - data cassert races
-          - faults members hosts operator
+          - faults members hosts serving operator
           - mounts containers
           - libraries polls crowd silence
           - year
