@@ -59,10 +59,10 @@ my %parts = (
 	log => [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'log', link => $_ ] } @links ],
 	snapshot =>
 	  [ map { [ \&Bench::OnHosts::CatchUp::narrow_link, by => 'snapshot', link => $_ ] } @links ],
-	moved => [ [ \&Bench::OnHosts::Links::moved_member, sidecars => 1, limit => 60 ] ],
+	moved => [ [ \&Bench::OnHosts::Links::moved_member, sidecars => 1, limit => 30 ] ],
 	silence =>
-	  [ map { [ \&Bench::OnHosts::Links::silent_connections, sidecars => $_, limit => 60 ] } 0, 1 ],
-	watcher => [ [ \&Bench::OnHosts::Links::half_connected_watcher, limit => 60 ] ],
+	  [ map { [ \&Bench::OnHosts::Links::silent_connections, sidecars => $_, limit => 30 ] } 0, 1 ],
+	watcher => [ [ \&Bench::OnHosts::Links::half_connected_watcher, limit => 30 ] ],
 	tls => [ [ \&Bench::OnHosts::RemoteClients::puts ] ],
 	large => [ [ \&Bench::OnHosts::CatchUp::large_store, room => max(8192, 4 * $option{store}) ] ]);
 my @parts = map { $parts{$_} ? $_ : die "unknown part \"$_\"\n" } split(/,/, $option{only});
