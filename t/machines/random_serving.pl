@@ -3,7 +3,7 @@
 #   agreement   Once a fault has stood for 6 s, the metric etcd_server_has_leader, /health, /readyz,
 #               a login with require_leader and "doctor" agree with how writes, reads and renewals end.
 #   watch       A watcher that requires a leader gets each change, or an error, within 4 s.
-#   progress    A member serves if in each pair of a majority with it one can dial the other.
+#   progress    A member serves if it is in a majority whose members can all dial each other.
 #   recovery    All serve again after the faults.
 #
 # Each round has a seed and a new cluster; t/lib/Serving/ has its parts, and the margins for a busy

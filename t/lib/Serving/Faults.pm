@@ -57,11 +57,11 @@ sub end
 	return;
 }
 
-# Can one of two hosts dial the other, over a path that carries all packets?
+# Can two hosts dial each other, over a path that carries all packets?
 sub are_linked
 {
 	my ($self, $one, $other) = @_;
-	return !$self->{no_dial}{$one}{$other} || !$self->{no_dial}{$other}{$one};
+	return !$self->{no_dial}{$one}{$other} && !$self->{no_dial}{$other}{$one};
 }
 
 sub others { my ($self, $host) = @_; return @{ $self->{bed}->others($host) } }
@@ -215,7 +215,7 @@ sub no_names
 	return @words;
 }
 
-# A member that has no address cannot tell either whether a certificate names its caller.
+# A new start has no addresses of the others.
 sub blind_restart
 {
 	my ($self, @hosts) = @_;
@@ -225,7 +225,6 @@ sub blind_restart
 		$self->{members}->stop($host);
 		$self->{members}->start($host);
 		$self->note_no_dial($host, $self->others($host));
-		$self->note_no_link($host) if $self->{members}->is_launched;
 	}
 	return @words;
 }
