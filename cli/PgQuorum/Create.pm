@@ -29,6 +29,7 @@ use PgQuorum::Diagnosis;
 use PgQuorum::Doctor;
 use PgQuorum::Gateway;
 use PgQuorum::History;
+use PgQuorum::Links;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Prefixes;
@@ -293,13 +294,19 @@ sub ask_token
 # "join".  $host and $port are those of the command's argument, the address of a running member.
 # A repeated command needs no argument, and then $host is undef.
 
-# The members that the cluster had when this one joined, as PgQuorum::Peers
-sub initial_peers
+# The members that the cluster had when this one joined, each with name and conninfo
+sub initial_records
 {
 	my ($member) = @_;
 	my %conninfo_of = written_setting($member, 'pg_quorum.initial_cluster') =~ /([\w.-]+)=([^;]+)/g;
-	my @records = map { +{ name => $_, conninfo => $conninfo_of{$_} } } sort keys %conninfo_of;
-	return map { PgQuorum::Peers->at($member, $_) } @records;
+	return map { +{ name => $_, conninfo => $conninfo_of{$_} } } sort keys %conninfo_of;
+}
+
+# The same, as PgQuorum::Peers
+sub initial_peers
+{
+	my ($member) = @_;
+	return map { PgQuorum::Peers->at($member, $_) } initial_records($member);
 }
 
 # A member that has lost its data may join only its own cluster again, which admits it after
@@ -549,11 +556,13 @@ sub join_cluster
 	remove_file($member->file('admitted')) if -e $member->file('admitted');
 
 	require_named_cluster($member, $option, $host, $port) if $was_made;
-	$member->await_leader(LEADER_WAIT_SECONDS);
+	$member->await_leader(LEADER_WAIT_SECONDS,
+		sub { PgQuorum::Links::explain($member, initial_records($member)) });
 	PgQuorum::Peers::install_extension($member);
 	my $stays_learner = $was_begun ? check_learner_option($member, $option) : $option->{learner};
 	PgQuorum::Repeat::note_success($member, $option);
 	report_joined($member, $stays_learner);
+	PgQuorum::Links::require_both_directions($member);
 	PgQuorum::Access::warn_of_changes_not_copied($member, initial_peers($member)) if !$was_made;
 	PgQuorum::Doctor::show_members($member);
 	return fail_if_not_served($member, url_problem($member, $option));

@@ -29,7 +29,7 @@ sub explain
 {
 	my ($member, @others) = @_;
 	my (@sentences, @reached);
-	for my $other (@others)
+	for my $other (grep { $_->{name} ne $member->{name} } @others)
 	{
 		my ($host, $port) = PgQuorum::Address::of_conninfo($other->{conninfo});
 		next if !defined $host;

@@ -168,9 +168,10 @@ SQL
 
 # Wait until the member knows a leader.  Ends the command after $seconds, or as soon as there is
 # an obstacle().
+# The function $advise, if given, returns further sentences for the hint.
 sub await_leader
 {
-	my ($self, $seconds) = @_;
+	my ($self, $seconds, $advise) = @_;
 	my $has_leader = wait_for(
 		$seconds,
 		sub {
@@ -182,8 +183,7 @@ sub await_leader
 	return if $has_leader;
 
 	my $explanation = $self->try_sql('SELECT reason FROM quorum.status');
-	my $hint = 'Run "pg_quorum doctor".';
-	$hint = "$explanation $hint" if $explanation;
+	my $hint = join(' ', $explanation || (), $advise ? $advise->() : (), 'Run "pg_quorum doctor".');
 	return fail("the member has not found a leader within $seconds seconds", $hint);
 }
 

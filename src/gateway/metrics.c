@@ -152,8 +152,12 @@ member_metrics(StringInfo text, const MemberStatus *status)
 		  "Version of etcd's API that the cluster serves.");
 	appendStringInfoString(text,
 						   "etcd_cluster_version{cluster_version=\"" GATEWAY_CLUSTER_VERSION "\"} 1\n");
-	gauge(text, "etcd_server_has_leader", "Whether a leader is known.",
+	gauge(text, "etcd_server_has_leader",
+		  "Whether this member has a leader, and serves with it.",
 		  member_serving() == SERVING);
+	counter(text, "pg_quorum_serving_lapses_total",
+			"Times that this member has begun to send its clients away.",
+			member_lapses());
 	gauge(text, "pg_quorum_damaged",
 		  "Whether this member knows of damage in its store or log.",
 		  damage_is_noted());

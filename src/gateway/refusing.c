@@ -118,7 +118,7 @@ refusing_find(const MemberStatus *status, bool present[REFUSING_COUNT])
 	memset(present, 0, REFUSING_COUNT * sizeof(bool));
 	member_get_report(&report);
 	present[REFUSING_LEARNER] = status->stays_learner;
-	present[REFUSING_BEHIND] = report.catch_up.term != 0;
+	present[REFUSING_BEHIND] = member_serving() == LAPSE_BEHIND;
 	present[REFUSING_WORKER_HANGS] = report.stalled;
 	present[REFUSING_CERTIFICATE] = status->trouble == TROUBLE_CERTIFICATE;
 	present[REFUSING_DISKS_LOW] = member_most_disks_low();

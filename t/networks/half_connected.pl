@@ -51,7 +51,9 @@ like(try_join($n3), qr/\Asuccess: /, 'it succeeds when that is open');
 $n3->adopt_member;
 
 $bed->drop([ $n1, $n2, $n3 ], $n4, only => 'new');
-like(try_join($n4), qr/\Afailure: .*can connect to this machine at $port4/s,
+like(
+	try_join($n4),
+	qr/\Afailure: .*can connect to this machine at $port4/s,
 	'join names its own port if nobody gets in');
 $bed->heal;
 $bed->drop($n2, $n4, only => 'new');
@@ -80,7 +82,8 @@ for my $round (1 .. 3)
 	ok(!has_finding(), 'one lapse is no finding') if $round == 2 && $lapses == 0;
 	$bed->drop($n3, [ $n1, $n2, $n4 ]);
 	$bed->wait_until('a lapse', sub { metric('pg_quorum_serving_lapses_total') > $lapses });
-	is(metric('etcd_server_has_leader'), 0, "lapse $round: a member that is not heard has no leader");
+	is(metric('etcd_server_has_leader'),
+		0, "lapse $round: a member that is not heard has no leader");
 	$bed->heal;
 	$bed->wait_until('the end of the lapse', sub { metric('etcd_server_has_leader') });
 	$lapses = metric('pg_quorum_serving_lapses_total');
@@ -111,13 +114,17 @@ my @etcds = map { Launched->start($_, [ flags($_) ], command => ['etcd']) } @mac
 $_->await_ready for @etcds;
 my $closed = quotemeta($machines[2]->address) . ':2380';
 my $report = check();
-like($report, qr/\A1: .*Problem: member "e3" cannot be reached at its peer port, $closed/s,
+like(
+	$report,
+	qr/\A1: .*Problem: member "e3" cannot be reached at its peer port, $closed/s,
 	'etcd works with a closed peer port, and the check refuses it');
 unlike($report, qr/"e2"/, 'it does not name the member that answers');
 $bed->heal;
 like(check(), qr/\A0: (?!.*cannot be reached)/s, 'it passes when the port is open');
 $etcds[2]->stop;
-like(check(), qr/\A0: .*Warning: member "e3" cannot be reached/s,
+like(
+	check(),
+	qr/\A0: .*Warning: member "e3" cannot be reached/s,
 	'a member that is stopped is a warning');
 $_->stop for @etcds[ 0, 1 ];
 like(check(), qr/\A0: (?!.*cannot be reached)/s, 'and none when all are');

@@ -123,7 +123,9 @@ sub run_checks
 	if ($takeover && !is_interrupted())
 	{
 		$findings->attempt(
-			sub { PgQuorum::Launcher::Reach::check($findings, $options, is_etcd_running($takeover)) });
+			sub {
+				PgQuorum::Launcher::Reach::check($findings, $options, is_etcd_running($takeover));
+			});
 	}
 
 	my @untested_versions = grep { !/\A3\.[4-7]\./ } $findings->of_kind('cluster_version');

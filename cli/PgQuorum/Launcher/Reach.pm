@@ -18,8 +18,6 @@ use PgQuorum::Address;
 use PgQuorum::Etcd::Values;
 use PgQuorum::Launcher::Procfs;
 
-my $DIAL_SECONDS = 3;
-
 # The state of a TCP connection in /proc/net/tcp
 my $ESTABLISHED = '01';
 
@@ -36,24 +34,6 @@ sub tcp_addresses
 	return @addresses;
 }
 
-# Why no connection to a host and port can be made; undef if one can
-sub dial_error
-{
-	my ($host, $port) = @_;
-	my ($ips) = PgQuorum::Address::look_up($host);
-	my $error = 'the name cannot be looked up';
-	for my $ip (@$ips)
-	{
-		my $socket = PgQuorum::Address::open_socket(
-			PeerHost => $ip,
-			PeerPort => $port,
-			Timeout => $DIAL_SECONDS);
-		return if $socket;
-		$error = lcfirst("$!");
-	}
-	return $error;
-}
-
 # An IP address as /proc/net/tcp has it, in the usual form
 sub ip_of_hex
 {
@@ -67,7 +47,8 @@ sub ip_of_hex
 sub callers
 {
 	my (@ports) = @_;
-	my $table = join('', map { PgQuorum::Launcher::Procfs::read_proc_file("/proc/net/$_") } qw(tcp tcp6));
+	my $table =
+	  join('', map { PgQuorum::Launcher::Procfs::read_proc_file("/proc/net/$_") } qw(tcp tcp6));
 	my @ips;
 	while ($table =~ /^\s*\d+: \w+:(\w+) (\w+):\w+ $ESTABLISHED /mg)
 	{
@@ -93,7 +74,8 @@ sub shows_life
 		my ($ips) = PgQuorum::Address::look_up($address->[0]);
 		return 1 if any { $callers->{$_} } @$ips;
 	}
-	return any { is_far(@$_) && !defined dial_error(@$_) } @$client_addresses;
+	return
+	  any { is_far(@$_) && !defined PgQuorum::Address::connection_problem(@$_) } @$client_addresses;
 }
 
 # Add a finding for each member of the kind "peer" (src/host/check.c) that cannot be dialed.  Members
@@ -107,11 +89,11 @@ sub check
 	{
 		my ($peer_urls, $client_urls, $name) = split(/\t/, $line, 3);
 		my @addresses = tcp_addresses(split(/,/, $peer_urls));
-		my @errors = map { scalar dial_error(@$_) } @addresses;
+		my @errors = map { scalar PgQuorum::Address::connection_problem(@$_) } @addresses;
 		next if !@errors || any { !defined } @errors;
 
 		my $address = PgQuorum::Address::with_port(@{ $addresses[0] });
-		my $text = "member \"$name\" cannot be reached at its peer port, $address: $errors[0]";
+		my $text = "member \"$name\" cannot be reached at its peer port, $address ($errors[0])";
 		my $need = 'Unlike etcd, pg_quorum must connect from each member to each other one.';
 		if (shows_life(\@addresses, [ tcp_addresses(split(/,/, $client_urls)) ], \%callers))
 		{
@@ -119,7 +101,9 @@ sub check
 		}
 		elsif ($is_etcd_running)
 		{
-			$findings->add(warning => $text, "That is as expected if the member is stopped.  $need");
+			$findings->add(
+				warning => $text,
+				"That is as expected if the member is stopped.  $need");
 		}
 	}
 	return;
