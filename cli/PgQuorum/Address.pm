@@ -232,6 +232,23 @@ sub machine_ips
 	return grep { !is_loopback($_) } uniq(@ips);
 }
 
+# The hosts by which clients reach a list of URLs, for the certificate of the member at $own_host.
+# In place of a wildcard they are told that host, or else this machine's addresses of the
+# wildcard's kind (src/gateway/services/advertise.c).
+sub hosts_for_clients
+{
+	my ($urls, $own_host) = @_;
+	my @hosts = hosts_of_urls($urls);
+	return @hosts if !is_ip($own_host) && !is_loopback($own_host);
+	for my $wildcard ($urls =~ m{https://(0\.0\.0\.0|\[::\]):}gi)
+	{
+		my $is_of_kind = sub { return !($_[0] =~ /:/ xor $wildcard =~ /:/) };
+		next if $is_of_kind->($own_host) && !is_loopback($own_host);
+		push(@hosts, grep { $is_of_kind->($_) } machine_ips());
+	}
+	return @hosts;
+}
+
 # A lookup of $host has given @ips.  Is it the machine's own name, which /etc/hosts has at the
 # loopback?  The server has the same rule (src/address/machine.c).
 sub is_own_name

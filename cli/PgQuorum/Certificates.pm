@@ -299,7 +299,7 @@ sub make
 	my $lock = lock_files($member);
 	move_ready_files($member);
 	my @hosts = $with{hosts} ? @{ $with{hosts} } : ($member->{address});
-	push(@hosts, PgQuorum::Address::hosts_of_urls($with{urls} // ''));
+	push(@hosts, PgQuorum::Address::hosts_for_clients($with{urls} // '', $hosts[0]));
 	begin_work($member, @hosts);
 
 	# The path of the signing authority's files below "tls", without their suffix

@@ -198,8 +198,12 @@ SQL
 sub own_report
 {
 	my ($member) = @_;
-	return $member->sql(q{SELECT query FROM pg_stat_activity }
-		  . q{WHERE backend_type = 'pg_quorum gateway' AND query LIKE 'listens on %'});
+	my $report = $member->sql(q{SELECT CASE state WHEN 'disabled' THEN state ELSE query END }
+		  . q{FROM pg_stat_activity WHERE backend_type = 'pg_quorum gateway'});
+	return $report =~ /\Alistens on / ? $report : '' if $report ne 'disabled';
+
+	# Without track_activities, only its problems are known.
+	return 'listens on its URLs; ' . $member->sql('SELECT reason FROM quorum.status');
 }
 
 # Why a client on another machine could not connect to the URL, as far as this one can tell
@@ -222,7 +226,7 @@ sub problem
 	my ($problem, $since);
 	my $is_settled = sub {
 		my $report = own_report($member);
-		my ($text, $cause) = $report =~ /; not on (\S+): ([^;]*)/;
+		my ($text, $cause) = $report =~ / not on (\S+): ([^;]*)/;
 		$problem = defined $cause ? "$text is not served: $cause" : undef;
 		$problem = 'the gateway has not started' if $report eq '';
 		return 0 if $report eq '' || ($cause // '') eq LOOKING_UP;
@@ -235,7 +239,7 @@ sub problem
 
 	# The status has the details of a wrong setting or certificate.
 	my $reason = $member->try_sql('SELECT reason FROM quorum.status') // '';
-	return $reason =~ /\A(?:not on [^;]*)?\z/ ? $problem : "$problem\n$reason";
+	return $reason =~ /\A(?:etcd clients: not on [^;]*)?\z/ ? $problem : "$problem\n$reason";
 }
 
 1;

@@ -86,7 +86,7 @@ sub needs_new_certificate
 {
 	my ($member, $urls) = @_;
 	return 0 if !uses_tls($urls);
-	my @hosts = PgQuorum::Address::hosts_of_urls($urls);
+	my @hosts = PgQuorum::Address::hosts_for_clients($urls, $member->{address});
 	return any { !PgQuorum::Certificates::is_valid_for_host($member, $_) } @hosts;
 }
 

@@ -1,7 +1,7 @@
 # At a cluster's first start, a client that takes its endpoints from the list of members finds each
 # member that has served it.
 #
-# Tier: all
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -105,9 +105,12 @@ is($n1->sql('SELECT pg_postmaster_start_time()'), $start_time, 'before any resta
 $n1->must([ qw(sed -i /allow_plain_listen/d), $n1->config_dir . '/postgresql.conf' ]);
 
 # ---------------------------------------------------------------------------
-# A name that comes late, and changes
+# A name that comes late and changes
 
+# The command must not depend on this setting.
+$n1->append_conf('track_activities = off');
 $n1->pg_quorum(qw(serve https://api.test:2379 --anonymous));
+$n1->must([ qw(sed -i /track_activities/d), $n1->config_dir . '/postgresql.conf' ]);
 $n1->pg_quorum(qw(console --mode read));
 ok(!is_served($client, 'https://[' . $n1->ipv6 . ']:2379', '--insecure'),
 	'another name is served only at its addresses');
@@ -134,7 +137,10 @@ like(
 is($n1->sql('SELECT count(*) FROM quorum.members'), 1, 'before the cluster has heard of it');
 
 my $by_ip = 'https://' . $n2->ipv4 . ':2379';
-like(join_n2('--client-url', $by_ip, '--anonymous'), qr/\A0: /, 'a second member joins');
+like(join_n2('--client-url', "$by_ip,https://[::]:2379", '--anonymous'),
+	qr/\A0: /, 'a second member joins');
+ok(is_served($client, 'https://[' . $n2->ipv6 . ']:2379'),
+	'its certificate has the address that clients are told for a wildcard');
 like(outcome($n2, qw(move --address n2)), qr/\A0: .*has moved/s, 'and moves to its own name');
 ok(is_served($client, $by_ip), 'its URL does not move to the loopback');
 

@@ -105,9 +105,7 @@ sub works
 	my ($url, @options) = @_;
 	my $is_local = $url =~ /\Aunix/ || grep { index($url, "//$_:") > 0 } @local_hosts;
 	$url =~ s{//\K0\.0\.0\.0}{$n1->ipv4}e;
-
-	# The certificate has only the member's own address, which is that of IPv4.
-	push(@options, '--insecure') if $url =~ s{//\[\K::(?=\])}{$n1->ipv6}e;
+	$url =~ s{//\[\K::(?=\])}{$n1->ipv6}e;
 	return is_served($is_local ? $n1 : $client, $url, @options);
 }
 
