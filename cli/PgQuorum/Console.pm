@@ -81,7 +81,8 @@ sub warn_of_gateway
 sub require_listener
 {
 	my ($member) = @_;
-	return if PgQuorum::Gateway::own_report($member) !~ /\Alistens on nothing/;
+	my $report = PgQuorum::Gateway::own_report($member);
+	return if $report !~ /\Alistens on nothing/;    # no error of SQL: the gateway's state
 	my $problem = PgQuorum::Gateway::problem($member) // return;
 	return fail("the console cannot be reached: $problem", 'See "pg_quorum doctor".');
 }

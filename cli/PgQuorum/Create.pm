@@ -121,7 +121,7 @@ sub defaults_allow_plain
 	return $member->{cluster} && any { read_file($_) =~ /^[^#\n]*allow_plain_listen/m } @files;
 }
 
-# End the command if --client-url cannot be served.  An instance that exists may have the port itself.
+# End the command if --client-url cannot be served.  An instance that exists may have the port.
 sub require_servable_urls
 {
 	my ($member, $option) = @_;

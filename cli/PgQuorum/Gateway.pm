@@ -1,4 +1,4 @@
-# PgQuorum::Gateway - finding out whether a member can serve etcd's API at a URL, and whether it does.
+# PgQuorum::Gateway - whether a member can serve etcd's API at a URL, and whether it does.
 #
 # The "gateway" is the worker of the server that serves this API.  A command that gives it URLs
 # calls require_servable() before it changes anything, and problem() after the restart.  The first
@@ -200,7 +200,8 @@ sub own_report
 	my ($member) = @_;
 	my $report = $member->sql(q{SELECT CASE state WHEN 'disabled' THEN state ELSE query END }
 		  . q{FROM pg_stat_activity WHERE backend_type = 'pg_quorum gateway'});
-	return $report =~ /\Alistens on / ? $report : '' if $report ne 'disabled';
+	return $report if $report =~ /\Alistens on /;    # no error of SQL: a state
+	return '' if $report ne 'disabled';
 
 	# Without track_activities, only its problems are known.
 	return 'listens on its URLs; ' . $member->sql('SELECT reason FROM quorum.status');
@@ -223,10 +224,14 @@ sub problem
 	my @urls = running_urls($member);
 	return if !@urls;
 
+	# A list with both wildcards is also meant for machines without IPv6.
+	my %has_ipv4 = map { ($_->{port} => 1) } grep { ($_->{host} // '') eq '0.0.0.0' } @urls;
+	@urls = grep { ($_->{host} // '') ne '::' || !$has_ipv4{ $_->{port} } } @urls;
+
 	my ($problem, $since);
 	my $is_settled = sub {
 		my $report = own_report($member);
-		my ($text, $cause) = $report =~ / not on (\S+): ([^;]*)/;
+		my ($text, $cause) = $report =~ / not on (\S+): ([^;]*)/;    # no error of SQL: a state
 		$problem = defined $cause ? "$text is not served: $cause" : undef;
 		$problem = 'the gateway has not started' if $report eq '';
 		return 0 if $report eq '' || ($cause // '') eq LOOKING_UP;
@@ -239,7 +244,8 @@ sub problem
 
 	# The status has the details of a wrong setting or certificate.
 	my $reason = $member->try_sql('SELECT reason FROM quorum.status') // '';
-	return $reason =~ /\A(?:etcd clients: not on [^;]*)?\z/ ? $problem : "$problem\n$reason";
+	my $repeats = $reason =~ /\A(?:etcd clients: not on [^;]*)?\z/;    # no error of SQL: a state
+	return $repeats ? $problem : "$problem\n$reason";
 }
 
 1;

@@ -69,6 +69,13 @@ like(
 	qr/\A1: .*is not served/s,
 	'also when it is repeated');
 
+my $plain = $bed->add('plain', family => 4);
+$plain->must('echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6');
+my @wildcards = ('--client-url', 'https://0.0.0.0:2379,https://[::]:2379');
+like(outcome($plain, 'create', $plain->own_options, @wildcards),
+	qr/\A0: /, 'both wildcards are right on a machine without IPv6 too');
+$plain->switch_off;
+
 # ---------------------------------------------------------------------------
 # "serve" and "renew"
 
