@@ -75,10 +75,13 @@ sub launch
 	my ($self) = @_;
 	my $folder = $self->{bed}{folder};
 	my $names = join(',', map { 'DNS:' . $_->dns_name } $self->hosts);
-	issue_certificate("$folder/ca");
+
+	# "doctor" would warn of a short life.
+	issue_certificate("$folder/ca", days => 3650);
 	issue_certificate(
 		"$folder/peer",
 		issuer => "$folder/ca",
+		days => 3650,
 		extensions => ["subjectAltName=$names"]);
 	for my $host ($self->hosts)
 	{

@@ -36,7 +36,6 @@ sub new
 	return bless {
 		job => $host->start([ $client, @arguments ], user => 'postgres'),
 		log => $log,
-		began => now(),
 		offset => 0,
 		calls => [],
 		changes => [],
@@ -44,6 +43,7 @@ sub new
 	}, $class;
 }
 
+# When the client had loaded its libraries
 sub began { my ($self) = @_; return $self->{began} }
 
 sub read_on
@@ -56,7 +56,11 @@ sub read_on
 	for my $line (split(/\n/, $text))
 	{
 		my ($time, $kind, $rest) = split(' ', $line, 3);
-		if ($kind eq 'change') { push @{ $self->{changes} }, { time => $time, revision => $rest } }
+		if ($kind eq 'started') { $self->{began} = $time }
+		elsif ($kind eq 'change')
+		{
+			push @{ $self->{changes} }, { time => $time, revision => $rest };
+		}
 		elsif ($kind eq 'sent_away') { push @{ $self->{errors} }, { time => $time, why => $rest } }
 		else
 		{

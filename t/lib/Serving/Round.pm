@@ -178,6 +178,16 @@ sub judge_watchers
 	return @complaints;
 }
 
+# A finding that is there from the start would let "doctor" pass in each episode.
+sub await_no_finding
+{
+	my ($members, $host) = @_;
+	my $doctor;
+	happens_within(RECOVERY, sub { ($doctor = $members->start_doctor($host))->finish == 0 })
+	  or die 'WRONG (agreement): before any fault, doctor says: ' . $doctor->output . "\n";
+	return;
+}
+
 # Wait until all members serve and say so, and return their leader.
 sub await_service
 {
@@ -247,6 +257,7 @@ sub play
 		sidecars => $way eq 'sidecars');
 	my $has_ended = eval {
 		my $leader = await_service($members, 'at first');
+		await_no_finding($members, $leader);
 		for my $number (0 .. $#episodes)
 		{
 			my $dice = Dice->new($args{seed}, 'episode', $number);
