@@ -21,7 +21,6 @@ use PgQuorum::Diagnosis;
 use constant CONNECT_SECONDS => 15;
 
 my @WORKING = qw(works fresh behind);
-my @UNANSWERED = qw(unknown silent);
 
 # Sentences about the ports between the member and others that do not answer it.  Each of these is a
 # hash with name and conninfo.
@@ -47,10 +46,10 @@ sub explain
 	return @sentences;
 }
 
-sub is_one_of
+sub works
 {
-	my ($word, @words) = @_;
-	return any { $_ eq ($word // '') } @words;
+	my ($other) = @_;
+	return any { $_ eq ($other->{standing} // '') } @WORKING;
 }
 
 # The members that work with the leader, and do not answer this one.  One that still receives its
@@ -59,10 +58,9 @@ sub unanswering_members
 {
 	my ($member) = @_;
 	my $diagnosis = PgQuorum::Diagnosis::ask($member);
-	return if is_one_of($diagnosis->{role}, 'joining');
+	return if ($diagnosis->{role} // '') eq 'joining';
 	my @others = grep { !$_->{is_self} } @{ $diagnosis->{members} // [] };
-	my @working = grep { is_one_of($_->{standing}, @WORKING) } @others;
-	return grep { is_one_of($_->{contact}, @UNANSWERED) } @working;
+	return grep { works($_) && ($_->{contact} // 'silent') eq 'silent' } @others;
 }
 
 # End the command unless the member and each other one that works can connect to each other.

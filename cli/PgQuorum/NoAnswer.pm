@@ -43,11 +43,11 @@ sub advise
 	my ($member, $error) = @_;
 	return advise_replacement($member) if $error =~ /$DAMAGE/;
 	return 'Enlarge the volume, or remove other files from it.'
-	  if $error =~ /No space left on device|Disk quota exceeded/;
+	  if $error =~ /No space left on device|Disk quota exceeded/;    # no error of SQL: of a login
 	return "Let pg_hba.conf accept the superuser's local login again, and reload the server."
-	  if $error =~ /pg_hba\.conf|authentication failed/;
+	  if $error =~ /pg_hba\.conf|authentication failed/;             # no error of SQL: of a login
 	return 'Ask again in a moment. The server log shows the progress.'
-	  if $error =~ /the database system is (?:starting up|in recovery mode|shutting down)/;
+	  if $error =~ /system is (?:starting up|in recovery|shutting)/;    # no error of SQL: likewise
 	return;
 }
 

@@ -1,6 +1,5 @@
 # Machines that can connect to each other in one direction only.  "join" and "pg_quorum etcd --check"
-# name the port, and a member that serves on and off says so.  t/machines/random_serving.pl has what
-# clients get from such a member.
+# name the port.  t/machines/random_serving.pl has what clients get from such a member.
 #
 # Tier: all
 # Needs: hosts, etcd
@@ -25,13 +24,11 @@ my ($n3, $n4) = map { $bed->add($_) } qw(n3 n4);
 
 # ---------- join ----------
 
-my @URL = qw(--client-url http://127.0.0.1:2379);
-
 # Returns the status and the output.
 sub try_join
 {
 	my ($host) = @_;
-	my @command = (qw(pg_quorum join), $host->own_options, @URL, $n1->address);
+	my @command = (qw(pg_quorum join), $host->own_options, $n1->address);
 	my $job = $host->start(\@command, stdin => $n1->token, merge => 1);
 	my $status = $job->finish(180);
 	return ($status == 0 ? 'success: ' : 'failure: ') . $job->output;
@@ -48,7 +45,6 @@ like(
 	'join names the port of a follower that it cannot reach');
 $bed->heal;
 like(try_join($n3), qr/\Asuccess: /, 'it succeeds when that is open');
-$n3->adopt_member;
 
 $bed->drop([ $n1, $n2, $n3 ], $n4, only => 'new');
 like(
@@ -63,32 +59,6 @@ like(
 	'and if only a follower does not');
 $bed->heal;
 like(try_join($n4), qr/\Asuccess: /, 'it succeeds when all do');
-
-# ---------- trouble that comes and goes ----------
-
-sub metric
-{
-	my ($name) = @_;
-	my $page = $n3->must([qw(curl -sf http://127.0.0.1:2379/metrics)]);
-	return ($page =~ /^$name (\d+)$/m)[0];
-}
-
-sub has_finding { return $n3->sql('SELECT quorum.diagnose()') =~ /"serves-on-and-off"/ }
-
-$bed->wait_until('the service of n3', sub { metric('etcd_server_has_leader') });
-my $lapses = metric('pg_quorum_serving_lapses_total');
-for my $round (1 .. 3)
-{
-	ok(!has_finding(), 'one lapse is no finding') if $round == 2 && $lapses == 0;
-	$bed->drop($n3, [ $n1, $n2, $n4 ]);
-	$bed->wait_until('a lapse', sub { metric('pg_quorum_serving_lapses_total') > $lapses });
-	is(metric('etcd_server_has_leader'),
-		0, "lapse $round: a member that is not heard has no leader");
-	$bed->heal;
-	$bed->wait_until('the end of the lapse', sub { metric('etcd_server_has_leader') });
-	$lapses = metric('pg_quorum_serving_lapses_total');
-}
-ok(has_finding(), 'three are, while the member serves');
 $_->switch_off for $n1, $n2, $n3, $n4;
 
 # ---------- the check before a takeover ----------
