@@ -29,7 +29,7 @@ my $DAMAGE = join('|',
 sub advise_replacement
 {
 	my ($member) = @_;
-	my $verdict = 'Files of this member are damaged or lost, which a restart does not mend.';
+	my $verdict = 'Files of this member are damaged or lost, so a restart does not help.';
 	return "$verdict " . PgQuorum::Remains::way_out($member->{name}) if !$member->is_launched;
 	return
 		"$verdict Remove it with \"etcdctl member remove\", "

@@ -28,17 +28,17 @@
 
 static const struct
 {
-	int			sqlstate;
 	const char *name;
+	int			sqlstate;
 }			causes[] = {
-	{ERRCODE_CANNOT_CONNECT_NOW, "unavailable"},
-	{ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN, "outcome_unknown"},
-	{ERRCODE_DISK_FULL, "no_space"},
-	{ERRCODE_DATA_CORRUPTED, "damaged"},
-	{ERRCODE_INSUFFICIENT_RESOURCES, "overloaded"},
-	{ERRCODE_OUT_OF_MEMORY, "out_of_memory"},
-	{ERRCODE_TOO_MANY_CONNECTIONS, "too_many_connections"},
-	{ERRCODE_CONFIGURATION_LIMIT_EXCEEDED, "configured_limit"}
+	{"unavailable", ERRCODE_CANNOT_CONNECT_NOW},
+	{"outcome_unknown", ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN},
+	{"no_space", ERRCODE_DISK_FULL},
+	{"damaged", ERRCODE_DATA_CORRUPTED},
+	{"overloaded", ERRCODE_INSUFFICIENT_RESOURCES},
+	{"out_of_memory", ERRCODE_OUT_OF_MEMORY},
+	{"too_many_connections", ERRCODE_TOO_MANY_CONNECTIONS},
+	{"configured_limit", ERRCODE_CONFIGURATION_LIMIT_EXCEEDED}
 };
 
 static Gauge *counts;
