@@ -67,6 +67,7 @@ groups:
         expr: >-
           max_over_time(pg_quorum_gateway_buffered_bytes{job="pg_quorum"}[10m])
           > 0.75 * pg_quorum_gateway_memory_limit_bytes
+          or increase(pg_quorum_gateway_shed_connections_total{job="pg_quorum"}[10m]) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} lacks memory for clients of etcd's API, and may close their connections."}
 

@@ -593,6 +593,9 @@ client_metrics(StringInfo text)
 	gauge(text, "pg_quorum_gateway_memory_limit_bytes",
 		  "Most memory that is held for clients.",
 		  setting_client_memory * 1024.0);
+	counter(text, "pg_quorum_gateway_shed_connections_total",
+			"Busy connections closed for want of memory.",
+			transport_stats.shed);
 	counter(text, "pg_quorum_gateway_refused_connections_total",
 			"Connections refused because there were too many.",
 			transport_stats.refused);

@@ -50,6 +50,8 @@ advise_replacement(Diagnosis *d, const Known *member)
 
 	finding = finding_add(d, "lost-member", SEVERITY_ADVICE,
 						  "If member \"%s\" is lost for good%s, %s.", name,
+						  member->contact == CONTACT_NOT_READY ?
+						  ", or its files are damaged" :
 						  standing_refuses(member->report.standing) ?
 						  ", or its machine was reinstalled" : "",
 						  d->tool == TOOL_COMMAND ? "replace it" :
@@ -106,9 +108,10 @@ examine_refusing(Diagnosis *d, const Known *member)
 	if (d->leader == NULL && d->tool == TOOL_COMMAND &&
 		member->contact == CONTACT_CERTIFICATE)
 		finding->text = psprintf("%s  %s", finding->text, SHUT_OUT_ADVICE);
-	/* another server has taken its address */
+	/* its server may be beyond repair, or another has taken its address */
 	if (d->leader != NULL &&
-		(member->contact == CONTACT_OTHER_MEMBER ||
+		(member->contact == CONTACT_NOT_READY ||
+		 member->contact == CONTACT_OTHER_MEMBER ||
 		 member->contact == CONTACT_OTHER_CLUSTER ||
 		 member->contact == CONTACT_CERTIFICATE ||
 		 member->contact == CONTACT_NO_EXTENSION))

@@ -326,6 +326,11 @@ evaluate(
 		[ $healthy, { %$healthy, pg_quorum_gateway_buffered_bytes => $peak }, $healthy ],
 		"count by (alertname) ($firing)",
 		'{alertname="QuorumGatewayMemory"}'
+	],
+	[
+		[ $healthy, { %$healthy, pg_quorum_gateway_shed_connections_total => 1 } ],
+		"count by (alertname) ($firing)",
+		'{alertname="QuorumGatewayMemory"}'
 	]);
 
 my $certificate = 'pg_quorum_client_certificate';

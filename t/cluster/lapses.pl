@@ -20,6 +20,7 @@ use HTTP::Tiny;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
+use Timeout 'happens_within';
 
 local $ENV{PGQ_FAULTS} = 1;
 
@@ -83,7 +84,7 @@ my $watch = watch();
 my $writer = $cluster->session($leader);
 hold($cluster->members);
 $cluster->send_to($writer, "SELECT 'written', quorum.put('key', 'slowly');");
-ok(!$watch->end(6), 'a long apply on all members ends no watch');
+ok(!happens_within(6, sub { $watch->end(0) }), 'a long apply on all members ends no watch');
 is(lapses(), 0, 'and is no lapse');
 release($cluster->members);
 $cluster->hear($writer, qr/written/);

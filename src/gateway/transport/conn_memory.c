@@ -191,6 +191,7 @@ shed_waiting(void)
 						   worst->waiting)));
 		logged = gateway_now;
 	}
+	transport_stats.shed++;
 	conn_abort(worst);
 	return true;
 }
@@ -227,6 +228,7 @@ shed_largest(void)
 			(errmsg("gateway closes a connection that holds %zu bytes of memory", largest->buffered),
 			 errdetail("All clients together hold more than pg_quorum.client_memory."),
 			 errhint("A client sends requests faster than they are carried out, or does not read its answers.")));
+	transport_stats.shed++;
 	conn_abort(largest);
 	return true;
 }

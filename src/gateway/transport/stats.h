@@ -25,6 +25,7 @@ typedef struct TransportStats
 	uint64		refused;		/* connections closed at once because there were
 								 * too many */
 	uint64		dismissed;		/* idle connections closed for others */
+	uint64		shed;			/* others, closed for want of memory */
 	uint32		connections;	/* open connections */
 	uint32		idle;			/* idle ones; see conn_idle.c */
 	size_t		buffered;		/* bytes held for clients */
