@@ -335,7 +335,7 @@ examine_members(Diagnosis *d)
 	{
 		if (d->status.leader_id == 0)
 			examine_missing_leader(d);
-		else
+		else if (d->serving != LAPSE_UNANSWERED)
 			examine_links(d);
 		for (int i = 0; i < d->nmembers; i++)
 			if (!d->members[i].is_self)
