@@ -27,8 +27,8 @@
 static int
 compare_clients(const ListCell *first, const ListCell *second)
 {
-	const Client *a = lfirst(first);
-	const Client *b = lfirst(second);
+	const KnownClient *a = lfirst(first);
+	const KnownClient *b = lfirst(second);
 	int			order = strcmp(a->name, b->name);
 
 	if (order != 0)
@@ -40,15 +40,15 @@ compare_clients(const ListCell *first, const ListCell *second)
 
 /* The clients that pass a test, and only one for each set of labels */
 static List *
-choose(List *sorted, bool (*passes) (const Client *))
+choose(List *sorted, bool (*passes) (const KnownClient *))
 {
 	List	   *chosen = NIL;
-	const Client *last = NULL;
+	const KnownClient *last = NULL;
 	ListCell   *cell;
 
 	foreach(cell, sorted)
 	{
-		Client	   *client = lfirst(cell);
+		KnownClient *client = lfirst(cell);
 
 		if (!passes(client) ||
 			(last != NULL && last->refusal == client->refusal &&
@@ -61,14 +61,14 @@ choose(List *sorted, bool (*passes) (const Client *))
 }
 
 static bool
-is_refused_by_name(const Client *client)
+is_refused_by_name(const KnownClient *client)
 {
 	return client->is_proven && client->refusal != REFUSAL_NONE;
 }
 
 /* Of the characters that a label must escape, a name has only the backslash */
 static void
-begin_sample(StringInfo text, const char *metric, const Client *client)
+begin_sample(StringInfo text, const char *metric, const KnownClient *client)
 {
 	appendStringInfo(text, "%s{name=\"", metric);
 	for (const char *c = client->name; *c != '\0'; c++)
@@ -93,7 +93,7 @@ certificate_metrics(StringInfo text)
 						   "# TYPE " EXPIRY " gauge\n");
 	foreach(cell, choose(clients, client_expires_soon))
 	{
-		const Client *client = lfirst(cell);
+		const KnownClient *client = lfirst(cell);
 
 		begin_sample(text, EXPIRY, client);
 		appendStringInfo(text, "} %lld\n", (long long) client->expires);
@@ -104,7 +104,7 @@ certificate_metrics(StringInfo text)
 						   "# TYPE " REFUSED " gauge\n");
 	foreach(cell, choose(clients, is_refused_by_name))
 	{
-		const Client *client = lfirst(cell);
+		const KnownClient *client = lfirst(cell);
 
 		begin_sample(text, REFUSED, client);
 		appendStringInfo(text, ",reason=\"%s\"} 1\n",

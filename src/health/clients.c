@@ -27,7 +27,7 @@
 /* A troubled client, and the members that say the same of it */
 typedef struct Trouble
 {
-	const Client *client;
+	const KnownClient *client;
 	const char *members;
 } Trouble;
 
@@ -85,7 +85,7 @@ advise_renewal(const Diagnosis *d, Finding *finding, const char *name)
 static void
 report_expiry(Diagnosis *d, const Trouble *trouble)
 {
-	const Client *client = trouble->client;
+	const KnownClient *client = trouble->client;
 	bool		is_over =
 		client->expires < timestamptz_to_time_t(GetCurrentTimestamp());
 	Finding    *finding;
@@ -101,7 +101,7 @@ report_expiry(Diagnosis *d, const Trouble *trouble)
 static void
 report_refusal(Diagnosis *d, const Trouble *trouble)
 {
-	const Client *client = trouble->client;
+	const KnownClient *client = trouble->client;
 	bool		is_fault = client->is_proven &&
 		client->refusal != REFUSAL_REVOKED;
 	bool		needs_new = client->refusal == REFUSAL_EXPIRED ||
@@ -128,7 +128,7 @@ report_refusal(Diagnosis *d, const Trouble *trouble)
 }
 
 static bool
-is_same_trouble(const Client *a, const Client *b)
+is_same_trouble(const KnownClient *a, const KnownClient *b)
 {
 	return a->refusal == b->refusal && a->is_proven == b->is_proven &&
 		a->expires == b->expires && strcmp(a->name, b->name) == 0 &&
@@ -136,7 +136,7 @@ is_same_trouble(const Client *a, const Client *b)
 }
 
 static List *
-add_trouble(List *troubles, const Client *client, const char *member)
+add_trouble(List *troubles, const KnownClient *client, const char *member)
 {
 	const char *quoted = psprintf("\"%s\"", member);
 	Trouble    *trouble;
@@ -232,7 +232,7 @@ clients_document(void)
 					 clients_get_counts().unlisted);
 	foreach(cell, clients_list())
 	{
-		const Client *client = lfirst(cell);
+		const KnownClient *client = lfirst(cell);
 
 		appendStringInfo(&out, "%s{\"connections\":%u,\"proven\":%s",
 						 foreach_current_index(cell) > 0 ? "," : "",

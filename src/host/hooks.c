@@ -64,7 +64,7 @@ static void
 count_client(const Port *port)
 {
 	Oid			role;
-	Client		client;
+	KnownClient client;
 
 	if (!port->peer_cert_valid)
 		return;

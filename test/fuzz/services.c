@@ -88,14 +88,14 @@ poll_forget(Pollable *pollable)
 
 /* ---------- the table of clients: not kept ---------- */
 
-Client
+KnownClient
 client_identify(int socket, const struct stack_st_X509 *chain, bool is_proven)
 {
-	return (Client) {0};
+	return (KnownClient) {0};
 }
 
 ClientTicket
-clients_enter(const Client *client)
+clients_enter(const KnownClient *client)
 {
 	return 1;
 }

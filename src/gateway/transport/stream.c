@@ -163,7 +163,7 @@ stream_peer_user(const Stream *stream)
 void
 stream_count_client(Stream *stream)
 {
-	Client		client;
+	KnownClient client;
 
 	if (likely(stream->conn->ticket != 0))
 		return;

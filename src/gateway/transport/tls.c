@@ -67,7 +67,7 @@
 static List *revocations = NIL;
 static CrlFile *crl_file;		/* in etcd's place; else OpenSSL has the lists */
 static SSL_CTX *context;
-static Client refused;			/* by the present step of a handshake */
+static KnownClient refused;		/* by the present step of a handshake */
 static bool load_failed;		/* do the settings name files that could not be
 								 * loaded? */
 static char load_cause[256];	/* then the setting and the cause; no paths, since
@@ -681,7 +681,7 @@ report_handshake(SSL *ssl)
 	const char *cause = verdict != X509_V_OK ?
 		X509_verify_cert_error_string(verdict) : ERR_reason_error_string(error);
 	Refusal		refusal = refusal_of(verdict, error);
-	Client		client = refused.fingerprint != 0 ? refused :
+	KnownClient client = refused.fingerprint != 0 ? refused :
 		client_identify(SSL_get_fd(ssl), NULL, false);
 
 	if (refusal != REFUSAL_NONE)
@@ -722,7 +722,7 @@ ClientTicket
 tls_count_client(const Tls *tls)
 {
 	const SSL  *ssl = ssl_of(tls);
-	Client		client;
+	KnownClient client;
 
 	if (SSL_get0_verified_chain(ssl) == NULL)
 		return 0;

@@ -148,7 +148,7 @@ logins_sessions_check_own(List *logins, List *revocations)
 {
 	if (revocations_refuse(revocations, &own.certificate))
 	{
-		Client		client = client_of_session(MyProcPort);
+		KnownClient client = client_of_session(MyProcPort);
 
 		clients_refuse(&client, REFUSAL_REVOKED);
 		ereport(FATAL,

@@ -18,7 +18,7 @@
 #include "member/reports/client_report.h"
 
 static Quorum__ClientTrouble *
-encode_trouble(Client *client)
+encode_trouble(KnownClient *client)
 {
 	Quorum__ClientTrouble *message = palloc(sizeof(*message));
 
@@ -64,7 +64,7 @@ client_report_encode(ClientReport *report)
 	return message;
 }
 
-/* The texts of a Client are printable, whoever has sent them */
+/* The texts of a KnownClient are printable, whoever has sent them */
 static void
 copy_text(char *to, const char *from, size_t size)
 {
@@ -74,10 +74,10 @@ copy_text(char *to, const char *from, size_t size)
 			*to = '?';
 }
 
-static Client
+static KnownClient
 decode_trouble(const Quorum__ClientTrouble *message)
 {
-	Client		client = {0};
+	KnownClient client = {0};
 
 	copy_text(client.name, message->name, CLIENT_NAME_LEN);
 	copy_text(client.address, message->address, CLIENT_ADDRESS_LEN);

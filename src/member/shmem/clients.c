@@ -55,7 +55,7 @@ typedef enum Share
 
 typedef struct Entry
 {
-	Client		client;
+	KnownClient client;
 	ClientArrival arrival;		/* the same, in short */
 	ClockTime	made_at;
 	ClockTime	used_at;		/* when a connection last began or ended */
@@ -109,7 +109,7 @@ refusal_name(Refusal refusal)
 }
 
 bool
-client_expires_soon(const Client *client)
+client_expires_soon(const KnownClient *client)
 {
 	return client->is_proven && client->refusal == REFUSAL_NONE &&
 		timestamptz_to_time_t(GetCurrentTimestamp()) >= client->renew_from;
@@ -118,7 +118,7 @@ client_expires_soon(const Client *client)
 /* ---------- writing ---------- */
 
 static Share
-share_of(const Client *client)
+share_of(const KnownClient *client)
 {
 	if (client->is_proven)
 		return SHARE_PROVEN;
@@ -132,7 +132,7 @@ hash_text(const char *text)
 }
 
 static ClientArrival
-arrival_of(const Client *client)
+arrival_of(const KnownClient *client)
 {
 	return (ClientArrival) {
 		.fingerprint = client->fingerprint,
@@ -143,11 +143,11 @@ arrival_of(const Client *client)
 
 /* The entry of this client in a share, or NULL */
 static Entry *
-find(const Client *client, Share share)
+find(const KnownClient *client, Share share)
 {
 	for (int i = 0; i < table->nentries; i++)
 	{
-		const Client *other = &table->entries[i].client;
+		const KnownClient *other = &table->entries[i].client;
 
 		if (other->fingerprint == client->fingerprint &&
 			other->uses_sql == client->uses_sql && share_of(other) == share &&
@@ -185,7 +185,7 @@ make_room(Share share)
 
 /* Note an attempt to connect.  Returns NULL if there is no room. */
 static Entry *
-note_attempt(const Client *client)
+note_attempt(const KnownClient *client)
 {
 	Entry	   *entry = find(client, share_of(client));
 	uint32		connections;
@@ -255,7 +255,7 @@ uncount_all(int code, Datum arg)
 }
 
 ClientTicket
-clients_enter(const Client *client)
+clients_enter(const KnownClient *client)
 {
 	static bool uncounts_at_exit = false;
 	ClientArrival arrival = arrival_of(client);
@@ -290,9 +290,9 @@ clients_leave(ClientTicket ticket)
 }
 
 void
-clients_refuse(const Client *client, Refusal refusal)
+clients_refuse(const KnownClient *client, Refusal refusal)
 {
-	Client		refused = *client;
+	KnownClient refused = *client;
 	const Entry *earlier;
 
 	LWLockAcquire(&table->lock, LW_EXCLUSIVE);
@@ -326,7 +326,7 @@ clients_list(void)
 	LWLockAcquire(&table->lock, LW_SHARED);
 	for (int i = 0; i < table->nentries; i++)
 	{
-		Client	   *copy;
+		KnownClient *copy;
 
 		if (!is_shown(&table->entries[i]))
 			continue;
@@ -351,7 +351,7 @@ clients_get_counts(void)
 
 /* Of a troubled client; the lowest is the most urgent */
 static pg_time_t
-urgency_of(const Client *client)
+urgency_of(const KnownClient *client)
 {
 	if (!client->is_proven)
 		return PG_INT64_MAX;
@@ -361,9 +361,9 @@ urgency_of(const Client *client)
 }
 
 static void
-add_trouble(ClientReport *report, const Client *client)
+add_trouble(ClientReport *report, const KnownClient *client)
 {
-	Client	   *troubles = report->troubles;
+	KnownClient *troubles = report->troubles;
 	int			at = report->ntroubles;
 
 	if (report->ntroubles < CLIENT_TROUBLES)
@@ -388,7 +388,7 @@ add_troubles(ClientReport *report)
 	for (int i = 0; i < table->nentries; i++)
 	{
 		const Entry *entry = &table->entries[i];
-		const Client *client = &entry->client;
+		const KnownClient *client = &entry->client;
 
 		if ((client->refusal == REFUSAL_NONE && !client_expires_soon(client)) ||
 			!is_shown(entry))

@@ -44,7 +44,7 @@ typedef enum Refusal
  * All who show one certificate at one interface, or who show none from one
  * address.  The texts are printable ASCII without a double quote.
  */
-typedef struct Client
+typedef struct KnownClient
 {
 	char		name[CLIENT_NAME_LEN];	/* common name, or empty */
 	char		address[CLIENT_ADDRESS_LEN];	/* of the latest attempt */
@@ -57,7 +57,7 @@ typedef struct Client
 	bool		is_proven;		/* a trusted authority has signed the name */
 	Refusal		refusal;		/* of the latest attempt */
 	uint32		connections;
-} Client;
+} KnownClient;
 
 /* A certificate that is new on a member, and so may replace another */
 typedef struct ClientArrival
@@ -73,7 +73,7 @@ typedef struct ClientReport
 	/* those that are refused or expire soon, the most urgent first */
 	int			ntroubles;
 	uint32		left_off;		/* further ones */
-	Client		troubles[CLIENT_TROUBLES];
+	KnownClient troubles[CLIENT_TROUBLES];
 
 	/* those of the last seconds */
 	int			narrivals;
@@ -96,9 +96,9 @@ extern void clients_shmem_init(void);
  * Count a connection, until clients_leave() or the end of this process.  A
  * ticket of 0 is ignored.  These three raise no error.
  */
-extern ClientTicket clients_enter(const Client *client);
+extern ClientTicket clients_enter(const KnownClient *client);
 extern void clients_leave(ClientTicket ticket);
-extern void clients_refuse(const Client *client, Refusal refusal);
+extern void clients_refuse(const KnownClient *client, Refusal refusal);
 
 /* Another member has accepted a new certificate */
 extern void clients_hear_of(const ClientArrival *arrival);
@@ -109,7 +109,7 @@ extern void clients_get_report(ClientReport *report);
 extern ClientCounts clients_get_counts(void);
 
 /* Is it accepted with a certificate that should have been renewed by now? */
-extern bool client_expires_soon(const Client *client);
+extern bool client_expires_soon(const KnownClient *client);
 
 /* The word for programs; NULL for REFUSAL_NONE */
 extern const char *refusal_name(Refusal refusal);

@@ -37,7 +37,7 @@
 #define ELLIPSIS		"..."
 
 static void
-read_address(Client *client, int socket)
+read_address(KnownClient *client, int socket)
 {
 	struct sockaddr_storage from = {0};
 	socklen_t	len = sizeof(from);
@@ -55,7 +55,7 @@ read_address(Client *client, int socket)
 
 /* cli/PgQuorum/Connected.pm spells the names of users in the same way */
 static void
-set_name(Client *client, const unsigned char *bytes, int len)
+set_name(KnownClient *client, const unsigned char *bytes, int len)
 {
 	size_t		at = 0;
 
@@ -77,7 +77,7 @@ set_name(Client *client, const unsigned char *bytes, int len)
 
 /* Of several common names the last one counts, as in etcd */
 static void
-read_name(Client *client, const X509 *certificate)
+read_name(KnownClient *client, const X509 *certificate)
 {
 	const X509_NAME *subject = X509_get_subject_name(certificate);
 	const X509_NAME_ENTRY *entry = NULL;
@@ -94,7 +94,7 @@ read_name(Client *client, const X509 *certificate)
 }
 
 static void
-read_fingerprint(Client *client, const X509 *certificate)
+read_fingerprint(KnownClient *client, const X509 *certificate)
 {
 	unsigned char digest[EVP_MAX_MD_SIZE] = {0};
 
@@ -104,7 +104,7 @@ read_fingerprint(Client *client, const X509 *certificate)
 }
 
 static void
-read_issuer(Client *client, X509 *authority)
+read_issuer(KnownClient *client, X509 *authority)
 {
 	const ASN1_OCTET_STRING *id = X509_get0_subject_key_id(authority);
 	size_t		len = id != NULL ? ASN1_STRING_length(id) : 0;
@@ -123,7 +123,7 @@ seconds_of(const ASN1_TIME *time)
 }
 
 static void
-read_validity(Client *client, const STACK_OF(X509) *chain)
+read_validity(KnownClient *client, const STACK_OF(X509) *chain)
 {
 	client->expires = client->renew_from = PG_INT64_MAX;
 	for (int i = 0; i < sk_X509_num(chain); i++)
@@ -138,10 +138,10 @@ read_validity(Client *client, const STACK_OF(X509) *chain)
 	}
 }
 
-Client
+KnownClient
 client_identify(int socket, const STACK_OF(X509) *chain, bool is_proven)
 {
-	Client		client = {0};
+	KnownClient client = {0};
 
 	read_address(&client, socket);
 	if (sk_X509_num(chain) <= 0)
@@ -155,11 +155,11 @@ client_identify(int socket, const STACK_OF(X509) *chain, bool is_proven)
 	return client;
 }
 
-Client
+KnownClient
 client_of_session(const Port *port)
 {
 	const		STACK_OF(X509) *chain = NULL;
-	Client		client;
+	KnownClient client;
 
 #ifdef USE_OPENSSL
 	if (port->peer != NULL)

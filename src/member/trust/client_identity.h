@@ -23,10 +23,11 @@ struct stack_st_X509;
  * shown none.  is_proven: the signatures in it are verified.  These two raise
  * no error.
  */
-extern Client client_identify(int socket, const struct stack_st_X509 *chain,
-							  bool is_proven);
+extern KnownClient client_identify(int socket,
+								   const struct stack_st_X509 *chain,
+								   bool is_proven);
 
 /* The client of an SQL session */
-extern Client client_of_session(const struct Port *port);
+extern KnownClient client_of_session(const struct Port *port);
 
 #endif							/* PGQ_MEMBER_CLIENT_IDENTITY_H */
