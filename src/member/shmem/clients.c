@@ -30,6 +30,7 @@
 #include "utils/timestamp.h"
 
 #include "member/shmem/clients.h"
+#include "member/shmem/shared.h"
 #include "util/compat.h"
 
 /* Longer than the two minutes for which gRPC may wait between attempts */
@@ -62,15 +63,13 @@ typedef struct Entry
 	bool		is_replaced;	/* see note_replacement() */
 } Entry;
 
-typedef struct Table
+typedef struct ClientTable
 {
 	LWLock		lock;
 	ClientCounts counts;
 	int			nentries;
 	Entry		entries[ROOM];
-} Table;
-
-static Table *table;
+} ClientTable;
 
 /* The connections of this process, by their tickets */
 static uint32 own_connections[UNLISTED + 1];
@@ -78,18 +77,20 @@ static uint32 own_connections[UNLISTED + 1];
 Size
 clients_shmem_size(void)
 {
-	return MAXALIGN(sizeof(Table));
+	return MAXALIGN(sizeof(ClientTable));
 }
 
 void
 clients_shmem_init(void)
 {
+	ClientTable *table;
 	bool		found;
 
-	table = ShmemInitStruct("pg_quorum clients", sizeof(Table), &found);
+	table = ShmemInitStruct("pg_quorum clients", sizeof(ClientTable), &found);
+	member_shared->clients = table;
 	if (found)
 		return;
-	memset(table, 0, offsetof(Table, entries));
+	memset(table, 0, offsetof(ClientTable, entries));
 	LWLockInitialize(&table->lock, pgq_new_lock_tranche("pg_quorum clients"));
 }
 
@@ -145,6 +146,8 @@ arrival_of(const KnownClient *client)
 static Entry *
 find(const KnownClient *client, Share share)
 {
+	ClientTable *table = member_shared->clients;
+
 	for (int i = 0; i < table->nentries; i++)
 	{
 		const KnownClient *other = &table->entries[i].client;
@@ -162,6 +165,7 @@ find(const KnownClient *client, Share share)
 static Entry *
 make_room(Share share)
 {
+	ClientTable *table = member_shared->clients;
 	static const int rooms[] = {PROVEN_ROOM, ANONYMOUS_ROOM, STRANGERS_ROOM};
 	Entry	   *oldest = NULL;
 	Entry	   *entry;
@@ -211,6 +215,8 @@ note_attempt(const KnownClient *client)
 static void
 note_replacement(const ClientArrival *arrival)
 {
+	ClientTable *table = member_shared->clients;
+
 	for (int i = 0; i < table->nentries; i++)
 	{
 		Entry	   *old = &table->entries[i];
@@ -226,6 +232,8 @@ note_replacement(const ClientArrival *arrival)
 void
 clients_hear_of(const ClientArrival *arrival)
 {
+	ClientTable *table = member_shared->clients;
+
 	LWLockAcquire(&table->lock, LW_EXCLUSIVE);
 	note_replacement(arrival);
 	LWLockRelease(&table->lock);
@@ -234,6 +242,8 @@ clients_hear_of(const ClientArrival *arrival)
 static void
 uncount(ClientTicket ticket, uint32 connections)
 {
+	ClientTable *table = member_shared->clients;
+
 	LWLockAcquire(&table->lock, LW_EXCLUSIVE);
 	if (ticket == UNLISTED)
 		table->counts.unlisted -= connections;
@@ -257,6 +267,7 @@ uncount_all(int code, Datum arg)
 ClientTicket
 clients_enter(const KnownClient *client)
 {
+	ClientTable *table = member_shared->clients;
 	static bool uncounts_at_exit = false;
 	ClientArrival arrival = arrival_of(client);
 	ClientTicket ticket = UNLISTED;
@@ -292,6 +303,7 @@ clients_leave(ClientTicket ticket)
 void
 clients_refuse(const KnownClient *client, Refusal refusal)
 {
+	ClientTable *table = member_shared->clients;
 	KnownClient refused = *client;
 	const Entry *earlier;
 
@@ -321,6 +333,7 @@ is_shown(const Entry *entry)
 List *
 clients_list(void)
 {
+	ClientTable *table = member_shared->clients;
 	List	   *clients = NIL;
 
 	LWLockAcquire(&table->lock, LW_SHARED);
@@ -341,6 +354,7 @@ clients_list(void)
 ClientCounts
 clients_get_counts(void)
 {
+	ClientTable *table = member_shared->clients;
 	ClientCounts counts;
 
 	LWLockAcquire(&table->lock, LW_SHARED);
@@ -383,6 +397,7 @@ add_trouble(ClientReport *report, const KnownClient *client)
 static void
 add_troubles(ClientReport *report)
 {
+	ClientTable *table = member_shared->clients;
 	const Entry *stranger = NULL;
 
 	for (int i = 0; i < table->nentries; i++)
@@ -405,6 +420,8 @@ add_troubles(ClientReport *report)
 static void
 add_arrivals(ClientReport *report)
 {
+	ClientTable *table = member_shared->clients;
+
 	for (int i = 0; i < table->nentries; i++)
 	{
 		const Entry *entry = &table->entries[i];
@@ -419,6 +436,8 @@ add_arrivals(ClientReport *report)
 void
 clients_get_report(ClientReport *report)
 {
+	ClientTable *table = member_shared->clients;
+
 	memset(report, 0, sizeof(*report));
 	LWLockAcquire(&table->lock, LW_SHARED);
 	add_troubles(report);

@@ -182,6 +182,7 @@ typedef struct MemberShared
 	struct Released *released;	/* leases/released.c */
 	struct Renewals *renewals;	/* leases/renewals.c */
 	struct ChangeRing *changes; /* recent_changes.c */
+	struct ClientTable *clients;	/* clients.c */
 } MemberShared;
 
 extern MemberShared *member_shared;
