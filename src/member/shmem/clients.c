@@ -30,6 +30,7 @@
 #include "utils/timestamp.h"
 
 #include "member/shmem/clients.h"
+#include "member/shmem/shared.h"
 #include "util/compat.h"
 
 /* Longer than the two minutes for which gRPC may wait between attempts */
@@ -55,22 +56,20 @@ typedef enum Share
 
 typedef struct Entry
 {
-	Client		client;
+	KnownClient client;
 	ClientArrival arrival;		/* the same, in short */
 	ClockTime	made_at;
 	ClockTime	used_at;		/* when a connection last began or ended */
 	bool		is_replaced;	/* see note_replacement() */
 } Entry;
 
-typedef struct Table
+typedef struct ClientTable
 {
 	LWLock		lock;
 	ClientCounts counts;
 	int			nentries;
 	Entry		entries[ROOM];
-} Table;
-
-static Table *table;
+} ClientTable;
 
 /* The connections of this process, by their tickets */
 static uint32 own_connections[UNLISTED + 1];
@@ -78,18 +77,20 @@ static uint32 own_connections[UNLISTED + 1];
 Size
 clients_shmem_size(void)
 {
-	return MAXALIGN(sizeof(Table));
+	return MAXALIGN(sizeof(ClientTable));
 }
 
 void
 clients_shmem_init(void)
 {
+	ClientTable *table;
 	bool		found;
 
-	table = ShmemInitStruct("pg_quorum clients", sizeof(Table), &found);
+	table = ShmemInitStruct("pg_quorum clients", sizeof(ClientTable), &found);
+	member_shared->clients = table;
 	if (found)
 		return;
-	memset(table, 0, offsetof(Table, entries));
+	memset(table, 0, offsetof(ClientTable, entries));
 	LWLockInitialize(&table->lock, pgq_new_lock_tranche("pg_quorum clients"));
 }
 
@@ -109,7 +110,7 @@ refusal_name(Refusal refusal)
 }
 
 bool
-client_expires_soon(const Client *client)
+client_expires_soon(const KnownClient *client)
 {
 	return client->is_proven && client->refusal == REFUSAL_NONE &&
 		timestamptz_to_time_t(GetCurrentTimestamp()) >= client->renew_from;
@@ -118,7 +119,7 @@ client_expires_soon(const Client *client)
 /* ---------- writing ---------- */
 
 static Share
-share_of(const Client *client)
+share_of(const KnownClient *client)
 {
 	if (client->is_proven)
 		return SHARE_PROVEN;
@@ -132,7 +133,7 @@ hash_text(const char *text)
 }
 
 static ClientArrival
-arrival_of(const Client *client)
+arrival_of(const KnownClient *client)
 {
 	return (ClientArrival) {
 		.fingerprint = client->fingerprint,
@@ -143,11 +144,13 @@ arrival_of(const Client *client)
 
 /* The entry of this client in a share, or NULL */
 static Entry *
-find(const Client *client, Share share)
+find(const KnownClient *client, Share share)
 {
+	ClientTable *table = member_shared->clients;
+
 	for (int i = 0; i < table->nentries; i++)
 	{
-		const Client *other = &table->entries[i].client;
+		const KnownClient *other = &table->entries[i].client;
 
 		if (other->fingerprint == client->fingerprint &&
 			other->uses_sql == client->uses_sql && share_of(other) == share &&
@@ -162,6 +165,7 @@ find(const Client *client, Share share)
 static Entry *
 make_room(Share share)
 {
+	ClientTable *table = member_shared->clients;
 	static const int rooms[] = {PROVEN_ROOM, ANONYMOUS_ROOM, STRANGERS_ROOM};
 	Entry	   *oldest = NULL;
 	Entry	   *entry;
@@ -185,7 +189,7 @@ make_room(Share share)
 
 /* Note an attempt to connect.  Returns NULL if there is no room. */
 static Entry *
-note_attempt(const Client *client)
+note_attempt(const KnownClient *client)
 {
 	Entry	   *entry = find(client, share_of(client));
 	uint32		connections;
@@ -211,6 +215,8 @@ note_attempt(const Client *client)
 static void
 note_replacement(const ClientArrival *arrival)
 {
+	ClientTable *table = member_shared->clients;
+
 	for (int i = 0; i < table->nentries; i++)
 	{
 		Entry	   *old = &table->entries[i];
@@ -226,6 +232,8 @@ note_replacement(const ClientArrival *arrival)
 void
 clients_hear_of(const ClientArrival *arrival)
 {
+	ClientTable *table = member_shared->clients;
+
 	LWLockAcquire(&table->lock, LW_EXCLUSIVE);
 	note_replacement(arrival);
 	LWLockRelease(&table->lock);
@@ -234,6 +242,8 @@ clients_hear_of(const ClientArrival *arrival)
 static void
 uncount(ClientTicket ticket, uint32 connections)
 {
+	ClientTable *table = member_shared->clients;
+
 	LWLockAcquire(&table->lock, LW_EXCLUSIVE);
 	if (ticket == UNLISTED)
 		table->counts.unlisted -= connections;
@@ -255,8 +265,9 @@ uncount_all(int code, Datum arg)
 }
 
 ClientTicket
-clients_enter(const Client *client)
+clients_enter(const KnownClient *client)
 {
+	ClientTable *table = member_shared->clients;
 	static bool uncounts_at_exit = false;
 	ClientArrival arrival = arrival_of(client);
 	ClientTicket ticket = UNLISTED;
@@ -290,9 +301,10 @@ clients_leave(ClientTicket ticket)
 }
 
 void
-clients_refuse(const Client *client, Refusal refusal)
+clients_refuse(const KnownClient *client, Refusal refusal)
 {
-	Client		refused = *client;
+	ClientTable *table = member_shared->clients;
+	KnownClient refused = *client;
 	const Entry *earlier;
 
 	LWLockAcquire(&table->lock, LW_EXCLUSIVE);
@@ -321,12 +333,13 @@ is_shown(const Entry *entry)
 List *
 clients_list(void)
 {
+	ClientTable *table = member_shared->clients;
 	List	   *clients = NIL;
 
 	LWLockAcquire(&table->lock, LW_SHARED);
 	for (int i = 0; i < table->nentries; i++)
 	{
-		Client	   *copy;
+		KnownClient *copy;
 
 		if (!is_shown(&table->entries[i]))
 			continue;
@@ -341,6 +354,7 @@ clients_list(void)
 ClientCounts
 clients_get_counts(void)
 {
+	ClientTable *table = member_shared->clients;
 	ClientCounts counts;
 
 	LWLockAcquire(&table->lock, LW_SHARED);
@@ -351,7 +365,7 @@ clients_get_counts(void)
 
 /* Of a troubled client; the lowest is the most urgent */
 static pg_time_t
-urgency_of(const Client *client)
+urgency_of(const KnownClient *client)
 {
 	if (!client->is_proven)
 		return PG_INT64_MAX;
@@ -361,9 +375,9 @@ urgency_of(const Client *client)
 }
 
 static void
-add_trouble(ClientReport *report, const Client *client)
+add_trouble(ClientReport *report, const KnownClient *client)
 {
-	Client	   *troubles = report->troubles;
+	KnownClient *troubles = report->troubles;
 	int			at = report->ntroubles;
 
 	if (report->ntroubles < CLIENT_TROUBLES)
@@ -383,12 +397,13 @@ add_trouble(ClientReport *report, const Client *client)
 static void
 add_troubles(ClientReport *report)
 {
+	ClientTable *table = member_shared->clients;
 	const Entry *stranger = NULL;
 
 	for (int i = 0; i < table->nentries; i++)
 	{
 		const Entry *entry = &table->entries[i];
-		const Client *client = &entry->client;
+		const KnownClient *client = &entry->client;
 
 		if ((client->refusal == REFUSAL_NONE && !client_expires_soon(client)) ||
 			!is_shown(entry))
@@ -405,6 +420,8 @@ add_troubles(ClientReport *report)
 static void
 add_arrivals(ClientReport *report)
 {
+	ClientTable *table = member_shared->clients;
+
 	for (int i = 0; i < table->nentries; i++)
 	{
 		const Entry *entry = &table->entries[i];
@@ -419,6 +436,8 @@ add_arrivals(ClientReport *report)
 void
 clients_get_report(ClientReport *report)
 {
+	ClientTable *table = member_shared->clients;
+
 	memset(report, 0, sizeof(*report));
 	LWLockAcquire(&table->lock, LW_SHARED);
 	add_troubles(report);
