@@ -31,7 +31,8 @@ sub uses_tls
 # In words, who can use the gateway at a URL, given a reference to the running_settings()
 sub audience_of
 {
-	my ($url, $settings) = @_;
+	my ($text, $settings) = @_;
+	my ($url) = PgQuorum::ClientUrl::parse($text);
 	if ($url->{tls} && $settings->{'pg_quorum.trusted_ca_file'} ne '')
 	{
 		return 'clients with a certificate; "pg_quorum client-certificate NAME" makes one';
@@ -52,7 +53,7 @@ sub describe
 	my @urls = PgQuorum::ClientUrl::of_setting($settings{'pg_quorum.listen_client_urls'});
 	for my $url (@urls)
 	{
-		my $audience = audience_of($url, \%settings);
+		my $audience = audience_of($url->{text}, \%settings);
 		say_line("etcd's API at $url->{text} is for $audience.");
 	}
 	return scalar @urls;
