@@ -18,12 +18,12 @@ use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Files;
+use PgQuorum::Gateway;
 use PgQuorum::Lock;
 use PgQuorum::Ownership;
 use PgQuorum::Pem;
 use PgQuorum::Revoke;
 use PgQuorum::Roles;
-use PgQuorum::Serve;
 
 sub folder_of
 {
@@ -115,7 +115,7 @@ sub example_url
 {
 	my ($member) = @_;
 	return 'URL' if !$member->is_running;
-	my %settings = PgQuorum::Serve::running_settings($member);
+	my %settings = PgQuorum::Gateway::running_settings($member);
 	my ($url) = ($settings{'pg_quorum.listen_client_urls'} // '') =~ m{(https://[^,\s]+)}i;
 	return 'URL' if !defined $url;
 

@@ -349,7 +349,7 @@ sub check_address
 		return advise_move($member, $diagnosis, $text, $right_one);
 	}
 
-	my ($ips, $problem) = PgQuorum::Address::look_up($address);
+	my ($ips, $problem) = PgQuorum::Address::look_up_for_others($address);
 	if (!@$ips)
 	{
 		my $text = ucfirst("$problem. It is the address of this member.");

@@ -18,6 +18,7 @@ use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::ClientUrl;
 use PgQuorum::Common;
+use PgQuorum::Connected;
 use PgQuorum::Gateway 'running_settings';
 use PgQuorum::Options;
 use PgQuorum::Restart;
@@ -211,6 +212,24 @@ sub try_settings
 	return fail_after_restoring($member, @failure);
 }
 
+# Name the member's clients of etcd's API if one of its URLs goes.  Which they use is not known.
+sub announce_clients
+{
+	my ($member, $urls) = @_;
+	my %running = running_settings($member);
+	my @present = PgQuorum::ClientUrl::split_list($running{'pg_quorum.listen_client_urls'});
+	my %stays = map { ($_ => 1) } PgQuorum::ClientUrl::split_list($urls);
+	my @ending = grep { !$stays{$_} } @present;
+	return if !@ending;
+	my $heading =
+	  @ending == @present
+	  ? 'These clients will lose the URL that they use:'
+	  : 'These clients will be shut out if they use ' . join(' or ', @ending) . ':';
+	PgQuorum::Connected::announce(PgQuorum::Connected::of_member($member),
+		$heading, sub { $_[0]{interface} eq 'etcd' });
+	return;
+}
+
 # "pg_quorum serve [URLS|off]": let the member serve etcd's API at these URLs, or without an
 # argument say where it does.  If that changes anything, the member restarts when the cluster can
 # spare it.  Ends the command if the URLs or the restart are refused, or if a URL is not served.
@@ -252,6 +271,7 @@ sub serve
 	my $change = $urls eq '' ? "no longer serve etcd's API" : "serve etcd's API at $urls";
 	plan("Member \"$member->{name}\" will restart, and $change.");
 	plan(describe_effect_on_clients($member, %wanted));
+	announce_clients($member, $urls);
 
 	# The files change only once the restart is allowed, so that a command that is refused leaves
 	# nothing for the next start.  The restart also ends the connections that the earlier settings

@@ -1,7 +1,7 @@
 # A member that falls behind its leader sends its clients away, and says so everywhere.  If all
 # members are as slow, none does.
 #
-# Tier: all
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
