@@ -111,6 +111,8 @@ peers_tick(void)
 /*
  * A member that connects is available again.  This counts once for each
  * connection, so a member that refuses ours is not called more often.
+ *
+ * If it has started anew, what its former start has read is probably dead.
  */
 static void
 note_connection(Peer *peer, const PeerHead *head)
@@ -125,6 +127,8 @@ note_connection(Peer *peer, const PeerHead *head)
 		link_retry_now(link);
 		if (has_started && attempt->out != NULL)
 			attempt->outdated = true;
+		if (has_started && link->current.arrived > 0)
+			spare_suspect(link);
 	}
 }
 

@@ -79,34 +79,36 @@ give_up_spare(Link *link)
 		moving_try_other(link->peer);
 }
 
-/*
- * What has struck the express link has probably struck the others too.  Find
- * that out now, and not when a client waits for one of them.
- */
-static void
-suspect(Link *link)
+void
+spare_suspect(Link *link)
 {
+	LinkConnection *current = &link->current;
 	Quorum__PeerBatch empty = QUORUM__PEER_BATCH__INIT;
+	ClockTime	now = clock_now();
 
-	if (!link->ready || arrivals_are_awaited(&link->current))
-		return;
-	link_put(link, &empty);
+	if (link->ready && !arrivals_are_awaited(current))
+		link_put(link, &empty);
 	if (!link->ready)
 		return;
-	arrivals_await(&link->current);
-	link->current.moved_at = clock_plus_ms(clock_now(), -patience_ms(link));
+	arrivals_await(current);
+	current->moved_at = Min(current->moved_at,
+							clock_plus_ms(now, -patience_ms(link)));
+	current->missed_at = now;
+	link->doubted = true;
+	worker_again();
 }
 
+/* What has struck the express link has probably struck the others too */
 static void
 take_spare(Link *link)
 {
 	ereport(LOG,
-			(errmsg("replaced a connection to member \"%s\" that has delivered nothing for %ld ms",
-					link->peer->name, arrivals_silence(link))));
+			(errmsg("replaced a silent connection to member \"%s\"",
+					link->peer->name)));
 	if (link->kind == LINK_EXPRESS)
 	{
-		suspect(link->peer->links[LINK_BULK]);
-		suspect(link->peer->links[LINK_STATE]);
+		spare_suspect(link->peer->links[LINK_BULK]);
+		spare_suspect(link->peer->links[LINK_STATE]);
 	}
 	link_take_spare(link);
 }
