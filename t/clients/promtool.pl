@@ -340,7 +340,8 @@ my %certificate_series = (
 for my $alert (sort keys %certificate_series)
 {
 	my $state = { %$healthy, $certificate_series{$alert} => 1 };
-	evaluate($alert, [ [ ($state) x 20 ], "count by (alertname) ($firing)", "{alertname=\"$alert\"}" ]);
+	evaluate($alert,
+		[ [ ($state) x 20 ], "count by (alertname) ($firing)", "{alertname=\"$alert\"}" ]);
 }
 my $strangers = "${certificate}_refusals_total{reason=\"unknown_authority\"}";
 evaluate(
