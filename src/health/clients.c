@@ -23,6 +23,7 @@
 #include "utils/timestamp.h"
 
 #include "health/diagnosis.h"
+#include "member/shmem/clients.h"
 
 /* A troubled client, and the members that say the same of it */
 typedef struct Trouble

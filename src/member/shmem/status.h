@@ -16,8 +16,8 @@
 #include "datatype/timestamp.h"
 
 #include "judge/judge.h"
-#include "member/shmem/clients.h"
 #include "member/shmem/contact.h"
+#include "member/shmem/known_client.h"
 #include "util/clock.h"
 
 #define MEMBER_NAME_LEN			254 /* MEMBER_NAME_MAX, and a zero byte */
