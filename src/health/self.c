@@ -174,7 +174,7 @@ examine_service(Diagnosis *d)
 
 	if (status->leader_id != 0 && status->no_leader[0] != '\0')
 		finding_add(d, "leader-unreachable", SEVERITY_CRITICAL,
-					"%s  The server log has the error of the connection.",
+					"%s  The server log has the error of the connection.  Check that no firewall keeps this machine from the leader's port.",
 					status->no_leader);
 	else if (!d->takes_part || status->impaired)
 		return;

@@ -170,6 +170,12 @@ publish_applied(uint64 time)
 		return;
 	if (is_in_lapse(&times))
 	{
+		uint64		lapse_ms = (staleness_clock() - times.applied) / 1000 -
+			SERVES_FOR_MS;
+
+		ereport(LOG,
+				(errmsg("member serves again, after it has sent its clients away for %llu ms",
+						(unsigned long long) lapse_ms)));
 		times.lapses++;
 		times.recent_lapses = member_recent_lapses() + 1;
 		times.resumed = staleness_clock();
