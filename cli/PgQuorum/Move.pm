@@ -428,6 +428,7 @@ sub renew_and_restart
 	my $can_try_urls = require_servable_urls($member, $option, $move, $urls);
 	my %gateway_settings = new_gateway_settings($member, $option);
 	PgQuorum::Gateway::require_own_settings($member, %gateway_settings);
+	PgQuorum::Serve::announce_clients($member, $urls) if defined $option->{'client-url'};
 	PgQuorum::Trust::withdraw_token($member);
 
 	# To reach a majority for the change of its record, the member may need the old certificate
