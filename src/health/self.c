@@ -165,7 +165,7 @@ receives_first_state(const Diagnosis *d)
 		d->status.cause != CAUSE_DISK_FULL;
 }
 
-/* The lapses that no other finding explains; members.c has the missing leader */
+/* The lapses with a leader; members.c explains a missing one */
 static void
 examine_service(Diagnosis *d)
 {

@@ -3,9 +3,9 @@
  * service.c
  *	  The oracle for what a member says of its service.
  *
- * A member that says that it serves has the leader's changes in time, and answers
- * its writer.  A member of a majority that works never sends its clients away,
- * however slow that majority is, as long as its raft workers run.
+ * A member that says that it serves has the leader's changes in time, and
+ * answers its writer.  A member of a majority that works never sends its
+ * clients away, however slow that majority is, as long as its raft workers run.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

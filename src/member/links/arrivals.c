@@ -4,12 +4,13 @@
  *	  What has arrived of the messages on a link.
  *
  * TCP's acknowledgements may come from a proxy that passes nothing on.  So each
- * member tells the others, on its own express links, how many messages have come
- * on each of their connections, and how long ago the last byte.  The bytes tell a
- * narrow connection from a dead one.
+ * member tells the others, on its own express links, how many messages have
+ * come on each of their connections, and how long ago the last byte.  The bytes
+ * tell a narrow connection from a dead one.
  *
- * It also names its own connections.  A proxy that passes nothing on does not pass
- * on the end of a connection either, and each would keep a backend for ever.
+ * It also names its own connections.  A proxy that passes nothing on does not
+ * pass on the end of a connection either, and each would keep a backend for
+ * ever.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

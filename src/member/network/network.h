@@ -51,8 +51,8 @@ extern Outgoing *network_open(const char *member, const char *conninfo);
 
 /*
  * Go on as far as possible.  Called at least once in a tick.  A connection
- * fails if it does not come up, or if TCP delivers nothing for LINK_DEAD_MS.  It
- * may be as slow as it likes.  One that is up may still end in a proxy.
+ * fails if it does not come up, or if TCP delivers nothing for LINK_DEAD_MS.
+ * It may be as slow as it likes.  One that is up may still end in a proxy.
  */
 extern OutgoingState network_poll(Outgoing *out);
 

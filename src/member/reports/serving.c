@@ -5,15 +5,16 @@
  *
  * To hear a leader proves little: it may not hear this member, or may have lost
  * its majority.  So a member serves only for SERVES_FOR_MS after a time that it
- * has sent to the leader and got back (staleness.c), and only when it has applied
- * what the leader had applied by then.  A change thus reaches its watchers within
- * that time, or they learn that they must go elsewhere.
+ * has sent to the leader and got back (staleness.c), and only when it has
+ * applied what the leader had applied by then.  A change thus reaches its
+ * watchers within that time, or they learn that they must go elsewhere.
  *
- * The measure is the leader's own progress, and no flush is waited for.  So slow
- * disks and long commands cause no lapse as long as all members share them.
+ * The measure is the leader's own progress, and no flush is waited for.  So
+ * slow disks and long commands cause no lapse as long as all members share
+ * them.
  *
- * Readers compare the published times with the clock.  A raft worker that hangs,
- * or takes no part, need not say so.
+ * Readers compare the published times with the clock.  A raft worker that
+ * hangs, or takes no part, need not say so.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -198,7 +198,8 @@
 #define SLOW_DISK_MS			200
 
 /* The worker avoids work that waits for flushes if they take longer */
-#define FLUSH_WAIT_MAX_USEC		(setting_election_timeout * INT64CONST(1000) / 8)
+#define FLUSH_WAIT_MAX_USEC \
+	(setting_election_timeout * INT64CONST(1000) / 8)
 
 /* The file pg_quorum.identity changes so often while the member writes */
 #define FENCE_EVERY_MS			100
