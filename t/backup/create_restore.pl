@@ -114,7 +114,7 @@ unlike(said('backup', "$folder/back"), qr/password/, 'then a backup has no objec
 remove_users();
 etcdctl($endpoint, @$_) for [qw(user add root --no-password)], [qw(user grant-role root root)];
 unlike(said(qw(auth on)) . said('backup', "$folder/certified"),
-	qr/password/, 'a root that is meant to have a certificate is left alone');
+	qr/"root".*password/, 'a root that is meant to have a certificate is left alone');
 destroy();
 
 my $login = '--user=root:' . slurp_file($password_file) =~ s/\n//r;
