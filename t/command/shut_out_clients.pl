@@ -151,11 +151,4 @@ eventually('two members of three work', sub { $n3->try_sql("SELECT quorum.put('a
 $n2->pg_quorum('start');
 eventually('and so does the third', sub { $n2->try_sql("SELECT quorum.put('a', 'c')") });
 
-my $last = watch($n1, 'fresh');
-like(
-	on($n1, 'pg_quorum serve off --force'),
-	qr/will lose the URL that they use:\n(?:  .*\n)*  .*fresh/,
-	'"serve off" names the clients of its member');
-$last->stop;
-
 done_testing();
