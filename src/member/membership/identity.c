@@ -197,6 +197,8 @@ static void
 create(uint64 index, uint64 term, const Quorum__Configuration *conf,
 	   Quorum__Member **members, int n, Quorum__Origin *origin)
 {
+	/* calls are served from the moment that the store exists */
+	member_set_identity(worker->meta.cluster_id, worker->meta.member_id);
 	fence_create(worker->meta.fence);
 	powerloss_forgive();
 	if (logring_is_formatted(worker->log_rel))

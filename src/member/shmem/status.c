@@ -193,6 +193,15 @@ member_get_identity(uint64 *cluster_id, uint64 *member_id, uint64 *term)
 	SpinLockRelease(&member_shared->mutex);
 }
 
+void
+member_set_identity(uint64 cluster_id, uint64 member_id)
+{
+	SpinLockAcquire(&member_shared->mutex);
+	member_shared->status.cluster_id = cluster_id;
+	member_shared->status.member_id = member_id;
+	SpinLockRelease(&member_shared->mutex);
+}
+
 int
 member_get_peers(MemberPeer *peers, int max)
 {

@@ -294,6 +294,9 @@ extern long member_turn_overdue(void);
 extern void member_get_identity(uint64 *cluster_id, uint64 *member_id,
 								uint64 *term);
 
+/* For the raft worker, ahead of its next whole status */
+extern void member_set_identity(uint64 cluster_id, uint64 member_id);
+
 /*
  * Does the leader say that the store must not grow, because the disks of most
  * members are almost full?
