@@ -77,6 +77,20 @@ note_longest(DiskMeter *meter, uint32 ms)
 	worker->longest_flush_ms = Max(meter->longest_ms[0], meter->longest_ms[1]);
 }
 
+/* The log tells of a slow disk no later than the status does */
+static void
+log_if_slow(DiskMeter *meter)
+{
+	if (!disk_is_slow() || !worker_may_log(&meter->logged_at))
+		return;
+	ereport(LOG,
+			(errmsg("disk is slow"),
+			 errdetail("Each flush of the WAL has taken more than %d ms for the last %llu ms.",
+					   SLOW_DISK_MS,
+					   (unsigned long long) meter->row_ms + meter->present_ms),
+			 errhint("Check the disk that holds the WAL.")));
+}
+
 void
 disk_meter_note_flush(uint64 usec)
 {
@@ -93,13 +107,7 @@ disk_meter_note_flush(uint64 usec)
 
 	meter->row_flushes = ms > SLOW_DISK_MS ? meter->row_flushes + 1 : 0;
 	meter->row_ms = ms > SLOW_DISK_MS ? meter->row_ms + ms : 0;
-	if (disk_is_slow() && worker_may_log(&meter->logged_at))
-		ereport(LOG,
-				(errmsg("disk is slow"),
-				 errdetail("Each of the last %llu flushes of the WAL took more than %d ms.",
-						   (unsigned long long) meter->row_flushes,
-						   SLOW_DISK_MS),
-				 errhint("Check the disk that holds the WAL.")));
+	log_if_slow(meter);
 }
 
 void
@@ -109,6 +117,7 @@ disk_meter_note_wait(uint64 usec)
 
 	meter->present_ms = to_ms(usec);
 	note_longest(meter, meter->present_ms);
+	log_if_slow(meter);
 }
 
 /* ---------- figures ---------- */
