@@ -99,6 +99,9 @@ sub compare
 	my (%present, %released);
 	@present{@texts} = $ask->($clusters[0], @texts);
 	@released{@texts} = $ask->($clusters[1], @texts);
+
+	# The release listens on no other name.
+	s/(is neither an IP address nor) "localhost"/$1 a host name/ for values %released;
 	is_deeply(\%present, \%released, "$name: the answers of the release");
 	my $refused = grep { /error/i } @present{@texts};
 	ok($refused > $CASES / 20 && $CASES - $refused > $CASES / 20,
