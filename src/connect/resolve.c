@@ -279,6 +279,15 @@ resolve_lookup(const char *host, ClockTime asked_at, HostAddresses *addresses)
 		 clock_exceeds(lookup->started_at, now, RESOLVE_PATIENCE_MS));
 }
 
+void
+resolve_expire(void)
+{
+	SpinLockAcquire(&known->mutex);
+	for (int i = 0; i < MAX_NAMES; i++)
+		known->names[i].answered_at = 0;
+	SpinLockRelease(&known->mutex);
+}
+
 static bool
 has_address(const HostAddresses *addresses, const char *address)
 {

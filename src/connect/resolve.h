@@ -44,6 +44,9 @@ extern bool resolve_is_address(const char *host);
 extern bool resolve_lookup(const char *host, ClockTime asked_at,
 						   HostAddresses *addresses);
 
+/* Take no earlier answer as fresh.  Its addresses stay known. */
+extern void resolve_expire(void);
+
 /* The names whose last lookup has given this address.  Asks no name server. */
 extern List *resolve_names_of(const char *address);
 

@@ -245,6 +245,12 @@ network_hang_up(void)
 }
 
 /* What is under way still arrives, unless it has not left the process */
+/* Names are looked up at each dial here */
+void
+network_expire_names(void)
+{
+}
+
 void
 network_close(Outgoing *out)
 {

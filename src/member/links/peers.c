@@ -112,13 +112,16 @@ peers_tick(void)
  * A member that connects is available again.  This counts once for each
  * connection, so a member that refuses ours is not called more often.
  *
- * If it has started anew, what its former start has read is probably dead.
+ * If it has started anew, what its former start has read is probably dead, and
+ * its name may lead to another address.
  */
 static void
 note_connection(Peer *peer, const PeerHead *head)
 {
 	bool		has_started = head->to != 0 && head->nonce != peer->heard_nonce;
 
+	if (has_started)
+		network_expire_names();
 	for (int k = 0; k < LINK_COUNT; k++)
 	{
 		Link	   *link = peer->links[k];

@@ -39,7 +39,7 @@ bool
 sending_is_outdated(const LinkConnection *connection)
 {
 	return connection->outdated &&
-		clock_exceeds(connection->dialed_at, clock_now(), LINK_OUTDATED_MS);
+		clock_exceeds(connection->dialed_at, clock_now(), RETRY_MS);
 }
 
 /*

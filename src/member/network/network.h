@@ -49,6 +49,9 @@ typedef enum OutgoingState
 /* Begin to connect to the address of the member with this name */
 extern Outgoing *network_open(const char *member, const char *conninfo);
 
+/* Look each host name up again before its next use */
+extern void network_expire_names(void);
+
 /*
  * Go on as far as possible.  Called at least once in a tick.  A connection
  * fails if it does not come up, or if TCP delivers nothing for LINK_DEAD_MS.

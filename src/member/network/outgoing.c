@@ -34,6 +34,7 @@
 
 #include "util/clock.h"
 #include "connect/dial.h"
+#include "connect/resolve.h"
 #include "member/network/connection.h"
 #include "member/network/network.h"
 #include "member/trust/peer_certificate.h"
@@ -232,6 +233,12 @@ network_open(const char *member, const char *conninfo)
 		fail(out, "", params.problem);
 	MemoryContextSwitchTo(old);
 	return out;
+}
+
+void
+network_expire_names(void)
+{
+	resolve_expire();
 }
 
 void

@@ -169,12 +169,6 @@
 /* A connection ends if it delivers nothing for so long */
 #define LINK_DEAD_MS			(2 * LINK_TIMEOUT_MS)
 
-/*
- * An attempt that began before the peer's start may go to an old address.  It
- * ends after this time, when the name is looked up anew (connect/resolve.c).
- */
-#define LINK_OUTDATED_MS		(RECHECK_MS + RETRY_MS)
-
 /* ---------- membership ---------- */
 
 /* Only voters that have been connected for so long count when one is added */
