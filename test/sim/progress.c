@@ -54,6 +54,9 @@ static ClockTime leaderless;
 /* By server: when the present write has begun, or CLOCK_NEVER */
 static ClockTime writing_since[SIM_MAX_SERVERS];
 
+/* By server: how many snapshots it had installed then */
+static uint64 snapshots_before[SIM_MAX_SERVERS];
+
 /* The number of the last put, with which its value begins */
 static uint64 last_put;
 
@@ -196,6 +199,13 @@ progress_is_writing(const SimServer *server)
 	return writing_since[server->number] != CLOCK_NEVER;
 }
 
+bool
+progress_expects_answer(SimServer *server)
+{
+	return progress_is_writing(server) &&
+		server_snapshots(server) == snapshots_before[server->number];
+}
+
 ClockTime
 progress_writing_since(const SimServer *server)
 {
@@ -212,6 +222,7 @@ writer_step(void *arg)
 	if (stage != DURING_DEMANDS)
 		return false;
 	*since = sim.now;
+	snapshots_before[sim.server->number] = server_snapshots(sim.server);
 	done = progress_put(psprintf("p%d", sim.server->number), 8);
 	sim_check(done || (set_of(sim.server) & demands.serving) == 0 ||
 			  *since < demanded_at || stage != DURING_DEMANDS,

@@ -51,7 +51,10 @@ extern ClockTime progress_pace(void);
 /* Does the writer of this server wait for an answer? */
 extern bool progress_is_writing(const SimServer *server);
 
-/* Since when, if it does */
+/* And has no snapshot come since, which may hide the outcome from it? */
+extern bool progress_expects_answer(SimServer *server);
+
+/* Since when it waits */
 extern ClockTime progress_writing_since(const SimServer *server);
 
 /* In a client: put a value of 8 bytes or more.  Returns whether it was done. */

@@ -20,6 +20,7 @@
 #include "bad_pages.h"
 #include "client.h"
 #include "disk.h"
+#include "member/shmem/stats.h"
 #include "member/shmem/wakeup.h"
 #include "member/shmem.h"
 #include "network.h"
@@ -93,6 +94,17 @@ server_leader(void)
 			(leader == NULL || s->worker->meta.term > leader->worker->meta.term))
 			leader = s;
 	return leader;
+}
+
+uint64
+server_snapshots(SimServer *server)
+{
+	SimServer  *old = sim_enter(server);
+	MemberStats stats;
+
+	member_get_stats(&stats);
+	sim_enter(old);
+	return stats.counters[STAT_SNAPSHOTS_RECEIVED];
 }
 
 /* ---------- shared memory ---------- */

@@ -22,6 +22,9 @@ extern void servers_begin(void);
 /* The one whose worker leads in the highest term; NULL if there is none */
 extern SimServer *server_leader(void);
 
+/* How many snapshots it has installed since its start */
+extern uint64 server_snapshots(SimServer *server);
+
 /* A number by which wake_procno() wakes this process */
 extern int	server_procno(SimProcess *process);
 

@@ -80,12 +80,12 @@ applied_by_leaders(void)
 
 /* A write may be lost once, and then wait for a member that is behind */
 static void
-check_writer(const SimServer *server, ClockTime steady_since)
+check_writer(SimServer *server, ClockTime steady_since)
 {
 	ClockTime	limit = 2 * SERVES_FOR_MS * MS + progress_pace();
 	ClockTime	since = Max(steady_since, declined_at[server->number]);
 
-	if (!progress_is_writing(server))
+	if (!progress_expects_answer(server))
 		return;
 	since = Max(since, progress_writing_since(server));
 	sim_check(sim.now - since <= limit,

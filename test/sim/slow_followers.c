@@ -19,9 +19,9 @@
 #include "disk.h"
 #include "history.h"
 #include "holders.h"
-#include "member/shmem/stats.h"
 #include "network.h"
 #include "progress.h"
+#include "server.h"
 #include "slow.h"
 #include "workload.h"
 
@@ -121,17 +121,6 @@ leave_behind(int64 bytes)
 
 /* ---------- catching up ---------- */
 
-static uint64
-snapshots_received(SimServer *server)
-{
-	SimServer  *old = sim_enter(server);
-	MemberStats stats;
-
-	member_get_stats(&stats);
-	sim_enter(old);
-	return stats.counters[STAT_SNAPSHOTS_RECEIVED];
-}
-
 /* The bytes that may pass the link, for a store that had this size before */
 static int64
 allowed_bytes(int64 old_size)
@@ -203,7 +192,7 @@ story_of_catching_up(void)
 		goal = leader->worker->applied;
 		sim_sleep(SECOND);
 		sent = (int64) (network_bytes(leader, follower) - bytes_before);
-		sim_check(snapshots_received(follower) <= 1,
+		sim_check(server_snapshots(follower) <= 1,
 				  "%s gets a second snapshot", follower->name);
 		sim_check(sent <= allowed_bytes(old_size),
 				  "%s has not caught up with %d kB, and lacked only %d",
@@ -212,7 +201,7 @@ story_of_catching_up(void)
 		sim_check(sim.now - began <= within, "%s has not caught up in %d s",
 				  follower->name, (int) (within / SECOND));
 	} while (follower->worker->applied < goal);
-	sim_count(snapshots_received(follower) > 0 ?
+	sim_count(server_snapshots(follower) > 0 ?
 			  "slow: followers that catch up by a snapshot" :
 			  "slow: followers that catch up by the log");
 	load.rate = 0;
