@@ -186,6 +186,10 @@ story_of_slow_cluster(void)
 	demands.pace += 3 * flush + 3 * round_trip;
 	demands.election += 12 * (flush + round_trip);
 
+	/* a worker that hangs in a write holds up the answer's two hops as well */
+	if (sim.servers[0].disk->writes_hang)
+		demands.pace += 2 * flush;
+
 	/* workers that hang in writes send no heartbeats, and answer none */
 	demands.new_leaders = sim.servers[0].disk->writes_hang ? INT_MAX : 1;
 	progress_demand(demands);
