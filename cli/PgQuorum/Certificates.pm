@@ -484,7 +484,8 @@ sub validity
 	my ($status, $output) =
 	  capture(undef, $authority_pem, qw(openssl x509 -noout -enddate -checkend), $seconds);
 	my ($date) = $output =~ /^notAfter=(.*)/m;
-	return "for $days days" if $status == 0 || !defined $date;
+	my $span = $days == 1 ? 'one day' : "$days days";
+	return "for $span" if $status == 0 || !defined $date;
 	return 'until the authority ends on ' . tidy_date($date);
 }
 

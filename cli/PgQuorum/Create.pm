@@ -556,6 +556,7 @@ sub join_cluster
 	remove_file($member->file('admitted')) if -e $member->file('admitted');
 
 	require_named_cluster($member, $option, $host, $port) if $was_made;
+	progress('waiting for the leader to connect to this member');
 	$member->await_leader(LEADER_WAIT_SECONDS,
 		sub { PgQuorum::Links::explain($member, initial_records($member)) });
 	PgQuorum::Peers::install_extension($member);

@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "postmaster/postmaster.h"
 #include "utils/builtins.h"
 
 #include "address/address.h"
@@ -65,13 +66,18 @@ static void
 examine_unreachable(Diagnosis *d, const Known *member)
 {
 	const char *name = member->record->name;
+	const char *way_back = "";
 	Finding    *finding;
 
+	/* its answers come on connections of its own */
+	if (d->leader == NULL)
+		way_back = psprintf("check that it can connect to port %d of this machine, and ",
+							PostPortNumber);
 	finding = finding_add(d, "unreachable",
 						  d->leader != NULL ? SEVERITY_WARNING :
 						  SEVERITY_CRITICAL,
-						  "Member \"%s\" cannot be reached.  Start it; if it runs, %s there.",
-						  name,
+						  "Member \"%s\" cannot be reached.  Start it; if it runs, %s%s there.",
+						  name, way_back,
 						  d->tool == TOOL_SQL ? "call quorum.diagnose()" :
 						  "run \"pg_quorum doctor\"");
 	finding_mend(d, finding, NULL, "pg_quorum start", NULL);

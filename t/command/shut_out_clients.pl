@@ -88,6 +88,18 @@ my $shop = [ "\"shop\" at $from", 'to n2' ];
 my $finding = causes('client-certificate', doctor($n1));
 is($finding->{command}, 'pg_quorum client-certificate brief', 'doctor has the command that renews');
 
+# These restart n1, which no other client uses yet.
+my $local = watch($n1, 'shop');
+my $moved_urls = urls($n1) =~ s/2380/2381/r;
+like(
+	names("pg_quorum serve $moved_urls", 0, [ "\"shop\" at $from", 'to n1' ]),
+	qr{shut out if they use http://127\.0\.0\.1:2380:},
+	'serve says which URL goes');
+$local->stop;
+$local = watch($n1, 'brief');
+names('pg_quorum renew --client-url ' . urls($n1), 0, [ "\"brief\" at $from", 'to n1' ]);
+$local->stop;
+
 unlike(names('pg_quorum revoke brief', 1, $brief), qr/spelling/, 'a connected name is no mistake');
 like(names('pg_quorum revoke breif', 1), qr/spelling/, 'unlike another');
 names('pg_quorum role app --drop', 1, $app);

@@ -17,6 +17,7 @@ use EtcdProcess 'member_flags';
 use Hosts;
 use Launched;
 use Test::More;
+use Timeout 'eventually';
 
 my $bed = Hosts->new;
 my ($n1, $n2) = $bed->cluster(2);
@@ -59,6 +60,14 @@ like(
 	'and if only a follower does not');
 $bed->heal;
 like(try_join($n4), qr/\Asuccess: /, 'it succeeds when all do');
+
+$n4->pg_quorum('stop');
+$bed->drop([ $n1, $n2, $n3 ], $n4, only => 'new');
+$n4->run('pg_quorum start');
+eventually(
+	'doctor names the port of a member that nobody can dial',
+	sub { ($n4->run('pg_quorum doctor'))[1] =~ s/\s+/ /gr =~ /"n1" cannot be reached.*connect to port 5440/ });
+$bed->heal;
 $_->switch_off for $n1, $n2, $n3, $n4;
 
 # ---------- the check before a takeover ----------
