@@ -244,13 +244,13 @@ network_hang_up(void)
 	hang_up_all(sim.server, false);
 }
 
-/* What is under way still arrives, unless it has not left the process */
 /* Names are looked up at each dial here */
 void
 network_expire_names(void)
 {
 }
 
+/* What is under way still arrives, unless it has not left the process */
 void
 network_close(Outgoing *out)
 {
@@ -714,9 +714,15 @@ network_strand(const SimServer *from, const SimServer *to, ClockTime lateness)
 	{
 		Outgoing   *out = lfirst(cell);
 
+		if (out->flying == NULL)
+			continue;
+
 		/* the other messages wait behind the first */
-		if (out->flying != NULL)
-			out->flying->arrives += lateness;
+		out->flying->arrives += lateness;
+
+		/* the receiver discards a silent one, but not one that trickles */
+		if (!sim_one_in(4))
+			out->heard_at = out->flying->arrives;
 	}
 	network_reset(from, to, 1);
 }
