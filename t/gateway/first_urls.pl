@@ -1,5 +1,5 @@
-# At a cluster's first start, a client that takes its endpoints from the list of members finds each
-# member that has served it.
+# At a cluster's first start, a client that takes its endpoints from the list of members finds the
+# member that it asks, and each that has served it under a leader.
 #
 # Tier: ci
 # Needs: nothing
@@ -50,6 +50,9 @@ is_deeply(listed_urls(1, '{}'), [ url(1) ], 'a member lists its own URL before i
 $cluster->make_member($_) for 2, 3;
 for my $i ($cluster->members)
 {
+	# A call that comes earlier does not wait for the URL.  Then only its own member lists that.
+	$cluster->wait_until("a leader for n$i",
+		sub { $cluster->try_sql($i, 'SELECT leader FROM quorum.status') });
 	call($i, 'kv/put', '{"key": "YQ=="}');
 	ok(grep({ $_ eq url($i) } @{ listed_urls($i % 3 + 1, '{"linearizable": true}') }),
 		"once n$i has taken a write, another member lists its URL");
