@@ -28,7 +28,7 @@ typedef struct Backend
 } Backend;
 
 /* Fewer than the MaxBackends of run.sh */
-#define BACKENDS_PER_SERVER		10
+#define BACKENDS_PER_SERVER		30
 
 static Backend backends[SIM_MAX_SERVERS][BACKENDS_PER_SERVER];
 
@@ -74,7 +74,10 @@ backend_call(void (*function) (void *arg), void *arg)
 	volatile int sqlstate = 0;
 
 	if (backend == NULL)
+	{
+		sim_trace("all backends are busy");
 		return ERRCODE_TOO_MANY_CONNECTIONS;
+	}
 	*backend = (Backend) {.process = sim.process, .starts = sim.server->starts};
 	PG_TRY();
 	{

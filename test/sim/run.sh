@@ -54,7 +54,7 @@ fi
 
 # shellcheck disable=SC2086
 ${SIM_PREFIX:-} "$bin/postgres" --single -D "$data" -c shared_preload_libraries="$library" \
-	-c shared_buffers=1MB -c max_connections=10 -c fsync=off -c log_checkpoints=off postgres <<SQL |
+	-c shared_buffers=1MB -c max_connections=30 -c fsync=off -c log_checkpoints=off postgres <<SQL |
 CREATE FUNCTION pg_temp.simulate(int8, int8, text) RETURNS void LANGUAGE C AS '$library', 'simulate'
 SELECT pg_temp.simulate($first, $last, '$options')
 SQL
