@@ -66,7 +66,10 @@ $bed->drop([ $n1, $n2, $n3 ], $n4, only => 'new');
 $n4->run('pg_quorum start');
 eventually(
 	'doctor names the port of a member that nobody can dial',
-	sub { ($n4->run('pg_quorum doctor'))[1] =~ s/\s+/ /gr =~ /"n1" cannot be reached.*connect to port 5440/ });
+	sub {
+		($n4->run('pg_quorum doctor'))[1] =~ s/\s+/ /gr =~
+		  /"n1" cannot be reached.*connect to port 5440/;
+	});
 $bed->heal;
 $_->switch_off for $n1, $n2, $n3, $n4;
 
