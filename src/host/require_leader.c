@@ -21,28 +21,25 @@
 
 #include "access/xlog.h"
 #include "miscadmin.h"
-#include "utils/builtins.h"
 #include "utils/guc.h"
 
 #include "member/member.h"
 #include "member/state/timeouts.h"
+#include "member/upkeep/lapse_sessions.h"
 #include "require_leader.h"
 #include "settings/settings.h"
 #include "util/reason.h"
 
-/* PostgreSQL refuses a value that is no boolean, later in the login */
 static void
-note_setting(const char *name, const char *value, bool *required)
+note_setting(const char *name, const char *value, RequireLeader *required)
 {
-	if (value == NULL || pg_strcasecmp(name, REQUIRE_LEADER_SETTING) != 0)
-		return;
-	if (!parse_bool(value, required))
-		*required = false;
+	if (value != NULL && pg_strcasecmp(name, REQUIRE_LEADER_SETTING) == 0)
+		*required = setting_parse_require_leader(value);
 }
 
 /* The spellings are "-c NAME=VALUE", "-cNAME=VALUE" and "--NAME=VALUE" */
 static void
-note_options(const char *options, bool *required)
+note_options(const char *options, RequireLeader *required)
 {
 	char	  **words = palloc((strlen(options) / 2 + 1) * sizeof(char *));
 	int			nwords = 0;
@@ -62,11 +59,11 @@ note_options(const char *options, bool *required)
 }
 
 /* As in process_startup_options(), the last value counts */
-static bool
+static RequireLeader
 client_requires_leader(const Port *port)
 {
 	List	   *parameters = port->guc_options;
-	bool		required = false;
+	RequireLeader required = REQUIRE_LEADER_OFF;
 
 	if (port->cmdline_options != NULL)
 		note_options(port->cmdline_options, &required);
@@ -99,14 +96,19 @@ has_leader(void)
 void
 require_leader_check_login(const Port *port)
 {
-	if (!client_requires_leader(port) || has_leader())
+	RequireLeader required = client_requires_leader(port);
+
+	if (required == REQUIRE_LEADER_OFF)
 		return;
 
 	/* no cause is named, since this role may have no right to the status */
-	ereport(FATAL,
-			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
-			 errreason("no_leader"),
-			 errmsg("this member has no leader"),
-			 errhint("Use another member, or connect without \"%s\".",
-					 REQUIRE_LEADER_SETTING)));
+	if (!has_leader())
+		ereport(FATAL,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("no_leader"),
+				 errmsg("this member has no leader"),
+				 errhint("Use another member, or connect without \"%s\".",
+						 REQUIRE_LEADER_SETTING)));
+	if (required == REQUIRE_LEADER_ALWAYS)
+		lapse_sessions_enter();
 }

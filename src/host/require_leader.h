@@ -15,7 +15,10 @@
 
 #include "libpq/libpq-be.h"
 
-/* FATAL 57P03 if the client asks for a leader, and this member has none */
+/*
+ * FATAL 57P03 if the client asks for a leader, and this member has none.  With
+ * "always", also arranges for the session to end at the member's next lapse.
+ */
 extern void require_leader_check_login(const Port *port);
 
 #endif							/* PGQ_HOST_REQUIRE_LEADER_H */

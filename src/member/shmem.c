@@ -31,6 +31,7 @@
 #include "member/shmem/stats.h"
 #include "member/shmem.h"
 #include "member/logins/logins_sessions.h"
+#include "member/upkeep/lapse_sessions.h"
 
 Size
 member_shmem_size(void)
@@ -50,6 +51,7 @@ member_shmem_size(void)
 	size = add_size(size, session_leases_shmem_size());
 	size = add_size(size, held_rows_shmem_size());
 	size = add_size(size, logins_sessions_shmem_size());
+	size = add_size(size, lapse_sessions_shmem_size());
 	size = add_size(size, clients_shmem_size());
 	return size;
 }
@@ -74,5 +76,6 @@ member_shmem_init(void)
 	session_leases_shmem_init();
 	held_rows_shmem_init();
 	logins_sessions_shmem_init();
+	lapse_sessions_shmem_init();
 	clients_shmem_init();
 }

@@ -101,7 +101,7 @@ int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_IMMEDIATE;
 int			setting_keys_consistency = KEYS_SERIALIZABLE;
 int			setting_proxy_lock_timeout = -1;
-static bool shown_require_leader = false;
+static int	shown_require_leader = REQUIRE_LEADER_OFF;
 char	   *setting_keys_snapshot = "";
 char	   *setting_read_set = "";
 bool		setting_read_set_is_new = false;
@@ -279,20 +279,55 @@ check_proxy_for(char **newval, void **extra, GucSource source)
 	return accept_unless(problem, "pg_quorum.proxy_for");
 }
 
+/* The hidden ones are those of parse_bool(), as it was a boolean in 1.3.0 */
+static const struct config_enum_entry require_leader_choices[] = {
+	{"off", REQUIRE_LEADER_OFF, false},
+	{"on", REQUIRE_LEADER_ON, false},
+	{"always", REQUIRE_LEADER_ALWAYS, false},
+	{"of", REQUIRE_LEADER_OFF, true},
+	{"false", REQUIRE_LEADER_OFF, true},
+	{"fals", REQUIRE_LEADER_OFF, true},
+	{"fal", REQUIRE_LEADER_OFF, true},
+	{"fa", REQUIRE_LEADER_OFF, true},
+	{"f", REQUIRE_LEADER_OFF, true},
+	{"no", REQUIRE_LEADER_OFF, true},
+	{"n", REQUIRE_LEADER_OFF, true},
+	{"0", REQUIRE_LEADER_OFF, true},
+	{"true", REQUIRE_LEADER_ON, true},
+	{"tru", REQUIRE_LEADER_ON, true},
+	{"tr", REQUIRE_LEADER_ON, true},
+	{"t", REQUIRE_LEADER_ON, true},
+	{"yes", REQUIRE_LEADER_ON, true},
+	{"ye", REQUIRE_LEADER_ON, true},
+	{"y", REQUIRE_LEADER_ON, true},
+	{"1", REQUIRE_LEADER_ON, true},
+	{NULL, 0, false}
+};
+
+RequireLeader
+setting_parse_require_leader(const char *value)
+{
+	const struct config_enum_entry *choice = require_leader_choices;
+
+	while (choice->name != NULL && pg_strcasecmp(choice->name, value) != 0)
+		choice++;
+	return choice->name != NULL ? choice->val : REQUIRE_LEADER_OFF;
+}
+
 /*
  * For the whole server it would shut out those who must mend the cluster.  To
  * refuse the value would stop the member, so it is ignored.
  */
 static bool
-check_require_leader(bool *newval, void **extra, GucSource source)
+check_require_leader(int *newval, void **extra, GucSource source)
 {
-	if (!*newval || source == PGC_S_CLIENT)
+	if (*newval == REQUIRE_LEADER_OFF || source == PGC_S_CLIENT)
 		return true;
 	ereport(IsUnderPostmaster ? DEBUG1 : WARNING,
 			(errmsg("\"%s\" has no effect as a setting of the server",
 					REQUIRE_LEADER_SETTING),
 			 errhint("Set it in the options of a connection string.")));
-	*newval = false;
+	*newval = REQUIRE_LEADER_OFF;
 	return true;
 }
 
@@ -825,10 +860,11 @@ settings_define(void)
 							 NULL, &setting_keys_consistency, KEYS_SERIALIZABLE,
 							 keys_consistencies,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
-	DefineCustomBoolVariable("pg_quorum.require_leader",
+	DefineCustomEnumVariable("pg_quorum.require_leader",
 							 "Makes a member without a leader refuse the login.",
-							 "Only a connection string can set it.",
-							 &shown_require_leader, false, PGC_BACKEND,
+							 "With \"always\", it also ends the session. Only a connection string can set it.",
+							 &shown_require_leader, REQUIRE_LEADER_OFF,
+							 require_leader_choices, PGC_BACKEND,
 							 GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE,
 							 check_require_leader, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.keys_snapshot",

@@ -155,6 +155,16 @@ extern int	setting_proxy_lock_timeout;
 /* It has no variable: host/require_leader.c reads it from the startup packet */
 #define REQUIRE_LEADER_SETTING	"pg_quorum.require_leader"
 
+typedef enum RequireLeader
+{
+	REQUIRE_LEADER_OFF,
+	REQUIRE_LEADER_ON,			/* at the login */
+	REQUIRE_LEADER_ALWAYS		/* for as long as the session lasts */
+} RequireLeader;
+
+/* OFF also for a wrong value, which PostgreSQL refuses later in the login */
+extern RequireLeader setting_parse_require_leader(const char *value);
+
 extern char *setting_keys_snapshot; /* see sql/keys/keys_snapshot.c */
 extern char *setting_read_set;	/* see transaction/exchange.c */
 extern bool setting_read_set_is_new;

@@ -12,6 +12,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use IPC::Run;
 use LeaderlessFirst qw(cut_off_first new_cluster test_failover);
 use Pooler;
 use PostgreSQL::Test::Utils;
@@ -39,15 +40,52 @@ sub answer
 is(answer([$_], "options='$ON'"), $_, 'a member with a leader admits the login') for @ports;
 is(answer(\@ports, "options='$ON'", 'SHOW pg_quorum.require_leader'), 'on', 'SHOW has the option');
 
+is(answer(\@ports, "options='-c pg_quorum.require_leader=$_'", 'SHOW pg_quorum.require_leader'),
+	'on', "$_ means on")
+  for qw(t TRUE ye 1);
+
+# Sessions on the first member: idle ones that listen, and a busy one
+sub session
+{
+	my ($port, $choice, $query) = @_;
+	my $session = { input => "$query;\n", output => '' };
+	my $conninfo = "host=127.0.0.1 port=$port dbname=postgres user=app password=secret "
+	  . "application_name=$choice options='-c pg_quorum.require_leader=$choice'";
+	$session->{psql} = IPC::Run::start([ 'psql', '-XAtw', '-d', $conninfo ],
+		'<', \$session->{input}, '&>', \$session->{output});
+	$session->{psql}->pump while length($session->{input});
+	return $session;
+}
+
+sub sessions_on
+{
+	my ($member) = @_;
+	return $cluster->sql($member,
+			"SELECT string_agg(application_name, ' ' ORDER BY application_name) "
+		  . "FROM pg_stat_activity WHERE usename = 'app' AND query <> ''");
+}
+
+my @sessions = (
+	session($ports[0], 'always', "SELECT quorum.watch('a')"),
+	session($ports[0], 'always', 'SELECT pg_sleep(600)'),
+	session($ports[0], 'on', "SELECT quorum.watch('a')"));
+$cluster->wait_until('the sessions', sub { sessions_on(1) eq 'always always on' });
+
 # The member still names its leader when this login arrives.
 cut_off_first($cluster);
 like(answer([ $ports[0] ], "options='$ON'"), $REFUSED,
 	'a member refuses right after it is cut off');
 $cluster->leader(among => [ 2, 3 ]);
+$cluster->wait_until('the end of the sessions', sub { sessions_on(1) !~ /always/ });
+is(sessions_on(1), 'on', 'only the sessions with "always" end');
+$_->{psql}->finish for @sessions;
+like($sessions[1]{output}, qr/FATAL: +terminating connection/, 'the busy one is told');
+$cluster->node(1)->wait_for_log(qr/terminating the sessions that have set "pg_quorum.require_leader"/);
 is(answer(\@ports, ''), $ports[0], 'without the option it admits the login');
 
 for my $options (
 	$ON,
+	'-c pg_quorum.require_leader=always',
 	'-cpg_quorum.require_leader=1',
 	'--PG_quorum.require-leader=yes',
 	"-c pg_quorum.require_leader=off  $ON -c work_mem=1MB")
@@ -60,7 +98,7 @@ is(answer(\@ports, "options='$ON -c pg_quorum.require_leader=off'"),
 	$ports[0], 'the last value counts');
 like(
 	answer(\@ports, "options='-c pg_quorum.require_leader=maybe'"),
-	qr/requires a Boolean value/,
+	qr/Available values: off, on, always/,
 	'a wrong value is an error');
 is(answer(\@ports, "options='$ON' dbname=template1"), $ports[1], 'it holds in other databases');
 
@@ -106,9 +144,15 @@ for my $i ($cluster->members)
 $cluster->agreed;
 my $leader = $cluster->leader;
 my @others = grep { $_ != $leader } $cluster->members;
+my $bystander = session($cluster->port($others[0]), 'always', "SELECT quorum.watch('a')");
+$cluster->wait_until('the session', sub { sessions_on($others[0]) eq 'always' });
 $cluster->set_links('freeze', $cluster->links_between([$leader], \@others));
 like(answer([ map { $cluster->port($_) } @others ], "options='$ON'", "SELECT quorum.get('a')"),
 	qr/\Ab\z/, 'a login during an election succeeds');
+$cluster->wait_until('the lapse of the old leader',
+	sub { answer([ $cluster->port($leader) ], "options='$ON'") =~ $REFUSED });
+is(sessions_on($others[0]), 'always', 'an election ends no session');
+$bystander->{psql}->finish;
 
 my $proxy = $cluster->start_proxy;
 $cluster->stop;

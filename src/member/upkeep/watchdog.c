@@ -41,6 +41,7 @@
 #include "member/state/timeouts.h"
 #include "member/process/server_log.h"
 #include "member/process/workers.h"
+#include "member/upkeep/lapse_sessions.h"
 #include "member/upkeep/stall.h"
 #include "member/upkeep/watchdog.h"
 #include "settings/tool.h"
@@ -198,6 +199,7 @@ watchdog_main(Datum arg)
 
 		timeout = Min(timeout, until_launch);
 		/* here, because this worker runs in every state of the member */
+		lapse_sessions_end();
 		authority_renew();
 		server_log_rotate();
 		progress_note();

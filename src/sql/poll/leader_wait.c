@@ -24,6 +24,7 @@
 #include "storage/spin.h"
 
 #include "member/member.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "settings/settings.h"
 #include "sql/poll/key_items.h"
@@ -43,9 +44,6 @@
 
 /* The leader is late after twice its usual time, and these few time slices */
 #define SLACK_MS				20
-
-/* A member counts as cut off after so many election timeouts without news */
-#define CUT_OFF_ELECTIONS		3
 
 /* The weight of a new time in the moving average is one in so many */
 #define AVERAGE_OVER			8
@@ -110,14 +108,6 @@ bool
 leader_was_heard(const Poll *poll)
 {
 	return member_staleness() / 1000 < poll->max_wait_ms;
-}
-
-static bool
-member_is_cut_off(void)
-{
-	int64		silence_ms = member_staleness() / 1000;
-
-	return silence_ms > (int64) CUT_OFF_ELECTIONS * setting_election_timeout;
 }
 
 static bool
@@ -199,7 +189,7 @@ check_outcome(ErrorData *error)
 {
 	if (error == NULL)
 		return true;
-	if (!is_timeout(error) || member_is_cut_off())
+	if (!is_timeout(error) || serving_is_lapse(member_serving()))
 		ReThrowError(error);
 	return false;
 }
@@ -235,7 +225,7 @@ leader_wait_short(Poll *poll, LeaderStep step)
 		return check_outcome(try_step_as_probe(poll, step, now));
 	if (probe_age_ms < late_ms)
 		return check_outcome(try_step(poll, step, late_ms));
-	if (member_is_cut_off())
+	if (serving_is_lapse(member_serving()))
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errreason("no_quorum"),
