@@ -25,12 +25,17 @@ type call struct {
 	request    request
 	effect     effect
 	giveUpAt   time.Time
+	timeLimit  timeLimit
 	retries    retryState
 	isInFlight bool
 
 	done     chan struct{}
 	response *response
 	err      *Error
+}
+
+func (pending *call) mayHaveWritten() bool {
+	return pending.effect != readOnly && (pending.isInFlight || pending.retries.maybeExecuted)
 }
 
 // call sends a request until it gets a response, the failure is final, ctx ends or the client is closed.
@@ -49,6 +54,9 @@ func (c *Client) call(ctx context.Context, r request, kind effect) (*response, e
 		pending.id = c.lastCallID
 		c.calls[pending.id] = pending
 		c.machine.Calls.Add(pending.id, kind != readOnly, r.callSize(), machineNow())
+		pending.timeLimit.set(c, c.Timeout, func() {
+			c.endCall(pending, nil, pending.retries.timeoutError(pending.mayHaveWritten()))
+		})
 	})
 
 	select {
@@ -56,8 +64,7 @@ func (c *Client) call(ctx context.Context, r request, kind effect) (*response, e
 	case <-ctx.Done():
 		// A statement that was sent runs on, because others need its connection afterwards.
 		c.withMutex(func() {
-			maybeExecuted := kind != readOnly && (pending.isInFlight || pending.retries.maybeExecuted)
-			c.endCall(pending, nil, pending.retries.cancellationError(context.Cause(ctx), maybeExecuted))
+			c.endCall(pending, nil, pending.retries.cancellationError(context.Cause(ctx), pending.mayHaveWritten()))
 		})
 	}
 	if pending.err != nil {
@@ -82,6 +89,7 @@ func (c *Client) endCall(ended *call, resp *response, err *Error) {
 		return
 	}
 	delete(c.calls, ended.id)
+	ended.timeLimit.clear()
 	c.machine.Calls.Remove(ended.id)
 	ended.response = resp
 	ended.err = err

@@ -49,7 +49,7 @@ func (conn *connection) send(a *attempt) {
 func (conn *connection) run() {
 	defer close(conn.done)
 	c := conn.client
-	s, err := conn.member.source.open(conn.lifetime, conn.onNotification)
+	s, err := conn.member.source.open(conn.lifetime, loginHooks{conn.chooseAddresses, conn.onNotification})
 	if err != nil {
 		conn.report(func() { c.onFailure(conn, loginFailure(err)) })
 		return
@@ -117,6 +117,15 @@ func (conn *connection) report(event func()) context.Context {
 		}
 	})
 	return idle
+}
+
+// chooseAddresses is called during the login, in the goroutine of the connection.
+func (conn *connection) chooseAddresses(found []string) (chosen []string) {
+	if conn.member.isLearned() {
+		return found // it is one server, whatever its addresses are
+	}
+	conn.client.withMutex(func() { chosen = []string{conn.client.chooseAddress(conn.member, found)} })
+	return chosen
 }
 
 // onNotification is called by pgx, in the goroutine of the connection.

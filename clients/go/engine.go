@@ -125,8 +125,16 @@ func (c *Client) closeAllConnections() {
 // onResponse hands a response to the machine, and then to its call or its items.
 func (c *Client) onResponse(conn *connection, resp *response) {
 	a := conn.attempt
-	conn.attempt = nil
 	c.keyspace.recordResponse(&a.request, resp)
+	for _, answer := range resp.Items {
+		if answer.isOutage() {
+			c.poller.onResponse(a, resp) // the other answers count
+			c.onFailure(conn, statementFailure(answer.Error.asServerError(), &a.request, conn.member))
+			return
+		}
+	}
+
+	conn.attempt = nil
 	isWanted := c.machine.Responded(conn.id, a.summarize(resp), machineNow())
 	if len(resp.Members) > 0 {
 		c.learnMembers(conn.member, resp)
@@ -237,6 +245,14 @@ func (c *Client) learnMembers(reporter *member, report *response) {
 			c.machine.Members.Learn(c.members.replaceLearned(learned), machineNow())
 		})
 	}()
+}
+
+// chooseAddress shares out the addresses that a lookup of a member's host name has found, and returns that member's.
+func (c *Client) chooseAddress(m *member, found []string) string {
+	for _, added := range c.members.distribute(m.host, found) {
+		c.machine.Members.AddAddress(added.id, m.host.id)
+	}
+	return m.address
 }
 
 // warn logs in another goroutine, so that a slow logger does not hold up the client's mutex.

@@ -84,9 +84,9 @@ const (
 
 // sqlState returns the SQLSTATE of an error that a server has raised, and "" for any other error or nil.
 func sqlState(err error) string {
-	var serverErr *pgconn.PgError
+	var serverErr interface{ SQLState() string } // as in pgx, and in other drivers for database/sql
 	if errors.As(err, &serverErr) {
-		return serverErr.Code
+		return serverErr.SQLState()
 	}
 	return ""
 }

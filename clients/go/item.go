@@ -10,6 +10,7 @@ package pgquorum
 
 import (
 	"context"
+	"fmt"
 	"time"
 )
 
@@ -36,6 +37,7 @@ type item struct {
 
 	client      *Client   // nil until the item is added
 	giveUpAt    time.Time // when it gives up starting or leaving
+	timeLimit   timeLimit // of its start
 	retries     retryState
 	startResult chan error    // gets nil at the start, or the error that prevents it
 	ended       chan struct{} // is closed at the end
@@ -67,11 +69,28 @@ func (c *Client) addItem(it *item, startTimeout time.Duration) {
 	}
 	p.items[it.ID] = it
 	it.client = c
-	it.giveUpAt = time.Now().Add(min(startTimeout, forever))
+	it.giveUpAfter(startTimeout)
 	it.startResult = make(chan error, 1)
 	it.ended = make(chan struct{})
 	it.sendNow()
 }
+
+// giveUpAfter gives the start of an item a timeout from now.
+func (it *item) giveUpAfter(timeout time.Duration) {
+	it.giveUpAt = time.Now().Add(min(timeout, forever))
+	if timeout <= 0 {
+		timeout = it.client.Timeout // zero only means not to wait for other holders
+	}
+	it.timeLimit.set(it.client, timeout, func() {
+		if it.isWaiter() && it.retries.last == nil {
+			it.fail(it.busyError())
+		} else {
+			it.fail(it.retries.timeoutError(it.possibleWrites > 0))
+		}
+	})
+}
+
+func (it *item) busyError() error { return fmt.Errorf("%q: %w", it.Lock, ErrBusy) }
 
 // startItem adds an item, and waits until it has started.  It returns an error if the item fails first, if ctx ends
 // or if the client is closed.  The item then leaves.  The caller must not hold the client's mutex.
@@ -151,6 +170,7 @@ func (it *item) markStarted() {
 	}
 	it.started = true
 	it.giveUpAt = never
+	it.timeLimit.clear()
 	it.startResult <- nil
 }
 
@@ -214,6 +234,7 @@ func (it *item) leave() {
 	if it.hasEnded || it.Leave {
 		return
 	}
+	it.timeLimit.clear()
 	if it.possibleWrites <= 0 {
 		it.end()
 		return
@@ -232,6 +253,7 @@ func (it *item) end() {
 		return
 	}
 	it.hasEnded = true
+	it.timeLimit.clear()
 	delete(it.client.poller.items, it.ID)
 	it.plan()
 	close(it.ended)

@@ -11,16 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"pgquorum/internal/machine"
 )
-
-// fenceSQL sets the commit mode and checks the token in one statement.  The function in FROM runs first.
-const fenceSQL = `SELECT quorum.assert_token($1::bytea, $2::bigint)
-	FROM pg_catalog.set_config('pg_quorum.commit_mode', 'on_commit', true)`
-
-// txStatusInTransaction is the status of a session in a transaction that has not failed.
-const txStatusInTransaction = 'T'
 
 // Work is done under a lock.  It must stop when its context ends; context.Cause tells why.
 type Work func(ctx context.Context, held *Held) error
@@ -215,7 +207,7 @@ func (h *Held) advanceWaiter(a *answer, sentAt time.Time) {
 		if a.Lost && it.Token == 0 {
 			it.possibleWrites-- // this poll has found no room, and has written nothing
 		}
-		it.fail(fmt.Errorf("%q: %w", h.name, ErrBusy))
+		it.fail(it.busyError())
 	case a.Lost:
 		// The waiter has no place in the queue, so it enters at the end.
 		it.Token = 0
@@ -253,29 +245,6 @@ func (h *Held) Check() error {
 		h.end(reason)
 	}
 	return context.Cause(h.lifetime)
-}
-
-// Fence lets the transaction commit only if the lock is still held.  Otherwise it returns [ErrLost].
-// It returns an [*Error] if the transaction is not open, and passes on other errors of pgx.
-func (h *Held) Fence(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, fenceSQL, pgx.QueryExecModeExec, []byte(h.name), h.Token)
-	if isStaleToken(err) {
-		return h.tokenWasRefused()
-	}
-	if err != nil {
-		// A loss ends the context of the work, which may be why the statement has failed.
-		if lossErr := h.Check(); lossErr != nil {
-			return errors.Join(lossErr, err)
-		}
-		return err
-	}
-
-	// A Tx does not notice a COMMIT or ROLLBACK that was sent as a statement.
-	conn := tx.Conn()
-	if conn != nil && conn.PgConn().TxStatus() != txStatusInTransaction {
-		return &Error{SQLState: noActiveSQLTransaction, Err: errors.New("a fence needs a transaction that is open")}
-	}
-	return nil
 }
 
 // release removes the holder's key from the store.  It returns ErrLost if the lock was lost before, and otherwise

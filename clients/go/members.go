@@ -30,6 +30,8 @@ type member struct {
 	source  source
 	config  *pgx.ConnConfig // of a given or learned member; is never changed
 	cluster string          // for a learned member, the cluster of its reporter
+	host    *member         // the addresses of one host name are members that share the source of this first one
+	address string          // its share of what the last lookup of that name has found; needs the client's mutex
 
 	needsFallback atomic.Bool // its last response came from the fallback script
 }
@@ -51,6 +53,7 @@ type memberList struct {
 func newMemberList(members []*member) memberList {
 	for id, m := range members {
 		m.id = machine.MemberID(id)
+		m.host = m
 	}
 	return memberList{byID: slices.Clone(members), known: members}
 }
@@ -63,12 +66,44 @@ func (l *memberList) origins() []machine.Origin {
 	return origins
 }
 
+// distribute gives each member of a host one of the addresses that a lookup has found, and returns new members for the
+// rest.  A member keeps its address if that is still there.
+func (l *memberList) distribute(host *member, found []string) (added []*member) {
+	free := slices.Clone(found)
+	var displaced []*member
+	for _, m := range l.known {
+		if m.host != host {
+			continue
+		}
+		if !slices.Contains(free, m.address) {
+			displaced = append(displaced, m)
+		}
+		free = slices.DeleteFunc(free, func(address string) bool { return address == m.address })
+	}
+	for _, m := range displaced {
+		m.address = found[0]
+		if len(free) > 0 {
+			m.address, free = free[0], free[1:]
+		}
+	}
+
+	for _, address := range free {
+		m := &member{origin: host.origin, source: host.source, config: host.config, host: host, address: address}
+		m.id = machine.MemberID(len(l.byID))
+		l.byID = append(l.byID, m)
+		added = append(added, m)
+	}
+	l.known = slices.Concat(l.known, added)
+	return added
+}
+
 // replaceLearned makes these the learned members, and returns their ids.
 func (l *memberList) replaceLearned(learned []*member) []machine.MemberID {
 	var ids []machine.MemberID
 	for _, m := range learned {
 		if !slices.Contains(l.known, m) {
 			m.id = machine.MemberID(len(l.byID))
+			m.host = m
 			l.byID = append(l.byID, m)
 		}
 		ids = append(ids, m.id)

@@ -66,14 +66,14 @@ func (p *poller) addItems(a *attempt, send machine.Send) {
 	p.isPolling = p.isPolling || send.Kind == machine.KindPoll
 }
 
-// onResponse hands each item its answer.  One that has none stays due.
+// onResponse hands each item its answer.  One that has none stays due, and so does one that has met an outage.
 func (p *poller) onResponse(a *attempt, resp *response) {
 	if resp.Revision != 0 {
 		p.seenRevision = resp.Revision
 	}
 	for i, sent := range a.items {
 		answer := resp.answers[sent.ID]
-		if answer == nil || sent.hasEnded {
+		if answer == nil || answer.isOutage() || sent.hasEnded {
 			continue
 		}
 		// What a request has got before the item began to leave no longer matters, except for the token.

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/puddle/v2"
 	"pgquorum/internal/machine"
@@ -35,7 +34,7 @@ type poolSource struct {
 	isClosed atomic.Bool // the pool has said so
 }
 
-func (s *poolSource) open(ctx context.Context, _ pgconn.NotificationHandler) (*session, error) {
+func (s *poolSource) open(ctx context.Context, _ loginHooks) (*session, error) {
 	pooled, err := s.pool.Acquire(ctx)
 	if err != nil {
 		if errors.Is(err, puddle.ErrClosedPool) {
@@ -64,7 +63,7 @@ type spareSource struct {
 	host *pgx.ConnConfig
 }
 
-func (s spareSource) open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error) {
+func (s spareSource) open(ctx context.Context, ownHooks loginHooks) (*session, error) {
 	if s.of.isClosed.Load() {
 		return nil, puddle.ErrClosedPool
 	}
@@ -75,7 +74,7 @@ func (s spareSource) open(ctx context.Context, onNotification pgconn.Notificatio
 			return nil, err
 		}
 	}
-	conn, err := login(ctx, config, onNotification)
+	conn, err := login(ctx, config, ownHooks)
 	if err != nil {
 		return nil, err
 	}

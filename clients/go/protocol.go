@@ -190,6 +190,9 @@ func (e *itemError) asServerError() error {
 	return &pgconn.PgError{Severity: "ERROR", Code: e.Code, Message: string(e.Message), ConstraintName: e.Reason}
 }
 
+// isOutage reports whether the answer is an error that another server may not give, such as that of a read-only one.
+func (a *answer) isOutage() bool { return a.Error != nil && isTransient(a.Error.Code) }
+
 // milliseconds converts a duration for a request.  It rounds up, so that a TTL is never shorter than was asked.
 func milliseconds(d time.Duration) int64 {
 	return (min(d, forever) + time.Millisecond - 1).Milliseconds()

@@ -3,6 +3,7 @@
 package pgquorum
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -22,6 +23,16 @@ func (s *retryState) recordFailure(err Error, giveUpAt time.Time, memberCount in
 	err.MaybeExecuted = s.maybeExecuted
 	s.last = &err
 	return time.Now().Before(giveUpAt) || s.failures <= memberCount
+}
+
+// timeoutError returns the error of a wait whose time limit has ended: the last failure, if there is one.
+func (s *retryState) timeoutError(maybeExecuted bool) *Error {
+	err := Error{Err: errors.New("timeout: no server has answered in time")}
+	if s.last != nil {
+		err = *s.last
+	}
+	err.MaybeExecuted = maybeExecuted
+	return &err
 }
 
 // cancellationError returns the error of a wait that was cancelled.  It names the outage, if there is one.

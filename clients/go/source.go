@@ -22,7 +22,14 @@ const disconnectTimeout = time.Second
 // A source provides the connections of one member.  It is safe for concurrent use.
 type source interface {
 	// open logs in, or borrows from the pool, until ctx ends.  Its errors are those of pgx or of the pool's hooks.
-	open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error)
+	open(ctx context.Context, hooks loginHooks) (*session, error)
+}
+
+// loginHooks has what a login needs of its connection.
+type loginHooks struct {
+	// chooseAddresses takes the addresses of the host name, and returns those of the connection's member.
+	chooseAddresses func(found []string) []string
+	onNotification  pgconn.NotificationHandler
 }
 
 // A session is the driver's side of a connection.  It belongs to the connection's goroutine.
@@ -56,17 +63,13 @@ func (s *session) waitWhileIdle(ctx context.Context) error {
 }
 
 // A memberSource logs in at one host.
-type memberSource struct {
-	config *pgx.ConnConfig
-	dialer dialer
-}
+type memberSource struct{ config *pgx.ConnConfig }
 
-func (s *memberSource) open(ctx context.Context, onNotification pgconn.NotificationHandler) (*session, error) {
+func (s *memberSource) open(ctx context.Context, hooks loginHooks) (*session, error) {
 	config := *s.config
 	config.StatementCacheCapacity = 0
 	config.DescriptionCacheCapacity = 0
-	config.DialFunc = s.dialer.forLogin(config.DialFunc)
-	conn, err := login(ctx, &config, onNotification)
+	conn, err := login(ctx, &config, hooks)
 	if err != nil {
 		return nil, err
 	}
@@ -74,8 +77,12 @@ func (s *memberSource) open(ctx context.Context, onNotification pgconn.Notificat
 }
 
 // login opens a connection of the client's own.  It changes the configuration.
-func login(ctx context.Context, config *pgx.ConnConfig, onNotification pgconn.NotificationHandler) (*pgx.Conn, error) {
-	config.OnNotification = onNotification
+func login(ctx context.Context, config *pgx.ConnConfig, hooks loginHooks) (*pgx.Conn, error) {
+	config.OnNotification = hooks.onNotification
+	config.LookupFunc = narrowLookup(config.LookupFunc, config.Host, hooks.chooseAddresses)
+	// The application's logging could hold up a renewal.
+	config.Tracer = nil
+	config.OnNotice = nil
 	// The wait for notifications must end with its context, whatever the application prefers for its statements.
 	config.BuildContextWatcherHandler = func(conn *pgconn.PgConn) ctxwatch.Handler {
 		return &pgconn.DeadlineContextWatcherHandler{Conn: conn.Conn()}
@@ -92,6 +99,22 @@ func login(ctx context.Context, config *pgx.ConnConfig, onNotification pgconn.No
 		return dial(ctx, network, address)
 	}
 	return pgx.ConnectConfig(ctx, config)
+}
+
+// narrowLookup returns a lookup for one login, which finds only the chosen addresses of this host.  pgx would try all in turn.
+func narrowLookup(lookup pgconn.LookupFunc, host string, choose func(found []string) []string) pgconn.LookupFunc {
+	var chosen []string // pgx asks twice if it may try with and without TLS
+	return func(ctx context.Context, name string) ([]string, error) {
+		if name == host && chosen != nil {
+			return chosen, nil
+		}
+		found, err := lookup(ctx, name)
+		if name != host || err != nil || len(found) == 0 {
+			return found, err
+		}
+		chosen = choose(found)
+		return chosen, nil
+	}
 }
 
 // socketOf returns the socket below a connection's TLS.  Closing it ends a statement at once, whatever the

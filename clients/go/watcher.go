@@ -50,7 +50,7 @@ func (w *watcher) start(
 		}
 		if !w.item.started {
 			// A first read of many pages may take longer than the retry timeout, as long as it makes progress.
-			w.item.giveUpAt = time.Now().Add(c.Timeout)
+			w.item.giveUpAfter(c.Timeout)
 		}
 	}
 	w.item = item{itemRequest: what, onAnswer: onAnswer, onError: onError}

@@ -3,9 +3,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { type Connections, machineTime, type Sender } from './connections';
-import { QuorumError, withMaybeExecuted } from './errors';
+import { noAnswerError, QuorumError, withMaybeExecuted } from './errors';
 import type { Send, Verdict } from './machine';
 import type { PollResponse } from './protocol';
+import { TimeLimit } from './time-limit';
 import { linkedController, onAbort } from './waiting';
 
 /** What a call does to the store. An idempotent write can be repeated with the same result. */
@@ -23,6 +24,7 @@ interface Call {
     readonly fields: object;
     readonly effect: Effect;
     readonly giveUpAt: number;
+    readonly timeLimit: TimeLimit;
     readonly lapse?: AbortSignal;
     readonly resolve: (response: PollResponse) => void;
     readonly reject: (error: unknown) => void;
@@ -31,6 +33,7 @@ interface Call {
     /** Whether an attempt that has failed may have been executed */
     maybeExecuted: boolean;
     failures: number;
+    lastFailure?: Error;
 }
 
 /** Makes the calls of one client, and has the state that all parts of the client share. */
@@ -84,6 +87,7 @@ export class Caller implements Sender {
                 fields,
                 effect,
                 giveUpAt: performance.now() + this.retryTimeout,
+                timeLimit: new TimeLimit(),
                 lapse,
                 resolve,
                 reject,
@@ -93,6 +97,9 @@ export class Caller implements Sender {
                 failures: 0,
             };
             this.calls.set(number, call);
+            call.timeLimit.set(this.retryTimeout, () => {
+                this.fail(number, call.lastFailure ?? noAnswerError());
+            });
 
             const size = JSON.stringify(fields).length;
             this.connections.machine.calls.add(number, effect !== 'read only', size, machineTime());
@@ -133,6 +140,7 @@ export class Caller implements Sender {
             const call = this.calls.get(number);
             if (!call) continue;
             call.failures++;
+            call.lastFailure = error;
             if (this.isFinal(error, call.giveUpAt, call.failures)) {
                 this.fail(number, error);
             } else {
@@ -173,6 +181,7 @@ export class Caller implements Sender {
         const call = this.calls.get(number);
         if (!call) return undefined;
         this.calls.delete(number);
+        call.timeLimit.clear();
         for (const stopListening of call.stopListening) stopListening();
         this.connections.machine.calls.remove(number);
         this.connections.wake();

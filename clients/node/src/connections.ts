@@ -4,6 +4,7 @@
 
 import { randomInt } from 'node:crypto';
 import type { Client, ClientBase, Notification } from 'pg';
+import { lookUp } from './addresses';
 import { backendPidOf, socketOf } from './driver';
 import { classifyFailure, isOtherCluster, QuorumError, ResponseTimeout } from './errors';
 import { Exchange } from './exchange';
@@ -34,13 +35,16 @@ export interface Sender {
 export interface ItemSender extends Sender {
     /** Returns whether a member has refused to renew a lock. */
     hasRefusedLock(send: Send, response: PollResponse): boolean;
+    /** Returns the error of an item that another server may not have, as the driver would. */
+    outageIn(response: PollResponse): Error | undefined;
     onNotification(notification: PollResponse): void;
 }
 
 interface Connection {
     readonly number: number;
     readonly source: Source;
-    readonly session: Session;
+    /** Undefined during the lookup of the host name */
+    session?: Session;
     /** Undefined during the login */
     client?: ClientBase;
     /** The request in flight */
@@ -67,9 +71,9 @@ function failureOf(error: Error, send?: Send): Failure {
 }
 
 /** Begins a login. If the driver rejects the settings at once, that is a failed login too. */
-function openSession(source: Source): Session {
+function openSession(source: Source, ip?: string): Session {
     try {
-        return source.open();
+        return source.open(ip);
     } catch (cause) {
         return { opened: Promise.reject(classifyFailure(cause, 'login')), close: ignore };
     }
@@ -127,7 +131,7 @@ export class Connections {
         const expired: Connection[] = [];
         for (const action of actions) {
             if (action.type === 'open') {
-                this.logIn(action.connection, this.members.sources[action.member]);
+                this.begin(action.connection, action.member);
                 continue;
             }
             const connection = this.open.get(action.connection)!;
@@ -146,11 +150,36 @@ export class Connections {
         if (!this.poller.keepsProcessAlive && !this.caller.keepsProcessAlive) this.timer.unref();
     }
 
-    private logIn(number: number, source: Source): void {
-        const session = openSession(source);
+    /** Begins a connection, with the lookup of its member's host name if there is one. */
+    private begin(number: number, member: number): void {
+        const source = this.members.sources[member];
         const since = performance.now();
-        const connection: Connection = { number, source, session, since, stopListening: ignore };
+        const connection: Connection = { number, source, since, stopListening: ignore };
         this.open.set(number, connection);
+        const { hostName } = source;
+        if (hostName === undefined) {
+            this.logIn(connection);
+            return;
+        }
+        lookUp(hostName).then(
+            (found) => this.onLookedUp(connection, member, found),
+            (cause) => this.onFailure(connection, cause),
+        );
+    }
+
+    private onLookedUp(connection: Connection, member: number, found: string[]): void {
+        if (!this.open.has(connection.number)) return;
+        const host = this.members.sources.indexOf(connection.source);
+        for (const added of this.members.distribute(connection.source, found)) {
+            this.machine.members.addAddress(added, host);
+            this.wake();
+        }
+        this.logIn(connection, this.members.ips.get(member));
+    }
+
+    private logIn(connection: Connection, ip?: string): void {
+        const session = openSession(connection.source, ip);
+        connection.session = session;
         session.opened.then(
             (client) => this.onOpened(connection, client),
             (cause) => this.onFailure(connection, cause),
@@ -175,7 +204,7 @@ export class Connections {
 
     private close(connection: Connection): void {
         this.open.delete(connection.number);
-        connection.session.close(!connection.send && !connection.error);
+        connection.session?.close(!connection.send && !connection.error);
         // Until a pool has it back, the connection needs a listener for errors.
         queueMicrotask(connection.stopListening);
     }
@@ -216,6 +245,14 @@ export class Connections {
 
     private onResponse(connection: Connection, send: Send, response: PollResponse): void {
         if (!this.open.has(connection.number)) return;
+        const outage = this.poller.outageIn(response);
+        if (outage) {
+            // The other answers count.
+            this.poller.onResponse(send, response);
+            this.onFailure(connection, outage);
+            return;
+        }
+
         connection.send = undefined;
         const summary = this.summarize(send, response);
         const isWanted = this.machine.responded(connection.number, summary, machineTime());

@@ -98,6 +98,11 @@ export function closedError(): QuorumError {
     return error;
 }
 
+/** Returns the error for a call whose time is over before any attempt has failed. */
+export function noAnswerError(): QuorumError {
+    return new QuorumError('timeout: no server has answered in time');
+}
+
 /** Returns an error that the library detects itself, with the SQLSTATE that a server would give. */
 export function errorWithState(
     state: string,
@@ -134,6 +139,11 @@ export function reasonOf(error: unknown): string | undefined {
 
 function stateIn(state: string, statesOrClasses: readonly string[]): boolean {
     return statesOrClasses.some((prefix) => state.startsWith(prefix));
+}
+
+/** Returns whether another attempt may succeed after this SQLSTATE. */
+export function isOutageState(state: string): boolean {
+    return stateIn(state, OUTAGE_STATES);
 }
 
 /** Returns whether a driver's error says that quorum.poll() is missing or denied. */
@@ -192,7 +202,7 @@ export function classifyFailure(cause: unknown, during: 'login' | 'call' | 'poll
 
     // Only a call can be at fault itself. An item's error comes in its answer, so the failure of a
     // whole poll is the member's, like that of a login.
-    const isOutage = !state || stateIn(state, OUTAGE_STATES);
+    const isOutage = !state || isOutageState(state);
     const isMembersFault = !isOutage && during !== 'call';
     error.refusal = lacksExtension || isOtherPrefix(error) || isMembersFault;
     error.transient = isOutage || error.refusal;

@@ -2,8 +2,10 @@
 // to the state machine. The kinds are in lock.ts, leased-key.ts and watcher.ts. An item that may
 // have a key in the store ends by a LeaveItem, which removes that key.
 
+import { noAnswerError } from './errors';
 import { INTERVALS_PER_TTL, type ItemClass } from './machine';
 import type { Answer } from './protocol';
+import { TimeLimit } from './time-limit';
 import { Condition } from './waiting';
 
 export const DEFAULT_TTL = 15_000;
@@ -32,11 +34,13 @@ export abstract class Item {
     queueOrder = 0;
     /** Whether the next waiter of that queue can be admitted beside this one */
     admitsSeveral = false;
-    /** After this time, an outage ends it. */
-    giveUpAt = Infinity;
 
     // The poller sets these.
 
+    /** After this time, an outage ends it. */
+    giveUpAt = Infinity;
+    /** Ends it soon after that, also if no attempt fails */
+    readonly timeLimit = new TimeLimit();
     id = 0;
     /** From the last answer that had one */
     token?: string;
@@ -46,6 +50,7 @@ export abstract class Item {
     maybeExecuted = false;
     /** The failed polls since its last answer */
     failures = 0;
+    lastFailure?: Error;
     /** Whether the state machine loads pages for it */
     isLoading = false;
     /** Why it has ended. waitFor() throws this. */
@@ -66,6 +71,11 @@ export abstract class Item {
 
     /** Takes an answer. `sentAt` is the time before its poll, or undefined for a notification. */
     abstract receive(answer: Answer, sentAt?: number): void;
+
+    /** Returns the error for the end of its time limit. */
+    timeoutError(): Error {
+        return this.lastFailure ?? noAnswerError();
+    }
 
     /** Takes an error that ends the item. An override can go on by leaving `error` unset. */
     fail(error: Error): void {

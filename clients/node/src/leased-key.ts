@@ -44,9 +44,9 @@ export class LeasedKey extends Item {
 
     /** Waits for the first write. Throws its error, or the reason of the signal. */
     async waitUntilWritten(signal?: AbortSignal): Promise<void> {
-        this.giveUpAt = performance.now() + this.poller.caller.retryTimeout;
+        this.poller.giveUpAfter(this, this.poller.caller.retryTimeout);
         await this.waitFor(() => this.wasWritten, signal);
-        this.giveUpAt = Infinity;
+        this.poller.giveUpAfter(this, Infinity);
     }
 
     /** Removes the key from the store. It never throws. */

@@ -1,6 +1,7 @@
 // Locks and semaphores. Each acquisition is an item in the lock's queue: first a waiter, then a
 // holder. "Locks and semaphores" in clients/README.md gives the reasons for the times.
 
+import { setTimeout as delay } from 'node:timers/promises';
 import type { ClientBase } from 'pg';
 import {
     errorWithState,
@@ -51,6 +52,8 @@ export interface LockOptions extends LeaderOptions {
 
 /** The greatest capacity that is sent. The server has a lower limit, and reports that itself. */
 const MAX_CAPACITY = 999_999_999;
+/** Milliseconds for which a waiter that has timed out waits until its place is removed */
+const INTERRUPT_TIMEOUT = 1000;
 
 /**
  * Returns the capacity as a number, or throws a QuorumError. A value that the server cannot parse
@@ -96,6 +99,7 @@ export function lockItemOf(held: Held): LockItem {
 /** One acquisition of a lock, from the wait to the release */
 export class LockItem extends Item {
     private readonly ttl: number;
+    private readonly timeout: number = Infinity;
     private readonly capacity: number;
     /** These three are in base64, ready for each request. */
     private readonly encodedName: string;
@@ -134,7 +138,7 @@ export class LockItem extends Item {
         this.queue = `${this.capacity} ${name}`;
         this.admitsSeveral = this.capacity > 1;
         if (options.timeoutMs !== undefined) {
-            this.giveUpAt = performance.now() + checkDuration('timeoutMs', options.timeoutMs);
+            this.timeout = checkDuration('timeoutMs', options.timeoutMs);
         }
     }
 
@@ -205,6 +209,11 @@ export class LockItem extends Item {
         }
     }
 
+    override timeoutError(): Error {
+        const hasPlace = this.itemClass === 'waiting' && !this.lastFailure;
+        return hasPlace ? this.busyError() : super.timeoutError();
+    }
+
     override get interval(): number {
         return Math.min(this.grantedInterval, this.renewalInterval);
     }
@@ -230,6 +239,10 @@ export class LockItem extends Item {
         return this.itemClass === 'holding';
     }
 
+    private busyError(): LockTimeout {
+        return new LockTimeout(`lock "${this.name}" is held by others`);
+    }
+
     private recordRenewal(sentAt: number, grantedTtl: number): void {
         // The last fifth of the granted time is for the work to stop in.
         const fifth = grantedTtl / INTERVALS_PER_TTL;
@@ -253,7 +266,7 @@ export class LockItem extends Item {
         if (admitted && hasTimeToWork) {
             this.itemClass = 'holding';
             this.subscribes = false;
-            this.giveUpAt = Infinity;
+            this.poller.giveUpAfter(this, Infinity);
             return;
         }
 
@@ -270,7 +283,7 @@ export class LockItem extends Item {
         }
 
         if (this.isLastTry) {
-            this.poller.remove(this, new LockTimeout(`lock "${this.name}" is held by others`));
+            this.poller.remove(this, this.busyError());
         }
         // The waiter needs one more poll at the end of its wait.
         this.dueAt = Math.min(this.dueAt, this.giveUpAt);
@@ -279,6 +292,7 @@ export class LockItem extends Item {
     /** Waits until the item is the holder. After an error, it leaves the queue. */
     private async acquire(signal?: AbortSignal): Promise<void> {
         this.poller.add(this);
+        this.poller.giveUpAfter(this, this.timeout);
         try {
             await this.waitFor(() => this.isHolder, signal);
         } catch (error) {
@@ -289,7 +303,10 @@ export class LockItem extends Item {
 
             const hasLeft = this.poller.leave(this, `a place in the queue of "${this.name}"`);
             // A program that gives up often exits next, which would leave its key until the TTL.
-            if (timedOut) await abortable(hasLeft, signal);
+            if (timedOut) {
+                const isTooLate = delay(INTERRUPT_TIMEOUT, undefined, { ref: false });
+                await abortable(Promise.race([hasLeft, isTooLate]), signal);
+            }
             throw error;
         }
     }

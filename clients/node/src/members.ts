@@ -3,7 +3,8 @@
 // login and TLS settings of the member that has reported it.
 
 import type { Pool } from 'pg';
-import { urlsOf, urlsOfEnvironment } from './conninfo';
+import { endpointOf } from './addresses';
+import { urlsOf, urlsOfEnvironment, withTlsFiles } from './conninfo';
 import { isEnding } from './driver';
 import { sourcesOfPool } from './pool';
 import { decode, type WireMember } from './protocol';
@@ -22,12 +23,19 @@ function sourcesOfMembers(given: string | readonly string[]): MemberSource[] {
         throw new TypeError('expected a member, a list of members, or a Pool');
     }
     const urls = texts.flatMap((text) => (text ? urlsOf(text) : urlsOfEnvironment()));
-    return urls.map((connectionString) => new MemberSource({ connectionString }, 'given'));
+    return urls
+        .map(withTlsFiles)
+        .map((connectionString) => new MemberSource({ connectionString }, 'given'));
 }
 
 export class Members {
-    /** By number. A learned one stays after it has left the list, as it may still be in use. */
+    /**
+     * By number. The addresses of a host name share their source. A learned one stays after it has
+     * left the list, as it may still be in use.
+     */
     readonly sources: Source[];
+    /** By number: each member's share of what the last lookup of its host name has found */
+    readonly ips = new Map<number, string>();
     private readonly pool?: Pool;
     /** The numbers of the learned members in the last list that the client could use */
     learned: number[] = [];
@@ -49,6 +57,28 @@ export class Members {
     }
 
     /**
+     * Gives each member of a source one of the addresses that a lookup has found, and makes members
+     * of the rest. A member keeps its address if that is still there. Returns the new numbers.
+     */
+    distribute(source: Source, found: readonly string[]): number[] {
+        const free = new Set(found);
+        const displaced: number[] = [];
+        for (const [number, each] of this.sources.entries()) {
+            if (each !== source) continue;
+            const keepsIp = free.delete(this.ips.get(number) ?? '');
+            if (!keepsIp) displaced.push(number);
+        }
+
+        const rest = [...free];
+        for (const number of displaced) this.ips.set(number, rest.shift() ?? found[0]);
+        return rest.map((ip) => {
+            const number = this.sources.push(source) - 1;
+            this.ips.set(number, ip);
+            return number;
+        });
+    }
+
+    /**
      * Takes over the list of members that the reporter has sent. `peerAddress` is the IP address and
      * port at which the client has reached the reporter.
      */
@@ -66,6 +96,12 @@ export class Members {
         if (!reported.has(reporter.address ?? '')) {
             if (!reported.has(peerAddress)) return;
             reported.delete(peerAddress);
+        }
+
+        // The members behind a given name are known already.
+        for (const [number, ip] of this.ips) {
+            const { config } = this.sources[number] as MemberSource;
+            reported.delete(`${ip} ${endpointOf(config)?.port}`);
         }
 
         const addresses = this.sources.map((each) => each instanceof MemberSource && each.address);

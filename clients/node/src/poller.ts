@@ -12,6 +12,7 @@ import {
     closedError,
     driverError,
     HistoryLost,
+    isOutageState,
     QuorumError,
     SQLSTATE,
     withMaybeExecuted,
@@ -40,6 +41,11 @@ function errorOf({ code, message, reason }: ItemError): QuorumError {
     const error = new ErrorClass(cause.message, { cause });
     error.sqlstate = code;
     return error;
+}
+
+/** Returns whether an answer is an error that another server may not give, as a read-only one. */
+function isOutage({ error }: Answer): boolean {
+    return error !== undefined && isOutageState(error.code);
 }
 
 /** Returns a time in whole milliseconds. One that has come stays so, and none comes early. */
@@ -90,6 +96,19 @@ export class Poller implements ItemSender {
         this.update(item);
     }
 
+    /**
+     * Gives an item a timeout from now, which can be infinite. A timeout of zero only means not to
+     * wait for other holders, so the retry timeout limits that call.
+     */
+    giveUpAfter(item: Item, timeout: number): void {
+        if (!this.items.has(item.id)) return;
+        item.giveUpAt = performance.now() + timeout;
+        item.timeLimit.set(timeout || this.caller.retryTimeout, () => {
+            const mayHaveWritten = item.renewalInterval > 0 && item.sentAt !== undefined;
+            this.fail(item, withMaybeExecuted(item.timeoutError(), mayHaveWritten));
+        });
+    }
+
     /** Tells the state machine what an item's fields say now. It ignores one that was removed. */
     update(item: Item): void {
         if (!this.items.has(item.id)) return;
@@ -125,6 +144,7 @@ export class Poller implements ItemSender {
      */
     remove(item: Item, error?: Error): void {
         item.error ??= error;
+        item.timeLimit.clear();
         item.updated.wakeAll();
         if (!this.items.delete(item.id)) return;
         this.unawaited.delete(item);
@@ -212,6 +232,11 @@ export class Poller implements ItemSender {
         return answers.some(({ id, error }) => error && items.get(id)!.queue !== undefined);
     }
 
+    outageIn({ items: answers = [] }: PollResponse): Error | undefined {
+        const error = answers.find(isOutage)?.error;
+        return error && (errorOf(error).cause as Error);
+    }
+
     onResponse(send: Send, response: PollResponse): void {
         const { items, sentAt } = this.batches.get(send)!;
         this.seenRevision = response.revision ?? this.seenRevision;
@@ -283,6 +308,7 @@ export class Poller implements ItemSender {
             if (!needsRequest) continue;
 
             item.failures++;
+            item.lastFailure = error;
             // A holder tries until its deadline, and a leased key until it is closed.
             const isHeld = item.itemClass === 'holding';
             if (!isHeld && this.caller.isFinal(error, item.giveUpAt, item.failures)) {
@@ -314,8 +340,10 @@ export class Poller implements ItemSender {
     /** Hands an answer to its item, if that is still there. A notification has no `sentAt`. */
     private deliver(answer: Answer, sentAt?: number): void {
         const item = this.items.get(answer.id);
-        if (!item) return;
+        // After an outage, the item is sent again.
+        if (!item || isOutage(answer)) return;
         item.failures = 0;
+        item.lastFailure = undefined;
         if (answer.error) {
             this.fail(item, errorOf(answer.error));
         } else {

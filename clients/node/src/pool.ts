@@ -1,5 +1,5 @@
 // The sources of a client that uses the application's pool: the pool itself, and its spare. A pool
-// of node-postgres has one host, and so one spare.
+// of node-postgres has one host, and so one spare for each address of that.
 
 import {
     Client,
@@ -9,6 +9,7 @@ import {
     type PoolClient,
     type PoolConfig,
 } from 'pg';
+import { hostNameOf, withIp } from './addresses';
 import { settingsOf, socketOf } from './driver';
 import { type Session, type Source, unref } from './source';
 import { ignore } from './waiting';
@@ -72,9 +73,13 @@ class SpareSource implements Source {
 
     constructor(private readonly pool: Pool) {}
 
+    get hostName(): string | undefined {
+        return hostNameOf(settingsOf(this.pool)!);
+    }
+
     /** Each connection has a pool of its own, so that the driver runs all of its hooks. */
-    open(): Session {
-        const settings = settingsOf(this.pool)!;
+    open(ip?: string): Session {
+        const settings = withIp(settingsOf(this.pool)!, ip);
         const logins: ClientBase[] = [];
         const ownPool = new Pool({ ...settings, Client: recording(settings, logins), max: 1 });
         ownPool.on('error', ignore);

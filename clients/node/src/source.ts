@@ -2,6 +2,7 @@
 // the source for a member; those for the application's pool are in pool.ts.
 
 import { Client, type ClientBase, type ClientConfig } from 'pg';
+import { endpointOf, hostNameOf, withIp } from './addresses';
 import { socketOf } from './driver';
 import type { Origin } from './machine';
 import { ignore } from './waiting';
@@ -16,8 +17,10 @@ export interface Session {
 
 export interface Source {
     readonly origin: Origin;
-    /** Begins a login. It can also throw at once. */
-    open(): Session;
+    /** The name to look up before each login, if there is one */
+    readonly hostName?: string;
+    /** Begins a login, at this address of the host name. It can also throw at once. */
+    open(ip?: string): Session;
 }
 
 /** Keeps a connection from holding the process. The state machine's timer does that if need be. */
@@ -34,13 +37,13 @@ export class MemberSource implements Source {
 
     /** The host and the port with a space between, or undefined if the driver rejects the URL */
     get address(): string | undefined {
-        try {
-            // Only the driver knows all forms of a URL, and the defaults. This does not connect.
-            const { host, port } = new Client(this.config);
-            return `${host} ${port}`;
-        } catch {
-            return undefined;
-        }
+        const endpoint = endpointOf(this.config);
+        return endpoint && `${endpoint.host} ${endpoint.port}`;
+    }
+
+    /** A learned member is one server, whatever its addresses are. */
+    get hostName(): string | undefined {
+        return this.origin === 'given' ? hostNameOf(this.config) : undefined;
     }
 
     /** Returns a learned member at this address, with the same login and checks of TLS. */
@@ -54,8 +57,9 @@ export class MemberSource implements Source {
         return new MemberSource({ connectionString, host, port }, 'learned');
     }
 
-    open(): Session {
-        const client = new Client({ ...this.config, fallback_application_name: 'pg-quorum-node' });
+    open(ip?: string): Session {
+        const config = { ...this.config, fallback_application_name: 'pg-quorum-node' };
+        const client = new Client(withIp(config, ip));
         // Without a listener, an error after close() would end the process.
         client.on('error', ignore);
         const opened = client.connect().then(() => client);

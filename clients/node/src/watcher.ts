@@ -55,8 +55,8 @@ export class Watcher extends Item {
      * events begin. Throws a QuorumError, or the reason of the signal.
      */
     async start(signal?: AbortSignal): Promise<void> {
-        this.giveUpAt = performance.now() + this.poller.caller.retryTimeout;
         this.poller.add(this);
+        this.poller.giveUpAfter(this, this.poller.caller.retryTimeout);
         try {
             await this.waitFor(() => this.hasStarted, signal);
         } catch (error) {
@@ -103,7 +103,7 @@ export class Watcher extends Item {
 
         // A first read of many pages may take longer than the retry timeout, if it makes progress.
         const { retryTimeout } = this.poller.caller;
-        this.giveUpAt = this.hasStarted ? Infinity : performance.now() + retryTimeout;
+        this.poller.giveUpAfter(this, this.hasStarted ? Infinity : retryTimeout);
         this.planNextPoll();
         // Only a poll makes the server notify of it.
         if (hasCaughtUp && this.subscribes) this.dueAt = 0;

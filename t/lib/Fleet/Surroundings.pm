@@ -9,6 +9,7 @@ package Fleet::Surroundings;
 
 use strict;
 use warnings;
+use Fleet::Forms;
 use Fleet::Site;
 use Fleet::Worker;
 
@@ -88,6 +89,16 @@ sub urls
 	return "$login\@" . join(',', @addresses) . "/postgres?$tls$patience";
 }
 
+# The form of the connection string.  The certificates lack a name that all members share.
+sub form
+{
+	my ($dice, $plan, $mode) = @_;
+	return 'list' if $plan->{route} ne 'direct' || $dice->chance(0.4);
+	my @forms = Fleet::Forms::of(@$plan{qw(driver way)});
+	@forms = grep { $_ ne 'name' } @forms if $mode =~ /verify-full|certificate/;
+	return @forms ? $dice->one_of(@forms) : 'list';
+}
+
 sub options
 {
 	my ($dice, $plan) = @_;
@@ -100,17 +111,20 @@ sub options
 	return @options;
 }
 
-# How many of the members the application names.  A pool of node-postgres has only one host.
+# How many of the members the application names.  A pool of node-postgres has only one host name.
 sub given_members
 {
 	my ($dice, $plan) = @_;
 	return $dice->weighted(3 => 6, 2 => 1, 1 => $plan->{is_direct} ? 3 : 1)
 	  if $plan->{way} eq 'members';
-	return $plan->{route} eq 'direct' && $plan->{driver} ne 'node' && $dice->chance(0.8) ? 3 : 1;
+	my $can_name_all = $plan->{driver} ne 'node' || $plan->{form} eq 'name';
+	return $plan->{route} eq 'direct' && $can_name_all && $dice->chance(0.8) ? 3 : 1;
 }
 
 # Complete the arguments of Fleet::Worker->new, from host, driver, role, prefix and is_direct.  It adds:
 #
+#   form               that of its connection string: "list", or one of Fleet::Forms
+#   list               the URLs of the same servers in the form "list"
 #   given, hidden      the number of the servers that it is given; the members that a firewall hides from it
 #   delay              the milliseconds of its link
 #   needs              the names of the hosts without which it is cut off
@@ -134,13 +148,13 @@ sub draw
 	$plan{via} = [ $plan{twin_role} ? 'pooler' : $route eq 'proxy' ? 'proxy' : () ];
 	my @servers = $route eq 'proxy' ? $site->proxy : $dice->shuffled($site->members);
 	my @settings = make_role($dice, \%plan, @servers);
-	my @unnamed = $route eq 'proxy' ? () : splice(@servers, given_members($dice, \%plan));
-	my @hidden = $route eq 'direct' && $dice->chance(0.6) ? @unnamed : ();
-
 	my $mode =
 		$route eq 'direct'
 	  ? $dice->one_of(qw(allow prefer require verify-ca verify-full certificate))
 	  : 'disable';
+	$plan{form} = form($dice, \%plan, $mode);
+	my @unnamed = $route eq 'proxy' ? () : splice(@servers, given_members($dice, \%plan));
+	my @hidden = $route eq 'direct' && $dice->chance(0.6) ? @unnamed : ();
 	my $tls = tls($site, \%plan, $mode);
 
 	# or node-postgres verifies fully in each mode
@@ -149,10 +163,17 @@ sub draw
 	my @options = options($dice, \%plan);
 	my $learns = $plan{is_direct} && !@hidden && !grep { $_ eq 'nolearn' } @options;
 	my $delay = $dice->chance(0.1) ? 20 : 0;
+	my @list = urls($site, $dice, \%plan, $tls, @servers);
+	my $login = { user => $plan{role}, password => Fleet::Site::PASSWORD };
+	my ($url, %variables) =
+	  $plan{form} eq 'list'
+	  ? ()
+	  : Fleet::Forms::prepare($plan{form}, $plan{host}, $login, $tls, @servers);
 	return {
 		%plan,
-		urls => [ urls($site, $dice, \%plan, $tls, @servers) ],
-		env => { WORKER_OPTIONS => "@options" },
+		urls => [ $url // @list ],
+		env => { %variables, WORKER_OPTIONS => "@options" },
+		list => \@list,
 		given => scalar @servers,
 		hidden => \@hidden,
 		delay => $delay,
@@ -167,6 +188,7 @@ sub draw
 			"$plan{way}, $route, to " . join(' ', map { $_->name } @servers),
 			@hidden ? 'a firewall hides the others' : (),
 			$delay ? "a link of $delay ms" : (),
+			"by $plan{form}",
 			"TLS $mode",
 			"options: @options",
 			@settings)

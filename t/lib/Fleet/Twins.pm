@@ -33,8 +33,11 @@ sub start
 	my $folder = $dice->one_of(grep { -e "$_/libraries/$language/built" } @{ $self->{folders} })
 	  // return;
 	my $role = $worker->{twin_role} // $worker->{role};
-	my @urls = map { s/$worker->{role}:/$role:/r } @{ $worker->{urls} };
-	my %env = %{ $worker->{env} };
+
+	# The releases do not know all that variables can say.
+	my $is_listed = $worker->{form} eq 'variables';
+	my @urls = map { s/$worker->{role}:/$role:/r } @{ $worker->{ $is_listed ? 'list' : 'urls' } };
+	my %env = $is_listed ? %{ $worker->{env} }{WORKER_OPTIONS} : %{ $worker->{env} };
 
 	# The worker for Go of release 1.1 appends its own parameters to the URL of a pool.
 	if ($worker->{driver} eq 'go' && $worker->{way} eq 'pool')

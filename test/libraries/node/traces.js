@@ -28,6 +28,7 @@ const inputs = {
     refresh: (machine) => machine.items.refresh(),
     add_call: (machine, args) => machine.calls.add(...args),
     remove_call: (machine, args) => machine.calls.remove(...args),
+    add_address: (machine, args) => machine.members.addAddress(...args),
     learn: (machine, args) => machine.members.learn(...args),
     opened: (machine, args) => machine.opened(...args),
     closed_all: (machine) => machine.closedAll(),

@@ -8,8 +8,10 @@ import asyncio
 import gc
 import inspect
 import json
+import logging
 import os
 import socket
+import threading
 from base64 import b64encode
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
@@ -257,6 +259,30 @@ async def test_a_client_learns_members_unless_it_is_told_not_to() -> None:
                     await call(client.get, "i")
                     assert reports
                     assert client._client.engine().connections.member_count() == expected
+
+
+@in_event_loop
+async def test_a_handler_of_the_log_that_blocks_holds_nothing_up() -> None:
+    class Blocking(logging.Handler):
+        def emit(self, record: logging.LogRecord) -> None:
+            is_blocked.set()
+            may_go_on.wait()
+
+    def fail() -> bool:
+        raise OSError("sick")
+
+    async def fail_async() -> bool:
+        return fail()
+
+    for module, check in (pg_quorum, fail), (aio, fail_async):
+        is_blocked = threading.Event()
+        may_go_on = threading.Event()
+        with patch.object(logging.getLogger("pg_quorum"), "handlers", [Blocking()]):
+            async with entered(module.Quorum(timeout=HOUR)) as client:
+                async with entered(client.register("blocked", "here", healthy=check)):
+                    await call(is_blocked.wait)
+                    assert await call(client.put, "j", "written") > 0
+                may_go_on.set()
 
 
 run_tests(globals())

@@ -126,6 +126,10 @@ class Client:
         for kind, items, *_ in self.in_flight.values():
             assert kind != "renewal" or leaving.isdisjoint(items), "a leave can overtake a renewal"
 
+    def on_address(self, member, host):
+        self.machine("add_address", member, host)
+        self.step_soon()
+
     def on_opened(self, connection):
         self.machine("opened", connection, self.world.now)
         self.step_soon()

@@ -55,6 +55,8 @@ class Recorder:
                 machine.calls.add(*arguments)
             case "remove_call", _:
                 machine.calls.remove(*arguments)
+            case "add_address", _:
+                machine.members.add_address(*arguments)
             case "learn", _:
                 machine.members.learn(*arguments)
             case "responded", [connection, *response, now]:

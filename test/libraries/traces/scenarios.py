@@ -23,10 +23,18 @@ def members(count, given=None, round_trip=2, seed=1, learns=True):
     return Client(world, ["given"] * given, seed, range(given, count), learns)
 
 
-def pool(connections):
+def one_name(count, round_trip=2, seed=1):
+    """Return a client that has one host name for all members, and learns of none."""
+    servers = [w.Server(round_trip) for _ in range(count)]
+    world = w.World(servers, list(range(count)), names={0: range(1, count)})
+    return Client(world, ["given"], seed, learns=False)
+
+
+def pool(connections, has_one_name=False):
     """Return a client of a pool for three members, all of whose connections lead to the first."""
-    world = w.World([w.Server() for _ in range(3)], [0, 0, 1, 2], pool=[0] * connections)
-    return Client(world, ["pool", "spare", "spare", "spare"], 1)
+    names = {1: [2, 3]} if has_one_name else {}
+    world = w.World([w.Server() for _ in range(3)], [0, 0, 1, 2], [0] * connections, names)
+    return Client(world, ["pool"] + ["spare"] * (1 if has_one_name else 3), 1)
 
 
 def run(client, duration):
@@ -69,6 +77,67 @@ def silent_member():
     fault(client, [current(client)], w.SILENT)
     run(client, 4000)
     assert not client.lost and client.verified_at > START + 2000
+    return client
+
+
+@case
+def silent_first_address():
+    client = one_name(3)
+    fault(client, [0], w.SILENT)
+    client.call()
+    run(client, 1000)
+    assert client.calls_done == 1
+    return client
+
+
+@case
+def refusal_beside_dead_address():
+    """Nothing listens at one address of the name, as often at that of IPv6."""
+    client = one_name(2)
+    fault(client, [0], w.DOWN)
+    fault(client, [1], w.REFUSING)
+    client.call()
+    run(client, 1000)
+    assert client.final_refusals == 1
+    return client
+
+
+@case
+def slow_connection():
+    """No other member is quicker, so the connection stays."""
+    client = members(3)
+    client.watch()
+    run(client, 4000)
+    connections = list(client.world.server_of)
+    for server in client.world.servers:
+        server.round_trip = 9000
+    run(client, 25_000)
+    assert client.verified_at > START + 10_000 and list(client.world.server_of) == connections
+    return client
+
+
+@case
+def waiter_on_silent_member():
+    client = members(3)
+    client.watch()
+    run(client, 1000)
+    fault(client, [current(client)], w.SILENT)
+    run(client, 4000)
+    assert client.verified_at > START + 3000 and len(client.world.server_of) == 1
+    return client
+
+
+@case
+def idle_after_outage():
+    """A client that has nothing left to do stops searching."""
+    client = members(3)
+    watch = client.watch()
+    run(client, 1000)
+    fault(client, [0, 1, 2], w.SILENT)
+    run(client, 8000)
+    client.unwatch(watch)
+    run(client, 15_000)
+    assert not client.world.server_of and client.wake_at == NEVER
     return client
 
 
@@ -127,7 +196,7 @@ def firewall():
     client = members(3, given=1, seed=20)
     fault(client, [1, 2], w.SILENT)
     client.lock(3000)
-    run(client, 6000)
+    run(client, 11_000)
     assert client.world.logins == 2, "it has tried to move"
     assert not client.lost and list(client.world.server_of) == [1]
     return client
@@ -295,7 +364,9 @@ def random_client(dice, seed):
     """Return a client, and the servers that it can know of."""
     round_trip = dice.choice([1, 2, 10])
     if dice.random() < 0.3:
-        client = pool(dice.choice([1, 10]))
+        client = pool(dice.choice([1, 10]), has_one_name=dice.random() < 0.3)
+    elif dice.random() < 0.2:
+        client = one_name(3, round_trip, seed)
     else:
         count = dice.choice([1, 3, 3, 5])
         client = members(count, dice.randint(1, count), round_trip, seed)
@@ -336,11 +407,14 @@ def random_case(seed):
     dice = random.Random(seed)
     client, servers = random_client(dice, seed)
     ttl = dice.choice([2000, 3000, 15_000, 60_000])
+    has_choice = len(client.machine.machine.members.known) > 1 or client.world.names
+    if has_choice and client.world.pool is None:
+        fault(client, [dice.choice(servers)], w.SILENT, dice.choice([0, 1000]))
     client.lock(ttl)
     if dice.random() < 0.3:
         client.lock(4 * ttl)
     run(client, 1000)
-    assert client.deadlines
+    assert client.deadlines, "a silent server holds up a new client"
     random_work(dice, client, ttl, client.world.now + 6 * ttl)
 
     for _ in range(3):
@@ -359,6 +433,17 @@ def random_case(seed):
         fault(client, [survivor], dice.choice(kinds), outage)
         run(client, 2 * ttl)
         assert not client.lost, "a lock is lost"
+
+    # A client that holds nothing must find its way too.
+    for item in list(client.intervals):
+        client.unlock(item)
+    if dice.random() < 0.5 and len(servers) > 1:
+        client.watch()
+        run(client, 20_000)
+        survivor = dice.choice(servers)
+        fault(client, [server for server in servers if server != survivor], w.SILENT, 60_000)
+        run(client, 60_000)
+        assert client.verified_at > client.world.now - 20_000, "a watch stays on a silent server"
 
     run(client, 40_000)
     assert not client.calls, "a call hangs"

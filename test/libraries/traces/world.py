@@ -36,13 +36,15 @@ class World:
     """Carries out the machine's actions, and reports their outcomes to a client.
 
     `routes` has the server of each member, or a list of servers for a balancer, which takes them in turn.  `pool`
-    has the server of each connection in the pool that is member 0.  A pool makes new ones to server 0.
+    has the server of each connection in the pool that is member 0.  A pool makes new ones to server 0.  `names`
+    has the further members that the first login at a member finds, as the other addresses of its host name.
     """
 
-    def __init__(self, servers, routes, pool=None):
+    def __init__(self, servers, routes, pool=None, names=None):
         self.servers = servers
         self.routes = routes
         self.pool = pool
+        self.names = dict(names or {})
         self.client = None
         self.now = 1_000_000
         self.events = []
@@ -65,6 +67,8 @@ class World:
 
     def open(self, connection, member):
         self.logins += 1
+        for address in self.names.pop(member, ()):
+            self.at(self.now, lambda address=address: self.client.on_address(address, member))
         if self.pool is not None and member == 0:
             self.borrowed.add(connection)
             if self.pool:

@@ -15,7 +15,7 @@ type Kind string
 
 // The kinds of requests
 const (
-	KindProbe   Kind = "probe"   // an empty poll: the handshake, or the test of a member before a move
+	KindProbe   Kind = "probe"   // an empty poll: the handshake, or the test of a member in a move or a search
 	KindRenewal Kind = "renewal" // the items that are held
 	KindPoll    Kind = "poll"    // the other items that are due, and the subscribed ones
 	KindLoad    Kind = "load"    // large pages for watchers that are behind

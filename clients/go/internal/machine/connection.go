@@ -6,11 +6,14 @@ package machine
 type connection struct {
 	number       ConnectionID
 	member       *member
-	timeout      *timeout // which the attempt's outcome adapts; can be nil
+	timeout      *timeout // which the attempt's outcome adapts
 	since        Millis   // when the attempt or the idle time began
-	expiresAt    Millis   // of the attempt
+	patience     Millis   // the time after which the attempt is late
+	lateAt       Millis
+	expiresAt    Millis
 	isOpen       bool
 	isForRenewal bool // the login was begun for one
+	isSearching  bool // a search has begun the attempt
 	hasServed    bool
 	isSpent      bool // its last renewal did not serve
 	isUnwanted   bool // the next step closes it
@@ -28,6 +31,11 @@ func (c *connection) isRenewing() bool {
 		return c.kind == KindRenewal
 	}
 	return c.isForRenewal
+}
+
+// isWorking reports whether it has a request in flight that does not only test its member.
+func (c *connection) isWorking() bool {
+	return c.kind != noRequest && c.kind != KindProbe && !c.isSearching
 }
 
 // isIdle reports whether it can take a request.

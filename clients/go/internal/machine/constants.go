@@ -35,7 +35,7 @@ const (
 	refusalDelay    = 500 // after all members have refused
 )
 
-// The search for a member that renews
+// The search for another member, when a renewal is overdue
 const (
 	searchDuration = 4500 // before the deadline, unless the TTL is short or long
 	searchSteps    = 6    // a step of the search is this fraction of the time to the deadline
@@ -45,8 +45,9 @@ const (
 	renewalsPerLogin = 4 // a login has at least so many round trips
 )
 
-// Timeouts of one attempt
+// Timeouts of one attempt, after which it is late
 const (
+	firstTimeout        = 750 // until a member has served the client for the first time
 	loginTimeout        = 5000
 	poolTimeout         = 500
 	responseTimeout     = 2000
@@ -54,6 +55,8 @@ const (
 	maxTimeout          = 15_000
 	maxCallTimeout      = 80_000
 	maxLoadTimeout      = 320_000
+	crowdFactor         = 2 // the timeout of a login is for one in a crowd; another is late so much sooner
+	timeoutsToExpiry    = 2 // for an attempt that is given up although no other is served
 	itemsPerMillisecond = 2
 	bytesPerMillisecond = 32
 	tick                = 100 // between steps while an attempt is under way

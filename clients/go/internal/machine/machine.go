@@ -30,7 +30,7 @@ func (m *Machine) Opened(number ConnectionID, now Millis) {
 	c := m.numbered(number)
 	assert(!c.isOpen, "a connection is opened once")
 	c.isOpen = true
-	if c.isForRenewal {
+	if c.isForRenewal || c.isSearching {
 		c.member.triedAt = longAgo // a search uses the connection at once
 	}
 	m.endAttempt(c, now)
@@ -56,9 +56,7 @@ func (m *Machine) Responded(number ConnectionID, response Response, now Millis) 
 	}
 
 	if response.Serves {
-		c.hasServed = true
-		c.member.servedAt = now
-		c.member.failedAt = longAgo
+		m.noteService(c, now)
 	}
 	if response.HangsUp {
 		m.hangUp(c, now)
@@ -94,8 +92,11 @@ func (m *Machine) Failed(number ConnectionID, failure Failure, now Millis) Verdi
 	if c.isOpen && c.kind == noRequest {
 		return Verdict{}
 	}
-	if c.isRenewing() {
+	if c.isRenewing() || c.isSearching {
 		c.member.triedAt = now
+	}
+	if c.isSearching && !c.isOpen {
+		m.searchLoginAt = longAgo // the next member need not wait for this one
 	}
 	return m.judge(c, failure, now)
 }
@@ -108,20 +109,42 @@ func (m *Machine) ClosedAll() {
 }
 
 func (m *Machine) endAttempt(c *connection, now Millis) {
-	if c.timeout != nil {
-		c.timeout.noteSuccess(now - c.since)
-	}
+	c.timeout.noteSuccess(now - c.since)
 	if c.kind != noRequest && c.member.origin == OriginPool {
 		c.isUnwanted = true // it is borrowed for one statement
 	}
 	c.kind = noRequest
 	c.call = nil
 	c.held = nil
+	c.isSearching = false
 	c.since = now
+}
+
+func (m *Machine) noteService(c *connection, now Millis) {
+	c.hasServed = true
+	c.member.servedAt = now
+	c.member.failedAt = longAgo
+	m.servedSince = max(m.servedSince, c.since)
+	for _, login := range m.connections {
+		if login.isOpen {
+			continue
+		}
+		// While the client is served, no login is late, and only a renewal is worth a search.
+		login.lateAt = now + login.patience
+		if login.isSearching && !login.isForRenewal {
+			login.isUnwanted = true
+		}
+	}
 }
 
 func (m *Machine) noteProbe(c *connection, serves bool, now Millis) {
 	members := m.Members
+	// The first member that serves has given the client its keyspace.
+	isSought := m.isLate(now) || !members.isBound
+	if serves && isSought && c.member != members.current {
+		m.endSearchAt(c.member, now)
+	}
+
 	switch {
 	case !members.isBound:
 		c.member.failedAt = longAgo
@@ -178,11 +201,22 @@ func (m *Machine) noteItems(c *connection, response Response, now Millis) {
 		}
 	}
 	if c.member != m.Members.current {
-		// This member has won a search.
-		m.Members.current.failedAt = now
-		m.Members.makeCurrent(c.member, now)
-		m.Items.Refresh()
+		m.endSearchAt(c.member, now)
 	}
+}
+
+// endSearchAt leaves the current member for one that has served in a search.
+func (m *Machine) endSearchAt(winner *member, now Millis) {
+	for _, other := range m.to(m.Members.current) {
+		if !other.isOpen {
+			other.isUnwanted = true
+		}
+	}
+	m.Members.current.failedAt = now
+	m.Members.makeCurrent(winner, now)
+	m.Members.learnAt = now // the list of members may have changed
+	m.Calls.backOff()
+	m.Items.Refresh()
 }
 
 // hangUp makes room on a member that is nearly full.  A holder gives up its last connection only after renewing.
@@ -206,7 +240,7 @@ func (m *Machine) hangUp(c *connection, now Millis) {
 // judge decides whether the member is to blame for a failure, and leaves it then.
 func (m *Machine) judge(c *connection, failure Failure, now Millis) Verdict {
 	members := m.Members
-	if m.wasExtraLogin(c, failure) {
+	if m.wasExtraLogin(c, failure, now) {
 		m.extraLoginAt = now + maxBackoff
 		m.Calls.backOff()
 		return Verdict{}
@@ -214,14 +248,15 @@ func (m *Machine) judge(c *connection, failure Failure, now Millis) Verdict {
 
 	wasCurrent := c.member == members.current
 	// The members that a search or a move tries can be dead, which says nothing about the link.
-	isSlow := failure == FailureTimeout && (wasCurrent || c.call != nil)
-	if isSlow && c.timeout != nil {
-		c.timeout.noteExpiry(now - c.since)
+	isSlow := failure == FailureTimeout && (wasCurrent || c.isWorking())
+	if isSlow {
+		c.timeout.noteExpiry((c.expiresAt - c.since) / timeoutsToExpiry)
 	}
 
 	c.member.failedAt = now
 	c.member.lastFailure = failure
 	verdict := Verdict{
+		TellsItems:        isSlow,
 		IsFinal:           failure == FailureRefusal && members.isUnanimous(FailureRefusal),
 		IsClusterReplaced: members.isUnanimous(FailureOtherCluster),
 	}
@@ -251,14 +286,16 @@ func (m *Machine) judge(c *connection, failure Failure, now Millis) Verdict {
 }
 
 // wasExtraLogin reports whether a login has failed at a member that serves on other connections, as a full one does.
-func (m *Machine) wasExtraLogin(c *connection, failure Failure) bool {
+func (m *Machine) wasExtraLogin(c *connection, failure Failure, now Millis) bool {
 	if c.isOpen {
 		return false
 	}
 	if c.member.servedAt > c.since {
 		return true
 	}
-	hasOther := slices.ContainsFunc(m.to(c.member), func(other *connection) bool { return other.isOpen })
+	hasOther := slices.ContainsFunc(m.to(c.member), func(other *connection) bool {
+		return other.isIdle() || (other.isOpen && other.lateAt > now)
+	})
 	return hasOther && failure != FailureTimeout
 }
 

@@ -22,16 +22,18 @@ const (
 type member struct {
 	number      MemberID
 	origin      Origin
+	host        MemberID // the addresses of one host name are members with the number of the first here
 	servedAt    Millis
 	failedAt    Millis  // longAgo again once it has served
-	openedAt    Millis  // when its last login began
-	triedAt     Millis  // when an attempt to renew there last began, or came to nothing
+	usedAt      Millis  // when its last attempt began
+	triedAt     Millis  // when a renewal or a search there last began, or came to nothing
 	lastFailure Failure // since the last response of any member
 }
 
 func newMember(number MemberID, origin Origin) *member {
 	return &member{
-		number: number, origin: origin, servedAt: longAgo, failedAt: longAgo, openedAt: longAgo, triedAt: longAgo,
+		number: number, origin: origin, host: number,
+		servedAt: longAgo, failedAt: longAgo, usedAt: longAgo, triedAt: longAgo,
 	}
 }
 
@@ -76,6 +78,17 @@ func (ms *Members) bind(now Millis) {
 		drawn := ms.draw(filter(ms.known, func(m *member) bool { return m.failedAt == longAgo }))
 		ms.aimAt(drawn, now)
 	}
+}
+
+// AddAddress adds a further address of a given member or a spare, behind the others of that host.
+func (ms *Members) AddAddress(number, host MemberID) {
+	last := len(ms.known) - 1
+	for ms.known[last].host != host {
+		last--
+	}
+	added := newMember(number, ms.known[last].origin)
+	added.host = host
+	ms.known = slices.Insert(ms.known, last+1, added)
 }
 
 // Learn replaces the learned members.  A new one gets its share of the clients, and the others stay.
@@ -135,11 +148,15 @@ func (ms *Members) giveUpMove(now Millis) {
 	}
 }
 
-// hasUsableSpare reports whether there is a spare that has not failed lately.
-func (ms *Members) hasUsableSpare(now Millis) bool {
-	return slices.ContainsFunc(ms.known, func(m *member) bool {
-		return m.origin == OriginSpare && m.failedAt < now-avoidDuration
-	})
+// chooseForSearch returns the candidate that was used longest ago.  Of equal ones, it draws one to spread the load.
+func (ms *Members) chooseForSearch(candidates []*member, now Millis) *member {
+	rank := func(m *member) Millis { return 2*max(m.usedAt, now-avoidDuration) + rankOf(!m.seemsReachable()) }
+	best := rank(minBy(candidates, rank))
+	equals := filter(candidates, func(m *member) bool { return rank(m) == best })
+	if !ms.isBound {
+		return equals[0]
+	}
+	return ms.draw(equals)
 }
 
 // forgetFailures begins anew to collect the failures that isUnanimous judges.
@@ -152,13 +169,19 @@ func (ms *Members) forgetFailures() {
 // isUnanimous reports whether all members have failed, and each named one in this way.
 //
 // One member may lack a role or an update for a while, so its word is not final.  One that was not named may be out
-// of reach for good, so any failure of it counts.
+// of reach for good, so any failure of it counts.  So may an address of a host, unless it has served.
 func (ms *Members) isUnanimous(failure Failure) bool {
 	for _, m := range ms.known {
 		if m.lastFailure == noFailure {
 			return false
 		}
-		if m.isNamed() && m.lastFailure != failure {
+		if !m.isNamed() || m.lastFailure == failure {
+			continue
+		}
+		doesHostAgree := slices.ContainsFunc(ms.known, func(other *member) bool {
+			return other.host == m.host && other.lastFailure == failure
+		})
+		if !doesHostAgree || m.servedAt != longAgo {
 			return false
 		}
 	}

@@ -132,6 +132,16 @@ func (s *Schedule) Remove(item ItemID) {
 // Refresh sends the subscribed items as soon as possible.
 func (s *Schedule) Refresh() { s.refreshAt = 0 }
 
+// isEmpty reports whether no item is to be sent, now or later.
+func (s *Schedule) isEmpty() bool {
+	for _, timeline := range s.due {
+		if len(timeline.entries) > 0 {
+			return false
+		}
+	}
+	return s.subscribed.len() == 0 && s.loading.len() == 0
+}
+
 // isHolding reports whether the client holds something.
 func (s *Schedule) isHolding() bool { return len(s.deadlines.entries) > 0 }
 

@@ -32,6 +32,7 @@ type state struct {
 	loginAt       Millis // the end of the backoff
 	extraLoginAt  Millis // the same for a login beside an open connection
 	searchLoginAt Millis // when a search has last begun a login
+	servedSince   Millis // when the newest request that was served was sent
 	steppedAt     Millis
 	// renewalTimes has how long the last two renewals took.  A single slow one may have met an election.
 	renewalTimes [2]Millis
@@ -56,6 +57,7 @@ func newState(origins []Origin, isBound, learns bool, seed uint64) state {
 		},
 		loginTimeout:  newTimeout(loginTimeout, maxTimeout, 25),
 		searchLoginAt: longAgo,
+		servedSince:   longAgo,
 	}
 }
 
@@ -80,6 +82,20 @@ func (s *state) idleTo(m *member) *connection {
 // inFlight returns the connections that are busy with a request of this kind.
 func (s *state) inFlight(kind Kind) []*connection {
 	return filter(s.connections, func(c *connection) bool { return c.kind == kind })
+}
+
+// isNew reports whether no member has served the client yet.
+func (s *state) isNew() bool { return s.servedSince == longAgo }
+
+// isLate reports whether the client waits for an attempt that is late.
+func (s *state) isLate(now Millis) bool {
+	if s.Items.isEmpty() && len(s.Calls.wanted) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(s.connections, func(c *connection) bool {
+		isAwaited := c.member == s.Members.current || c.isWorking()
+		return isAwaited && !c.isIdle() && c.lateAt <= now
+	})
 }
 
 // forget forgets a connection that has ended.  Notifications may have been lost with it.

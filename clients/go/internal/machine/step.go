@@ -30,18 +30,36 @@ func (s *step) run() {
 		return
 	}
 
-	needs := s.findNeeds()
-	if s.Members.isBound {
-		s.serve(needs)
-		s.move()
-	} else if len(needs) > 0 {
-		s.shakeHands()
+	isRenewalDue := s.isRenewalDue()
+	var urgent *entry
+	if isRenewalDue {
+		urgent = s.overdueRenewal()
+	}
+	isLate := s.isLate(s.now)
+	if urgent != nil || isLate {
+		kind := KindProbe
+		if isRenewalDue && s.Members.isBound {
+			kind = KindRenewal
+		}
+		s.search(kind, urgent)
+	}
+
+	// A member that is late gets nothing new.  A write that was sent there could not be repeated.
+	if !isLate {
+		needs := s.findNeeds(isRenewalDue && urgent == nil)
+		if s.Members.isBound {
+			s.serve(needs)
+			s.move()
+		} else if len(needs) > 0 {
+			s.shakeHands()
+		}
 	}
 	s.closeIdle()
 
 	for _, c := range s.connections {
 		if !c.isIdle() {
-			s.wakeAt = min(s.wakeAt, c.expiresAt, s.now+tick)
+			s.wakeAt = min(s.wakeAt, s.now+tick)
+			s.hasCome(c.lateAt)
 		}
 	}
 }
@@ -60,7 +78,7 @@ func (s *step) closeUnwanted() {
 	}
 }
 
-// expireAttempts ends the attempts that have taken too long, and reports whether there were any.  The time in which
+// expireAttempts ends the attempts that the client gives up, and reports whether there were any.  The time in which
 // the process stood still does not count.
 func (s *step) expireAttempts() (hasExpired bool) {
 	standstill := max(s.now-s.steppedAt-2*tick, 0)
@@ -69,8 +87,9 @@ func (s *step) expireAttempts() (hasExpired bool) {
 		if c.isIdle() {
 			continue
 		}
+		c.lateAt += standstill
 		c.expiresAt += standstill
-		if c.expiresAt <= s.now {
+		if s.isGivenUp(c) {
 			s.actions = append(s.actions, Expire{c.number})
 			hasExpired = true
 		}
@@ -78,8 +97,19 @@ func (s *step) expireAttempts() (hasExpired bool) {
 	return hasExpired
 }
 
+// isGivenUp reports whether to end an attempt.  If all members are slow, that would only cost them a login.
+func (s *step) isGivenUp(c *connection) bool {
+	isOvertaken := c.isOpen && c.since < s.servedSince
+	if isOvertaken && c.lateAt <= s.now {
+		return true
+	}
+	// The application waits for the outcome of a call, but items can wait for the connection that they have.
+	stays := c.hasServed && c.call == nil && !s.Items.isEmpty()
+	return c.expiresAt <= s.now && !stays
+}
+
 // findNeeds returns the requests for the current member: the most urgent first.
-func (s *step) findNeeds() []need {
+func (s *step) findNeeds(wantsRenewal bool) []need {
 	var needs []need
 	if s.isNeeded(KindPoll, s.Items.pollDueAt()) && !s.wouldOvertake() {
 		needs = append(needs, need{kind: KindPoll, since: s.lanes[KindPoll].waitsSince})
@@ -92,7 +122,7 @@ func (s *step) findNeeds() []need {
 		needs = append(needs, need{kind: KindCall, since: waiting.waitsSince, call: waiting})
 	}
 	slices.SortStableFunc(needs, func(a, b need) int { return cmp.Compare(a.since, b.since) })
-	if s.needsRenewal() {
+	if wantsRenewal && s.mayRenew() {
 		renewal := need{kind: KindRenewal, since: s.lanes[KindRenewal].waitsSince}
 		place := 0
 		// On a slow link a renewal is always due.  So an older poll goes first, and renews too.
@@ -127,55 +157,58 @@ func (s *step) wouldOvertake() bool {
 	return false
 }
 
-// needsRenewal reports whether a renewal is to be sent to the current member.  If that is overdue, it searches in its
-// place.
-func (s *step) needsRenewal() bool {
+func (s *step) isRenewalDue() bool {
 	lane := s.lanes[KindRenewal]
 	if !s.hasCome(s.Items.renewalDueAt()) {
 		lane.waitsSince = Never
 		return false
 	}
 	lane.waitsSince = min(lane.waitsSince, s.now)
+	return true
+}
 
-	urgent := s.Items.mostUrgent(s.now)
-	if urgent != nil && s.Members.isBound && s.hasCome(s.searchAt(*urgent)) {
-		s.search(*urgent)
-		return false
-	}
-
+// mayRenew reports whether the current member can get a renewal now.
+func (s *step) mayRenew() bool {
 	for _, c := range s.to(s.Members.current) {
 		if c.kind == KindRenewal {
 			return false
 		}
 	}
-	return s.hasCome(lane.notBefore)
+	return s.hasCome(s.lanes[KindRenewal].notBefore)
 }
 
-// searchAt returns when a search begins.  That is late, because most outages end by themselves.
-func (s *step) searchAt(urgent entry) Millis {
+// overdueRenewal returns the next deadline if it calls for a search, or nil.  That is late, because most outages end
+// by themselves.
+func (s *step) overdueRenewal() *entry {
+	urgent := s.Items.mostUrgent(s.now)
+	if urgent == nil || !s.Members.isBound {
+		return nil
+	}
 	half := urgent.interval / 2
 	duration := min(max(searchDuration, 3*half), 5*half)
 	// While renewals are served, however late, a search would only add to the load.
-	return max(urgent.at-duration, s.lanes[KindRenewal].waitsSince+half)
+	if !s.hasCome(max(urgent.at-duration, s.lanes[KindRenewal].waitsSince+half)) {
+		return nil
+	}
+	return urgent
 }
 
-// search tries to renew at all members, without ending any attempt.
-func (s *step) search(urgent entry) {
-	searchStep := (urgent.at - s.now) / searchSteps
-	searchStep = min(max(searchStep, minSearchStep), maxSearchStep)
+// search sends a renewal or a probe to all members, without ending any attempt.  urgent can be nil.
+func (s *step) search(kind Kind, urgent *entry) {
+	searchStep := Millis(maxSearchStep)
+	if urgent != nil {
+		searchStep = min(max((urgent.at-s.now)/searchSteps, minSearchStep), searchStep)
+	}
 	var candidates []*member
 	for _, m := range s.Members.known {
-		pause := searchStep
-		if len(filter(s.to(m), (*connection).isRenewing)) > 0 {
-			// The member may only be busy, so an attempt gets half of the time that was left.
-			pause = max(searchStep, (urgent.at-m.triedAt)/2, urgent.interval/4)
-		}
-		if !s.hasCome(m.triedAt + pause) {
+		if !s.hasCome(s.retryAt(m, searchStep, urgent)) {
 			continue
 		}
 		idle := s.idleTo(m)
 		if idle != nil {
-			s.send(idle, KindRenewal, nil)
+			idle.isSearching = true
+			s.send(idle, kind, nil)
+			m.triedAt = s.now
 		}
 		// Behind a balancer or a proxy, a new connection may lead to another server than a spent one.
 		if idle == nil || idle.isSpent {
@@ -183,14 +216,42 @@ func (s *step) search(urgent entry) {
 		}
 	}
 
-	// Logins cost the servers most, so they begin one by one, and no faster than they can succeed.
-	loginTime := renewalsPerLogin * min(s.renewalTimes[0], s.renewalTimes[1])
-	if len(candidates) > 0 && s.hasCome(s.searchLoginAt+max(searchStep, loginTime)) {
+	if len(candidates) > 0 && s.hasCome(s.nextSearchLoginAt(searchStep, urgent)) {
 		s.searchLoginAt = s.now
-		m := minBy(candidates, func(m *member) Millis { return m.openedAt })
-		s.open(m, true)
+		m := s.Members.chooseForSearch(candidates, s.now)
+		s.open(&connection{member: m, isForRenewal: kind == KindRenewal, isSearching: true})
 	}
 	s.wakeAt = min(s.wakeAt, s.now+searchStep)
+}
+
+// nextSearchLoginAt returns when a search may begin another login.  Those cost the servers most, so they begin one by
+// one.
+func (s *step) nextSearchLoginAt(searchStep Millis, urgent *entry) Millis {
+	if urgent != nil {
+		loginTime := renewalsPerLogin * min(s.renewalTimes[0], s.renewalTimes[1])
+		return s.searchLoginAt + max(searchStep, loginTime)
+	}
+	var loginAt Millis
+	for _, c := range s.connections {
+		if c.isSearching {
+			loginAt = max(loginAt, c.lateAt)
+		}
+	}
+	return loginAt
+}
+
+// retryAt returns when a search tries a member again.  Only a deadline is worth a second attempt beside its own.
+func (s *step) retryAt(m *member, searchStep Millis, urgent *entry) Millis {
+	connections := s.to(m)
+	isUnderWay := func(c *connection) bool { return c.isSearching || !c.isOpen }
+	if urgent == nil && slices.ContainsFunc(connections, isUnderWay) {
+		return Never
+	}
+	if urgent != nil && slices.ContainsFunc(connections, (*connection).isRenewing) {
+		// The member may only be busy, so an attempt gets half of the time that was left.
+		return m.triedAt + max(searchStep, (urgent.at-m.triedAt)/2, urgent.interval/4)
+	}
+	return m.triedAt + searchStep
 }
 
 // serve sends requests on the idle connections to the current member, and opens more for the rest.
@@ -219,7 +280,7 @@ func (s *step) openFor(needs []need) {
 			loginAt = max(loginAt, s.extraLoginAt, s.impatientAt(n))
 		}
 		if s.hasCome(loginAt) {
-			s.open(m, n.kind == KindRenewal)
+			s.open(&connection{member: m, isForRenewal: n.kind == KindRenewal})
 		}
 	}
 }
@@ -245,8 +306,8 @@ func (s *step) impatientAt(n need) Millis {
 func (s *step) shakeHands() {
 	if idle := s.idleTo(s.Members.current); idle != nil {
 		s.send(idle, KindProbe, nil)
-	} else if len(s.connections) == 0 && s.hasCome(s.loginAt) {
-		s.open(s.Members.current, false)
+	} else if len(s.to(s.Members.current)) == 0 && s.hasCome(s.loginAt) {
+		s.open(&connection{member: s.Members.current})
 	}
 }
 
@@ -263,7 +324,7 @@ func (s *step) move() {
 			s.send(idle, KindProbe, nil)
 		}
 	} else if isWorking && len(s.to(target)) == 0 && s.hasCome(s.Members.moveAt) {
-		s.open(target, false)
+		s.open(&connection{member: target})
 	}
 }
 
@@ -291,21 +352,16 @@ func (s *step) closeIdle() {
 	}
 }
 
-func (s *step) open(m *member, isForRenewal bool) {
+// open begins the login of a new connection, which has its member and its purpose.
+func (s *step) open(c *connection) {
 	s.lastNumber++
-	c := &connection{number: s.lastNumber, member: m, isForRenewal: isForRenewal}
-	if m.origin == OriginPool && s.Members.hasUsableSpare(s.now) {
-		// Those who have all connections of the pool may be waiting for this client.
-		s.beginAttempt(c, nil, poolTimeout)
-	} else {
-		s.beginAttempt(c, s.loginTimeout, s.loginTimeout.duration)
-	}
+	c.number = s.lastNumber
+	s.beginAttempt(c, s.loginTimeout, s.loginTimeout.duration)
 	s.connections = append(s.connections, c)
-	m.openedAt = s.now
-	if isForRenewal {
-		m.triedAt = s.now
+	if c.isForRenewal {
+		c.member.triedAt = s.now
 	}
-	s.actions = append(s.actions, Open{c.number, m.number})
+	s.actions = append(s.actions, Open{c.number, c.member.number})
 }
 
 func (s *step) close(c *connection) {
@@ -372,5 +428,23 @@ func (s *step) addItems(c *connection, send *Send) {
 func (s *step) beginAttempt(c *connection, t *timeout, duration Millis) {
 	c.timeout = t
 	c.since = s.now
-	c.expiresAt = s.now + duration
+	c.patience = s.patience(c, duration)
+	c.lateAt = s.now + c.patience
+	c.expiresAt = s.now + timeoutsToExpiry*duration
+	c.member.usedAt = s.now
+}
+
+// patience returns after how long an attempt with this timeout is late.
+func (s *step) patience(c *connection, duration Millis) Millis {
+	// After a failure, all clients of that member log in at once.
+	isInCrowd := !s.isNew() && (c.isSearching || s.failures > 0)
+	switch {
+	case c.member.origin == OriginPool && !c.isOpen:
+		return poolTimeout // those who have all connections of the pool may be waiting for this client
+	case s.isNew() && !c.isSearching && !c.isWorking():
+		return firstTimeout
+	case c.isOpen || isInCrowd:
+		return duration
+	}
+	return duration / crowdFactor
 }

@@ -17,6 +17,6 @@ func newTimeout(minimum, maximum, growth Millis) *timeout {
 func (t *timeout) noteSuccess(elapsed Millis) { t.set(max(t.duration*9/10, elapsed*2)) }
 
 // noteExpiry allows the next attempt more time than this one had.
-func (t *timeout) noteExpiry(elapsed Millis) { t.set(elapsed + elapsed*t.growth/100) }
+func (t *timeout) noteExpiry(allowed Millis) { t.set(max(t.duration, allowed+allowed*t.growth/100)) }
 
 func (t *timeout) set(duration Millis) { t.duration = min(max(duration, t.minimum), t.maximum) }

@@ -102,6 +102,10 @@ func (p *player) apply(name string, arguments []byte) any {
 	case "remove_call":
 		p.decode(arguments, &call)
 		m.Calls.Remove(call)
+	case "add_address":
+		var member, host MemberID
+		p.decode(arguments, &member, &host)
+		m.Members.AddAddress(member, host)
 	case "learn":
 		var members []MemberID
 		p.decode(arguments, &members, &now)

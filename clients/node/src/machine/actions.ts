@@ -3,7 +3,7 @@
 
 /**
  * The kinds of requests
- * - probe: an empty poll; the handshake, or the test of a member before a move
+ * - probe: an empty poll; the handshake, or the test of a member in a move or a search
  * - renewal: the items that are held
  * - poll: the other items that are due, and the subscribed ones
  * - load: large pages for watchers that are behind

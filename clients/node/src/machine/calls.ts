@@ -14,7 +14,7 @@ export interface Call {
 
 /** A call is sent again after each failure, until it has a response or is removed. */
 export class Calls {
-    private readonly wanted = new Set<number>();
+    readonly wanted = new Set<number>();
     readonly waiting = new Map<number, Call>();
     /**
      * It grows only with responses, so an outage does not make all clients open many connections.

@@ -11,9 +11,13 @@ export class Connection {
     timeout?: Timeout;
     /** When the attempt or the idle time began */
     since = 0;
-    /** Of the attempt */
+    /** The time after which the attempt is late */
+    patience = 0;
+    lateAt = 0;
     expiresAt = 0;
     isOpen = false;
+    /** A search has begun the attempt. */
+    isSearching = false;
     hasServed = false;
     /** Its last renewal did not serve. */
     isSpent = false;
@@ -38,6 +42,11 @@ export class Connection {
     /** Returns whether it has a renewal in flight, or logs in for one. */
     isRenewing(): boolean {
         return this.isOpen ? this.kind === 'renewal' : this.isForRenewal;
+    }
+
+    /** Returns whether it has a request in flight that does not only test its member. */
+    isWorking(): boolean {
+        return this.kind !== undefined && this.kind !== 'probe' && !this.isSearching;
     }
 
     /** Returns whether it can take a request. */

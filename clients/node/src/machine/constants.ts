@@ -26,7 +26,7 @@ export const MIN_RETRY_DELAY = 100;
 /** After all members have refused */
 export const REFUSAL_DELAY = 500;
 
-// The search for a member that renews
+// The search for another member, when a renewal is overdue
 /** A step of the search is this fraction of the time to the deadline */
 export const SEARCH_STEPS = 6;
 export const MIN_SEARCH_STEP = 100;
@@ -36,7 +36,9 @@ export const RENEWALS_PER_LOGIN = 4;
 /** Before the deadline, unless the TTL is short or long */
 export const SEARCH_DURATION = 4500;
 
-// Timeouts of one attempt
+// Timeouts of one attempt, after which it is late
+/** Until a member has served the client for the first time */
+export const FIRST_TIMEOUT = 750;
 export const LOGIN_TIMEOUT = 5000;
 export const POOL_TIMEOUT = 500;
 export const RESPONSE_TIMEOUT = 2000;
@@ -44,6 +46,10 @@ export const WRITE_TIMEOUT = 5000;
 export const MAX_TIMEOUT = 15_000;
 export const MAX_CALL_TIMEOUT = 80_000;
 export const MAX_LOAD_TIMEOUT = 320_000;
+/** The timeout of a login is for one in a crowd; another is late so much sooner */
+export const CROWD_FACTOR = 2;
+/** For an attempt that is given up although no other is served */
+export const TIMEOUTS_TO_EXPIRY = 2;
 export const ITEMS_PER_MILLISECOND = 2;
 export const BYTES_PER_MILLISECOND = 32;
 /** Between steps while an attempt is under way */

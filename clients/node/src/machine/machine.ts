@@ -5,6 +5,7 @@ import assert from 'node:assert';
 import { type Action, type Failure, type Response, Verdict } from './actions';
 import type { Connection } from './connection';
 import * as c from './constants';
+import type { Member } from './members';
 import { divide } from './sequences';
 import { type LaneKind, State } from './state';
 import { Step } from './step';
@@ -27,7 +28,9 @@ export class Machine extends State {
         assert(!connection.isOpen);
         connection.isOpen = true;
         // A search uses the connection at once.
-        if (connection.isForRenewal) connection.member.triedAt = c.LONG_AGO;
+        if (connection.isForRenewal || connection.isSearching) {
+            connection.member.triedAt = c.LONG_AGO;
+        }
         this.endAttempt(connection, now);
     }
 
@@ -50,11 +53,7 @@ export class Machine extends State {
             this.noteItems(connection, kind, response, now);
         }
 
-        if (response.serves) {
-            connection.hasServed = true;
-            member.servedAt = now;
-            member.failedAt = c.LONG_AGO;
-        }
+        if (response.serves) this.noteService(connection, now);
         if (response.hangsUp) this.hangUp(connection, now);
         // The size of the pool is the application's limit.
         if (member.origin === 'spare') this.calls.backOff();
@@ -81,7 +80,9 @@ export class Machine extends State {
 
         this.forget(connection);
         if (connection.isOpen && !connection.kind) return new Verdict();
-        if (connection.isRenewing()) connection.member.triedAt = now;
+        if (connection.isRenewing() || connection.isSearching) connection.member.triedAt = now;
+        // The next member need not wait for this one.
+        if (connection.isSearching && !connection.isOpen) this.searchLoginAt = c.LONG_AGO;
         return this.judge(connection, failure, now);
     }
 
@@ -97,13 +98,30 @@ export class Machine extends State {
         connection.kind = undefined;
         connection.call = undefined;
         connection.held = [];
+        connection.isSearching = false;
         connection.since = now;
     }
 
     // Responses
 
+    private noteService(connection: Connection, now: number): void {
+        connection.hasServed = true;
+        connection.member.servedAt = now;
+        connection.member.failedAt = c.LONG_AGO;
+        this.servedSince = Math.max(this.servedSince, connection.since);
+        // While the client is served, no login is late, and only a renewal is worth a search.
+        for (const login of this.where((each) => !each.isOpen)) {
+            login.lateAt = now + login.patience;
+            if (login.isSearching && !login.isForRenewal) login.isUnwanted = true;
+        }
+    }
+
     private noteProbe({ member }: Connection, serves: boolean, now: number): void {
         const { members } = this;
+        // The first member that serves has given the client its keyspace.
+        const isSought = this.isLate(now) || !members.isBound;
+        if (serves && isSought && member !== members.current) this.endSearchAt(member, now);
+
         if (!members.isBound) {
             member.failedAt = c.LONG_AGO;
             members.bind(now);
@@ -153,12 +171,19 @@ export class Machine extends State {
         for (const other of this.connections.values()) {
             if (other.isRenewing() && other !== connection) other.isUnwanted = true;
         }
-        if (member !== this.members.current) {
-            // This member has won a search.
-            this.members.current.failedAt = now;
-            this.members.makeCurrent(member, now);
-            this.items.refresh();
+        if (member !== this.members.current) this.endSearchAt(member, now);
+    }
+
+    /** Leaves the current member for one that has served in a search. */
+    private endSearchAt(winner: Member, now: number): void {
+        for (const other of this.to(this.members.current)) {
+            if (!other.isOpen) other.isUnwanted = true;
         }
+        this.members.current.failedAt = now;
+        this.members.makeCurrent(winner, now);
+        this.members.learnAt = now; // the list of members may have changed
+        this.calls.backOff();
+        this.items.refresh();
     }
 
     /**
@@ -184,7 +209,7 @@ export class Machine extends State {
         const { members } = this;
         const { member, kind } = connection;
         const verdict = new Verdict();
-        if (this.wasExtraLogin(connection, failure)) {
+        if (this.wasExtraLogin(connection, failure, now)) {
             this.extraLoginAt = now + c.MAX_BACKOFF;
             this.calls.backOff();
             return verdict;
@@ -192,11 +217,13 @@ export class Machine extends State {
 
         const wasCurrent = member === members.current;
         // The members that a search or a move tries can be dead, which says nothing about the link.
-        const isSlow = failure === 'timeout' && (wasCurrent || kind === 'call');
-        if (isSlow) connection.timeout?.noteExpiry(now - connection.since);
+        const isSlow = failure === 'timeout' && (wasCurrent || connection.isWorking());
+        const allowed = divide(connection.expiresAt - connection.since, c.TIMEOUTS_TO_EXPIRY);
+        if (isSlow) connection.timeout?.noteExpiry(allowed);
 
         member.failedAt = now;
         member.lastFailure = failure;
+        verdict.tellsItems = isSlow;
         verdict.isFinal = failure === 'refusal' && members.isUnanimous('refusal');
         verdict.isClusterReplaced = members.isUnanimous('other_cluster');
         if (verdict.isFinal || verdict.isClusterReplaced) members.forgetFailures();
@@ -219,10 +246,12 @@ export class Machine extends State {
     }
 
     /** Returns whether a login has failed at a member that serves on other connections. */
-    private wasExtraLogin(connection: Connection, failure: Failure): boolean {
+    private wasExtraLogin(connection: Connection, failure: Failure, now: number): boolean {
         if (connection.isOpen) return false;
         if (connection.member.servedAt > connection.since) return true;
-        const hasOther = this.to(connection.member).some((other) => other.isOpen);
+        const hasOther = this.to(connection.member).some(
+            (other) => other.isIdle() || (other.isOpen && other.lateAt > now),
+        );
         return hasOther && failure !== 'timeout';
     }
 

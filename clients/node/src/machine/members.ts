@@ -20,16 +20,18 @@ export class Member {
     servedAt = c.LONG_AGO;
     /** LONG_AGO again once it has served */
     failedAt = c.LONG_AGO;
-    /** When its last login began */
-    openedAt = c.LONG_AGO;
-    /** When an attempt to renew there last began, or came to nothing */
+    /** When its last attempt began */
+    usedAt = c.LONG_AGO;
+    /** When a renewal or a search there last began, or came to nothing */
     triedAt = c.LONG_AGO;
     /** Since the last response of any member */
     lastFailure?: Failure;
 
+    /** @param host the addresses of one host name are members with the number of the first here */
     constructor(
         readonly number: number,
         readonly origin: Origin,
+        readonly host = number,
     ) {}
 
     /** Returns whether the application has chosen it. */
@@ -78,6 +80,12 @@ export class Members {
         if (!this.current.isDirect()) return;
         const drawn = this.draw(this.known.filter((member) => member.failedAt === c.LONG_AGO));
         this.aimAt(drawn, now);
+    }
+
+    /** Adds a further address of a given member or a spare, behind the others of that host. */
+    addAddress(number: number, host: number): void {
+        const last = this.known.map((member) => member.host).lastIndexOf(host);
+        this.known.splice(last + 1, 0, new Member(number, this.known[last].origin, host));
     }
 
     /** Replaces the learned members. A new one gets its share of the clients; the others stay. */
@@ -130,11 +138,13 @@ export class Members {
         }
     }
 
-    /** Returns whether there is a spare that has not failed lately. */
-    hasUsableSpare(now: number): boolean {
-        return this.known.some(
-            (member) => member.origin === 'spare' && member.failedAt < now - c.AVOID_DURATION,
-        );
+    /** Returns the candidate that was used longest ago. Of equal ones, it draws one. */
+    chooseForSearch(candidates: readonly Member[], now: number): Member {
+        const rank = (member: Member) =>
+            2 * Math.max(member.usedAt, now - c.AVOID_DURATION) + Number(!member.seemsReachable());
+        const best = Math.min(...candidates.map(rank));
+        const equals = candidates.filter((member) => rank(member) === best);
+        return this.isBound ? this.draw(equals) : equals[0];
     }
 
     /** Begins anew to collect the failures that isUnanimous() judges. */
@@ -145,12 +155,17 @@ export class Members {
     /**
      * Returns whether all members have failed, and each named one in this way. One member may lack
      * a role or an update for a while, so its word is not final. One that was not named may be out
-     * of reach for good, so any failure of it counts.
+     * of reach for good, so any failure of it counts. So may an address of a host, unless it has
+     * served.
      */
     isUnanimous(failure: Failure): boolean {
-        return this.known.every((member) =>
-            member.isNamed() ? member.lastFailure === failure : member.lastFailure !== undefined,
-        );
+        const agreeing = this.known.filter((member) => member.lastFailure === failure);
+        return this.known.every((member) => {
+            if (member.lastFailure === undefined) return false;
+            if (!member.isNamed() || member.lastFailure === failure) return true;
+            const doesHostAgree = agreeing.some((other) => other.host === member.host);
+            return doesHostAgree && member.servedAt === c.LONG_AGO;
+        });
     }
 
     private aimAt(member: Member, moveAt: number): void {

@@ -136,6 +136,12 @@ export class Schedule {
         return this.deadlines.entries.length > 0;
     }
 
+    /** Returns whether no item is to be sent, now or later. */
+    isEmpty(): boolean {
+        const isAnyDue = Object.values(this.due).some((timeline) => timeline.entries.length > 0);
+        return !isAnyDue && this.subscribed.size === 0 && this.loading.size === 0;
+    }
+
     /** Returns whether an item is held, and has no new value. */
     holds(item: number): boolean {
         return this.deadlines.has(item);

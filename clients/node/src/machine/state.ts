@@ -52,6 +52,8 @@ export class State {
     searchLoginAt = c.LONG_AGO;
     /** How long the last two renewals took. A single slow one may have met an election. */
     renewalTimes: [number, number] = [0, 0];
+    /** When the newest request that was served was sent */
+    servedSince = c.LONG_AGO;
     steppedAt = 0;
 
     constructor(origins: readonly Origin[], isBound: boolean, learns: boolean, seed: number) {
@@ -81,6 +83,21 @@ export class State {
     /** Returns the connections that are busy with a request of this kind. */
     inFlight(kind: Kind): Connection[] {
         return this.where((each) => each.kind === kind);
+    }
+
+    /** Returns whether no member has served the client yet. */
+    isNew(): boolean {
+        return this.servedSince === c.LONG_AGO;
+    }
+
+    /** Returns whether the client waits for an attempt that is late. */
+    isLate(now: number): boolean {
+        if (this.items.isEmpty() && this.calls.wanted.size === 0) return false;
+        for (const each of this.connections.values()) {
+            const isAwaited = each.member === this.members.current || each.isWorking();
+            if (isAwaited && !each.isIdle() && each.lateAt <= now) return true;
+        }
+        return false;
     }
 
     /** Forgets a connection that has ended. Notifications may have been lost with it. */

@@ -36,17 +36,29 @@ export class Step {
             return;
         }
 
-        const needs = this.findNeeds();
-        if (this.state.members.isBound) {
-            this.serve(needs);
-            this.move();
-        } else if (needs.length > 0) {
-            this.shakeHands();
+        const { state } = this;
+        const isRenewalDue = this.isRenewalDue();
+        const urgent = isRenewalDue ? this.overdueRenewal() : undefined;
+        const isLate = state.isLate(this.now);
+        if (urgent || isLate) {
+            this.search(isRenewalDue && state.members.isBound ? 'renewal' : 'probe', urgent);
+        }
+
+        // A member that is late gets nothing new. A write that was sent there could not be repeated.
+        if (!isLate) {
+            const needs = this.findNeeds(isRenewalDue && !urgent);
+            if (state.members.isBound) {
+                this.serve(needs);
+                this.move();
+            } else if (needs.length > 0) {
+                this.shakeHands();
+            }
         }
         this.closeIdle();
 
-        for (const { expiresAt } of this.state.where((each) => !each.isIdle())) {
-            this.wakeAt = Math.min(this.wakeAt, expiresAt, this.now + c.TICK);
+        for (const { lateAt } of state.where((each) => !each.isIdle())) {
+            this.wakeAt = Math.min(this.wakeAt, this.now + c.TICK);
+            this.hasCome(lateAt);
         }
     }
 
@@ -63,7 +75,7 @@ export class Step {
     }
 
     /**
-     * Ends the attempts that have taken too long, and returns whether there were any. The time in
+     * Ends the attempts that the client gives up, and returns whether there were any. The time in
      * which the process stood still does not count.
      */
     private expireAttempts(): boolean {
@@ -71,8 +83,9 @@ export class Step {
         const standstill = Math.max(this.now - this.state.steppedAt - 2 * c.TICK, 0);
         this.state.steppedAt = this.now;
         for (const connection of this.state.where((each) => !each.isIdle())) {
+            connection.lateAt += standstill;
             connection.expiresAt += standstill;
-            if (connection.expiresAt <= this.now) {
+            if (this.isGivenUp(connection)) {
                 this.actions.push({ type: 'expire', connection: connection.number });
                 hasExpired = true;
             }
@@ -80,10 +93,20 @@ export class Step {
         return hasExpired;
     }
 
+    /** Returns whether to end an attempt. If all members are slow, that would only cost a login. */
+    private isGivenUp(connection: Connection): boolean {
+        const isOvertaken = connection.isOpen && connection.since < this.state.servedSince;
+        if (isOvertaken && connection.lateAt <= this.now) return true;
+        // The application waits for the outcome of a call, but items can wait for the connection
+        // that they have.
+        const stays = connection.hasServed && !connection.call && !this.state.items.isEmpty();
+        return connection.expiresAt <= this.now && !stays;
+    }
+
     // What is needed
 
     /** Returns the requests for the current member: the most urgent first. */
-    private findNeeds(): Need[] {
+    private findNeeds(wantsRenewal: boolean): Need[] {
         const { items, calls, lanes } = this.state;
         const needs: Need[] = [];
         if (this.isNeeded('poll', items.pollDueAt()) && !this.wouldOvertake()) {
@@ -97,7 +120,7 @@ export class Step {
             needs.push({ kind: 'call', since: call.waitsSince, call });
         }
         needs.sort((a, b) => a.since - b.since); // stable
-        if (this.needsRenewal()) {
+        if (wantsRenewal && this.mayRenew()) {
             const renewal: Need = { kind: 'renewal', since: lanes.renewal.waitsSince };
             // On a slow link a renewal is always due. So an older poll goes first, and renews too.
             const first = needs.at(0);
@@ -130,66 +153,98 @@ export class Step {
         return true;
     }
 
-    /** Returns whether the current member is to get a renewal. If it is overdue, this searches. */
-    private needsRenewal(): boolean {
-        const { state } = this;
-        const lane = state.lanes.renewal;
-        if (!this.hasCome(state.items.renewalDueAt())) {
+    private isRenewalDue(): boolean {
+        const lane = this.state.lanes.renewal;
+        if (!this.hasCome(this.state.items.renewalDueAt())) {
             lane.waitsSince = c.NEVER;
             return false;
         }
         lane.waitsSince = Math.min(lane.waitsSince, this.now);
-
-        const urgent = state.items.mostUrgent(this.now);
-        if (urgent && state.members.isBound && this.hasCome(this.searchAt(urgent))) {
-            this.search(urgent);
-            return false;
-        }
-
-        if (state.to(state.members.current).some((each) => each.kind === 'renewal')) return false;
-        return this.hasCome(lane.notBefore);
+        return true;
     }
 
-    /** Returns when a search begins. That is late, because most outages end by themselves. */
-    private searchAt(urgent: Entry): number {
+    /** Returns whether the current member can get a renewal now. */
+    private mayRenew(): boolean {
+        const { state } = this;
+        if (state.to(state.members.current).some((each) => each.kind === 'renewal')) return false;
+        return this.hasCome(state.lanes.renewal.notBefore);
+    }
+
+    /**
+     * Returns the next deadline if it calls for a search. That is late, because most outages end by
+     * themselves.
+     */
+    private overdueRenewal(): Entry | undefined {
+        const { state } = this;
+        const urgent = state.items.mostUrgent(this.now);
+        if (!urgent || !state.members.isBound) return undefined;
         const half = divide(urgent.interval, 2);
         const duration = Math.min(Math.max(c.SEARCH_DURATION, 3 * half), 5 * half);
         // While renewals are served, however late, a search would only add to the load.
-        return Math.max(urgent.at - duration, this.state.lanes.renewal.waitsSince + half);
+        const searchAt = Math.max(urgent.at - duration, state.lanes.renewal.waitsSince + half);
+        return this.hasCome(searchAt) ? urgent : undefined;
     }
 
     // Where it is sent
 
-    /** Tries to renew at all members, without ending any attempt. */
-    private search(urgent: Entry): void {
+    /** Sends a renewal or a probe to all members, without ending any attempt. */
+    private search(kind: Kind, urgent?: Entry): void {
         const { state } = this;
-        let step = divide(urgent.at - this.now, c.SEARCH_STEPS);
-        step = Math.min(Math.max(step, c.MIN_SEARCH_STEP), c.MAX_SEARCH_STEP);
+        let step = c.MAX_SEARCH_STEP;
+        if (urgent) {
+            const share = divide(urgent.at - this.now, c.SEARCH_STEPS);
+            step = Math.min(Math.max(share, c.MIN_SEARCH_STEP), step);
+        }
         const candidates: Member[] = [];
         for (const member of state.members.known) {
-            let pause = step;
-            if (state.to(member).some((each) => each.isRenewing())) {
-                // The member may only be busy, so an attempt gets half of the time that was left.
-                const halfOfRest = divide(urgent.at - member.triedAt, 2);
-                pause = Math.max(step, halfOfRest, divide(urgent.interval, 4));
-            }
-            if (!this.hasCome(member.triedAt + pause)) continue;
+            if (!this.hasCome(this.retryAt(member, step, urgent))) continue;
             const idle = state.idleTo(member);
-            if (idle) this.send(idle, 'renewal');
+            if (idle) {
+                idle.isSearching = true;
+                this.send(idle, kind);
+                member.triedAt = this.now;
+            }
             // Behind a balancer or a proxy, a new connection may lead to another server than a
             // spent one.
             if (!idle || idle.isSpent) candidates.push(member);
         }
 
-        // Logins cost the servers most, so they begin one by one, and no faster than they can
-        // succeed.
-        const loginTime = c.RENEWALS_PER_LOGIN * Math.min(...state.renewalTimes);
-        const member = least(candidates, (candidate) => candidate.openedAt);
-        if (member && this.hasCome(state.searchLoginAt + Math.max(step, loginTime))) {
+        if (candidates.length > 0 && this.hasCome(this.searchLoginAt(step, urgent))) {
             state.searchLoginAt = this.now;
-            this.open(member, true);
+            const member = state.members.chooseForSearch(candidates, this.now);
+            this.open(member, { isForRenewal: kind === 'renewal', isSearching: true });
         }
         this.wakeAt = Math.min(this.wakeAt, this.now + step);
+    }
+
+    /**
+     * Returns when a search may begin another login. Those cost the servers most, so they begin one
+     * by one.
+     */
+    private searchLoginAt(step: number, urgent?: Entry): number {
+        const { state } = this;
+        if (urgent) {
+            const loginTime = c.RENEWALS_PER_LOGIN * Math.min(...state.renewalTimes);
+            return state.searchLoginAt + Math.max(step, loginTime);
+        }
+        const attempts = state.where((each) => each.isSearching);
+        return Math.max(0, ...attempts.map((each) => each.lateAt));
+    }
+
+    /**
+     * Returns when a search tries a member again. Only a deadline is worth a second attempt beside
+     * its own.
+     */
+    private retryAt(member: Member, step: number, urgent?: Entry): number {
+        const connections = this.state.to(member);
+        if (!urgent) {
+            const isUnderWay = connections.some((each) => each.isSearching || !each.isOpen);
+            return isUnderWay ? c.NEVER : member.triedAt + step;
+        }
+        if (!connections.some((each) => each.isRenewing())) return member.triedAt + step;
+        // The member may only be busy, so an attempt gets half of the time that was left.
+        const halfOfRest = divide(urgent.at - member.triedAt, 2);
+        return member.triedAt + Math.max(step, halfOfRest, divide(urgent.interval, 4));
     }
 
     /**
@@ -221,7 +276,7 @@ export class Step {
             if (openCount > 0) {
                 loginAt = Math.max(loginAt, state.extraLoginAt, this.impatientAt(need));
             }
-            if (this.hasCome(loginAt)) this.open(member, need.kind === 'renewal');
+            if (this.hasCome(loginAt)) this.open(member, { isForRenewal: need.kind === 'renewal' });
         }
     }
 
@@ -247,7 +302,7 @@ export class Step {
         const idle = state.idleTo(state.members.current);
         if (idle) {
             this.send(idle, 'probe');
-        } else if (state.connections.size === 0 && this.hasCome(state.loginAt)) {
+        } else if (state.to(state.members.current).length === 0 && this.hasCome(state.loginAt)) {
             this.open(state.members.current);
         }
     }
@@ -298,18 +353,13 @@ export class Step {
 
     // The actions
 
-    private open(member: Member, isForRenewal = false): void {
+    private open(member: Member, { isForRenewal = false, isSearching = false } = {}): void {
         const { state } = this;
         state.lastNumber++;
         const connection = new Connection(state.lastNumber, member, isForRenewal);
-        if (member.origin === 'pool' && state.members.hasUsableSpare(this.now)) {
-            // Those who have all connections of the pool may be waiting for this client.
-            this.beginAttempt(connection, undefined, c.POOL_TIMEOUT);
-        } else {
-            this.beginAttempt(connection, state.loginTimeout, state.loginTimeout.duration);
-        }
+        connection.isSearching = isSearching;
+        this.beginAttempt(connection, state.loginTimeout, state.loginTimeout.duration);
         state.connections.set(connection.number, connection);
-        member.openedAt = this.now;
         if (isForRenewal) member.triedAt = this.now;
         this.actions.push({ type: 'open', connection: connection.number, member: member.number });
     }
@@ -387,13 +437,26 @@ export class Step {
         }
     }
 
-    private beginAttempt(
-        connection: Connection,
-        timeout: Timeout | undefined,
-        duration: number,
-    ): void {
+    private beginAttempt(connection: Connection, timeout: Timeout, duration: number): void {
         connection.timeout = timeout;
         connection.since = this.now;
-        connection.expiresAt = this.now + duration;
+        connection.patience = this.patience(connection, duration);
+        connection.lateAt = this.now + connection.patience;
+        connection.expiresAt = this.now + c.TIMEOUTS_TO_EXPIRY * duration;
+        connection.member.usedAt = this.now;
+    }
+
+    /** Returns after how long an attempt with this timeout is late. */
+    private patience(connection: Connection, duration: number): number {
+        const { state } = this;
+        // Those who have all connections of the pool may be waiting for this client.
+        if (connection.member.origin === 'pool' && !connection.isOpen) return c.POOL_TIMEOUT;
+        if (state.isNew() && !connection.isSearching && !connection.isWorking()) {
+            return c.FIRST_TIMEOUT;
+        }
+        if (connection.isOpen) return duration;
+        // After a failure, all clients of that member log in at once.
+        const isInCrowd = !state.isNew() && (connection.isSearching || state.failures > 0);
+        return isInCrowd ? duration : divide(duration, c.CROWD_FACTOR);
     }
 }

@@ -22,8 +22,8 @@ export class Timeout {
     }
 
     /** Allows the next attempt more time than this one had. */
-    noteExpiry(elapsed: number): void {
-        this.set(elapsed + divide(elapsed * this.growth, 100));
+    noteExpiry(allowed: number): void {
+        this.set(Math.max(this.duration, allowed + divide(allowed * this.growth, 100)));
     }
 
     private set(duration: number): void {

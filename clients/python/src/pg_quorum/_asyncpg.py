@@ -11,22 +11,22 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
-from urllib.parse import unquote, urlsplit
 
 import asyncpg
 
+from . import _log as log
 from ._asyncpg_session import Session, abort_task
-from ._conninfo import to_asyncpg_url
+from ._conninfo import servers_of, service_of, to_asyncpg_url
 from ._driver import (
     MAX_LOGIN_TIMEOUT,
-    Address,
     SessionListener,
     Source,
-    pair_addresses,
+    source_of_service,
     source_per_host,
 )
-from ._errors import QuorumError, log
+from ._errors import QuorumError
 from ._loop import Loop
+from ._servers import Server, pair_servers
 
 POOL_RELEASE_TIMEOUT = 5  # seconds
 
@@ -39,10 +39,34 @@ POOL_MEMBERS = (
     "_connect_args",
     "_connect_kwargs",
     "_get_new_connection",
+    "_loop",
     "_setup",
     "_closing",
     "_closed",
 )
+
+
+class PinnedLoop:
+    """An event loop that dials one address for a host name.
+
+    asyncpg has no option hostaddr.  With the address in place of the name, it would look for that in the server's
+    certificate and in the password file.
+    """
+
+    def __init__(self, server: Server) -> None:
+        self.loop = asyncio.get_running_loop()
+        self.server = server
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.loop, name)
+
+    async def create_connection(
+        self, protocol_factory: Any, host: str, port: int, **options: Any
+    ) -> Any:
+        if options.get("ssl"):
+            options.setdefault("server_hostname", host)
+        address = self.server.hostaddr if host == self.server.host else host
+        return await self.loop.create_connection(protocol_factory, address, port, **options)
 
 
 class Pool:
@@ -91,23 +115,28 @@ class Pool:
                 "with asyncpg %s, the client cannot connect beside the pool", asyncpg.__version__
             )
             return ()
-        return tuple(source_per_host(self._open_spare, self._addresses()))
+        if self._service():
+            return (source_of_service(self._open_spare, self._servers),)
+        return tuple(source_per_host(self._open_spare, self._servers()))
 
-    def _addresses(self) -> list[Address]:
-        """Return the addresses in the pool's present settings, or none if only asyncpg knows them."""
+    def _url(self) -> str:
+        url = next(iter(self.pool._connect_args), None)
+        return url if isinstance(url, str) else ""
+
+    def _service(self) -> str | None:
+        return self.pool._connect_kwargs.get("service") or service_of(self._url())
+
+    def _servers(self) -> list[Server]:
+        """Return the servers in the pool's present settings, or none if only asyncpg knows them."""
         options = self.pool._connect_kwargs
-        url = next(iter(self.pool._connect_args), None) or ""
         hosts = options.get("host")
         ports = options.get("port")
         if hosts:
             ports = ports or os.environ.get("PGPORT", "").split(",")
-            return pair_addresses(_as_texts(hosts), _as_texts(ports))
-        if ports or options.get("service") or not isinstance(url, str):
+            return pair_servers(_as_texts(hosts), _as_texts(ports), [""])
+        if ports:
             return []
-        try:
-            return _addresses_of(url, url)
-        except ValueError:
-            return []
+        return servers_of(self._url(), self._service(), options.get("servicefile"))
 
     def _check_open(self) -> None:
         if self.pool._closing or self.pool._closed:  # version 0.27 lacks is_closing()
@@ -118,17 +147,20 @@ class Pool:
             listener, partial(self._connect_spare, **address), check_usable=self._check_open
         )
 
-    async def _connect_spare(self, host: str | None = None, port: int | None = None) -> Any:
+    async def _connect_spare(self, host: str = "", port: int = 0, hostaddr: str = "") -> Any:
         """Open and return a connection that is set up like those of the pool, but does not count against its size.
 
         The application's hooks `init` and `setup` run on it, because they may set the role or the prefix.  Raises
         what the login or a hook raises.
         """
         template = self.pool
-        if (host, port) in self._addresses():  # set_connect_args() may have replaced them
+        if Server(host, port) in self._servers():  # set_connect_args() may have replaced them
             template = copy.copy(self.pool)
             options = self.pool._connect_kwargs | {"host": host, "port": port}
             template.set_connect_args(*self.pool._connect_args, **options)
+            # A function `connect` of the application may need the real loop.
+            if hostaddr and getattr(self.pool, "_connect", asyncpg.connect) is asyncpg.connect:
+                template._loop = PinnedLoop(Server(host, port, hostaddr))
         connection = await template._get_new_connection()
         try:
             if self.pool._setup:
@@ -159,35 +191,24 @@ def _refuse_fork() -> Source:
 
 
 def _open_member(url: str, loop: Loop, listener: SessionListener, **address: Any) -> Session:
+    options: dict[str, Any] = {}
+    if address:
+        server = Server(**address)
+        options = {"host": server.host, "port": server.port}
+        if server.hostaddr:
+            options["loop"] = PinnedLoop(server)
     # A pooler may be in between, so asyncpg must prepare no named statements by itself.
-    connect = partial(asyncpg.connect, url, statement_cache_size=0, **address)
+    connect = partial(asyncpg.connect, url, statement_cache_size=0, **options)
     return Session(listener, connect, reparses=REPARSES)
-
-
-def _addresses_of(member: str, url: str) -> list[Address]:
-    """Return the addresses that a member's URL or the environment names.  Raises ValueError if they are malformed."""
-    host_list = urlsplit(url).netloc.rpartition("@")[2]
-    may_have_host_in_query = "?" in member
-    if not host_list and not may_have_host_in_query:
-        host_list = os.environ.get("PGHOST", "")
-
-    entries = [urlsplit(f"//{entry}") for entry in host_list.split(",")]
-    hosts = [unquote(entry.hostname or "") for entry in entries]
-    defaults = pair_addresses(hosts, os.environ.get("PGPORT", "").split(","))
-    addresses = []
-    for entry, (host, default_port) in zip(entries, defaults, strict=True):
-        if host:
-            addresses.append((host, entry.port or default_port))
-    return addresses
 
 
 def _member_sources(member: str) -> list[Source]:
     url = to_asyncpg_url(member)
-    try:
-        addresses = _addresses_of(member, url)
-    except ValueError:
-        addresses = []  # asyncpg will tell what is wrong
-    return source_per_host(partial(_open_member, url), addresses)
+    open_session = partial(_open_member, url)
+    service = service_of(url)
+    if service:
+        return [source_of_service(open_session, partial(servers_of, url, service))]
+    return source_per_host(open_session, servers_of(url, None))
 
 
 def sources_of(database: object) -> Sequence[Source]:

@@ -5,20 +5,24 @@ The machine makes all decisions; clients/MACHINE.md describes it.  All of this r
 
 import itertools
 import json
+import os
 import secrets
 import socket
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from math import inf
 from time import monotonic
 from typing import Protocol
 
-from ._driver import Address, Session, Source
-from ._errors import POLL_MISSING_STATES, QuorumError, copy_of, from_driver, log
+from . import _log as log
+from ._driver import Session, Source
+from ._errors import POLL_MISSING_STATES, QuorumError, copy_of, from_driver
 from ._keyspace import Keyspace, is_other_cluster, is_other_prefix
-from ._loop import Callback, Loop, Timer
+from ._loop import Callback, Loop, Timer, halt_if_forked, start_thread
 from ._machine import NEVER, Close, Expire, Failure, Machine, Open, Origin, Response, Send, Verdict
 from ._poller import Batch, Poller, to_machine_time
+from ._servers import Address, Server
 from ._sources import Member, Sources
 from ._statement import Row, Statement
 from ._wire import Json, get_number
@@ -169,7 +173,37 @@ class Connection:
     def open(self) -> None:
         """Begin to log in."""
         self.owner.active[self.number] = self
-        self.session = self.member.source.open_session(self.owner.loop, self)
+        source = self.member.source
+        if source.look_up is None:
+            self.session = source.open_session(self.owner.loop, self)
+        else:
+            start_thread(partial(self._look_up, source.look_up, os.getpid()))
+
+    def _look_up(self, look_up: Callable[[], list[Server]], pid: int) -> None:
+        """Run in a thread, and have the loop go on with the login."""
+        found = look_up()
+        halt_if_forked(pid)
+        # A needless post could start the loop's thread while the process exits.
+        if self.is_active():
+            with suppress(RuntimeError):  # the application has closed its loop
+                self.owner.loop.call_soon_threadsafe(partial(self._open_at, found))
+
+    def _open_at(self, found: list[Server]) -> None:
+        """Log in at this member's share of the servers.  If there are none, the driver tells why."""
+        if not self.is_active():
+            return
+        owner = self.owner
+        source = self.member.source
+        if found:
+            for number, host in owner.sources.distribute(source, found):
+                owner.machine.members.add_address(number, host)
+                owner.step_soon()
+            assert self.member.server is not None
+            source = source.with_server(self.member.server)
+        try:
+            self.session = source.open_session(owner.loop, self)
+        except (OSError, RuntimeError) as error:  # out of files or threads
+            self.fail(error, was_sent=False)
 
     def send(self, action: Send) -> None:
         """Build a request and send it."""
@@ -260,6 +294,8 @@ class Connection:
         response = json.loads(row.response)
         owner.keyspace.note_response(self.keyspace_fields, response, row.prefix)
         owner.uses_fallback = "fallback" in response
+        if self._fail_by_item(response):
+            return
         call, batch = self._end_statement()
 
         summary = Response(
@@ -294,6 +330,17 @@ class Connection:
             self.fail(cause or ConnectionError("the connection was closed"), was_sent=was_sent)
         self.owner.closing.discard(self)
         self.owner.on_session_end()
+
+    def _fail_by_item(self, response: Json) -> bool:
+        """Leave the member if an item's error is an outage, and return whether it is.  The other answers count."""
+        batch = self.batch
+        outage = None if batch is None else batch.outage_in(response)
+        if batch is None or outage is None:
+            return False
+        self.owner.poller.deliver(batch, response)
+        if self.is_active():  # else the last item of a closed client has left
+            self.fail(outage, was_sent=True)
+        return True
 
     def _end_statement(self) -> tuple[Request | None, Batch | None]:
         """Become idle, and return the call or the batch that was in flight.  A call may have been withdrawn."""

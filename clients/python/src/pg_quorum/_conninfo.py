@@ -1,13 +1,16 @@
-"""Turns a connection string of libpq into a URL for asyncpg.
+"""Turns a connection string of libpq into a URL for asyncpg, and finds the servers of such a URL.
 
 asyncpg knows only URLs, and takes each option that it does not know for a setting of the server.
 """
 
+import configparser
 import os
 import re
-from urllib.parse import parse_qsl, quote, urlencode
+from contextlib import suppress
+from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
-from ._driver import APPLICATION_NAME, BAD_MEMBER, pair_addresses, to_conninfo
+from ._driver import APPLICATION_NAME, BAD_MEMBER, to_conninfo
+from ._servers import Server, pair_servers
 
 KEYWORD_AND_VALUE = re.compile(
     r"""
@@ -18,6 +21,8 @@ KEYWORD_AND_VALUE = re.compile(
     """,
     re.DOTALL | re.VERBOSE,
 )
+
+SERVICE_FILE = "~/.pg_service.conf"
 
 # Options that begin with these are dropped: asyncpg does not know them, and the client has its own timeouts.
 TIMEOUT_OPTIONS = ("connect_timeout", "tcp_user_timeout", "keepalives")
@@ -41,16 +46,17 @@ def _pop_hosts(options: dict[str, str]) -> str:
     Without a host, the port stays an option.
     """
     hosts = options.pop("host", "")
-    hosts = hosts or os.environ.get("PGHOST", "")
+    if "service" not in options:
+        hosts = hosts or os.environ.get("PGHOST", "")
     if not hosts:
         return ""
     ports = options.pop("port", "")
     ports = ports or os.environ.get("PGPORT", "")
 
-    addresses = pair_addresses(hosts.split(","), ports.split(","))
-    if not addresses:
+    servers = pair_servers(hosts.split(","), ports.split(","), [""])
+    if not servers:
         raise ValueError("a connection string must have one port, or one for each host")
-    return ",".join(f"{_quote_host(host)}:{port}" for host, port in addresses)
+    return ",".join(f"{_quote_host(host)}:{port}" for host, port, _ in servers)
 
 
 def _quote_host(host: str) -> str:
@@ -73,3 +79,48 @@ def to_asyncpg_url(member: str) -> str:
         name: value for name, value in options.items() if not name.startswith(TIMEOUT_OPTIONS)
     }
     return f"{base}?{urlencode(kept_options)}"
+
+
+def service_of(url: str) -> str | None:
+    """Return the service that a URL names, if any."""
+    return dict(parse_qsl(url.partition("?")[2])).get("service")
+
+
+def servers_of(url: str, service: str | None, service_file: str | None = None) -> list[Server]:
+    """Return the servers that a URL, a service or the environment names, or none if only asyncpg knows them."""
+    with suppress(ValueError, configparser.Error):  # asyncpg will tell what is wrong
+        parts = urlsplit(url)
+        query = dict(parse_qsl(parts.query))
+        from_service = _read_service(service, service_file) if service else {}
+
+        def setting(name: str) -> str:
+            return (
+                query.get(name) or from_service.get(name) or os.environ.get(f"PG{name.upper()}", "")
+            )
+
+        host_list = parts.netloc.rpartition("@")[2]
+        if host_list:
+            return _parse_hosts(host_list, os.environ.get("PGPORT", ""))
+        return _parse_hosts(setting("host"), setting("port"))
+    return []
+
+
+def _read_service(service: str, path: str | None) -> dict[str, str]:
+    services = configparser.ConfigParser()
+    services.read(path or os.environ.get("PGSERVICEFILE") or os.path.expanduser(SERVICE_FILE))
+    return dict(services[service]) if services.has_section(service) else {}
+
+
+def _parse_hosts(host_list: str, default_ports: str) -> list[Server]:
+    """Return the servers of a text like "a,b:5433,[::1],/tmp".  Raises ValueError if it is malformed."""
+    entries = host_list.split(",")
+    defaults = pair_servers(entries, default_ports.split(","), [""])
+    servers = []
+    for entry, default in zip(entries, defaults, strict=True):
+        if unquote(entry).startswith("/"):
+            folder, _, port = unquote(entry).partition(":")
+            servers.append(Server(folder, int(port or default.port)))
+        elif entry:
+            address = urlsplit(f"//{entry}")
+            servers.append(Server(unquote(address.hostname or ""), address.port or default.port))
+    return servers

@@ -4,18 +4,16 @@ The methods of Session and SessionListener are called in the client's event loop
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol
 
+from ._servers import Address, Server, resolve
 from ._statement import Row, Statement
-
-Address = tuple[str, int]  # host and port
 
 APPLICATION_NAME = "pg-quorum-python"
 BAD_MEMBER = "a member must be a host, host:port, a URL or a connection string"
-DEFAULT_PORT = 5432
-MAX_LOGIN_TIMEOUT = 15  # seconds
+MAX_LOGIN_TIMEOUT = 30  # seconds
 
 
 class SessionListener(Protocol):
@@ -58,10 +56,12 @@ class Session(Protocol):
 class Source:
     """Where sessions come from: one member, or the application's pool."""
 
-    # Takes the loop and the listener.  That of a member also takes `host` and `port` as keywords.
+    # Takes the loop and the listener.  That of a member also takes the fields of a Server as keywords.
     open_session: Callable[..., Session]
     # None for a pool, and where the driver chooses the address
     address: Address | None = None
+    # Returns the servers that a host name or a service stands for now.  It can block.
+    look_up: Callable[[], list[Server]] | None = None
     # Only a pool has it.  It returns what a child process uses instead, or raises QuorumError.
     replace_after_fork: "Callable[[], Source] | None" = None
     # Only a pool has them: sources of direct connections with its settings and hooks.  There is one for each host,
@@ -72,10 +72,9 @@ class Source:
     def is_pool(self) -> bool:
         return self.replace_after_fork is not None
 
-    def with_address(self, address: Address) -> "Source":
-        """Return the source for another member, with the same login and the same checks of TLS."""
-        host, port = address
-        return Source(partial(self.open_session, host=host, port=port), address)
+    def with_server(self, server: Server) -> "Source":
+        """Return the source for another server, with the same login and the same checks of TLS."""
+        return Source(partial(self.open_session, **server._asdict()), (server.host, server.port))
 
     def for_child_process(self) -> "Source":
         """Return the source to use after a fork.  Raises QuorumError for a pool that has no replacement."""
@@ -84,17 +83,28 @@ class Source:
         return self.replace_after_fork()
 
 
-def source_per_host(open_session: Callable[..., Session], addresses: list[Address]) -> list[Source]:
+def source_per_host(open_session: Callable[..., Session], servers: list[Server]) -> list[Source]:
     """Return a source for each host of a connection string, because the driver would always begin with the first.
 
-    Without addresses, return one source that leaves the choice to the driver.
+    Without servers, return one source that leaves the choice to the driver.
     """
-    if not addresses:
-        return [Source(open_session)]
-    first = Source(open_session, addresses[0])
-    if len(addresses) == 1:
-        return [first]
-    return [first.with_address(address) for address in addresses]
+    whole = Source(open_session)
+    sources = []
+    for server in servers:
+        source = whole.with_server(server)
+        if len(servers) == 1:
+            source = replace(whole, address=source.address)
+        if server.needs_lookup():
+            source = replace(source, look_up=partial(resolve, [server]))
+        sources.append(source)
+    return sources or [whole]
+
+
+def source_of_service(
+    open_session: Callable[..., Session], read_servers: Callable[[], list[Server]]
+) -> Source:
+    """Return one source for all hosts of a service.  Each login reads them again, as the driver would."""
+    return Source(open_session, look_up=lambda: resolve(read_servers()))
 
 
 def to_conninfo(member: str) -> str:
@@ -102,13 +112,3 @@ def to_conninfo(member: str) -> str:
     if "://" in member or "=" in member:
         return member
     return f"postgresql://{member}"
-
-
-def pair_addresses(hosts: list[str], ports: list[str]) -> list[Address]:
-    """Pair hosts and ports as libpq does.  Returns an empty list if their numbers differ, or a port is no number."""
-    if len(ports) == 1:
-        ports = ports * len(hosts)
-    try:
-        return [(host, int(port or DEFAULT_PORT)) for host, port in zip(hosts, ports, strict=True)]
-    except ValueError:
-        return []

@@ -14,11 +14,13 @@ from contextlib import suppress
 from time import monotonic
 from typing import Any
 
+from . import _log as log
 from ._connections import Connections
 from ._driver import Source
-from ._errors import CLIENT_CLOSED, QuorumError, copy_of, log
+from ._errors import CLIENT_CLOSED, NO_ANSWER, QuorumError, copy_of
 from ._keyspace import Keyspace
 from ._loop import Callback, Loop, Timer
+from ._time_limit import TimeLimit
 
 CLOSE_TIMEOUT = 5.0  # seconds for which close() waits for the next key to be removed from the store
 # A call that is interrupted waits only so many seconds: its process may be about to exit.
@@ -174,6 +176,8 @@ class Activity(Observable):
         # Until it is ready
         self.give_up_at = monotonic() + engine.retry_timeout
         self.failed_attempts = 0
+        self.last_failure: QuorumError | None = None  # since the last answer
+        self.time_limit = TimeLimit(engine.loop)
 
     # The steps of the life cycle
 
@@ -184,11 +188,20 @@ class Activity(Observable):
         elif not self.is_started and not self.is_stopped:
             self.is_started = True
             self.engine.activities.add(self)
+            self.limit_time()
             self.on_start()
+
+    def restart_timeout(self) -> None:
+        """Begin the retry timeout anew, unless the application has stopped waiting."""
+        self.give_up_at = monotonic() + self.engine.retry_timeout
+        self.failed_attempts = 0
+        self.last_failure = None
+        self.limit_time()
 
     def set_ready(self) -> None:
         """Let the application go on.  A further call wakes the listeners again."""
         self.is_ready = True
+        self.time_limit.clear()
         self.wake_listeners()
 
     def stop(self, error: QuorumError | None = None) -> None:
@@ -196,6 +209,7 @@ class Activity(Observable):
         if not self.is_stopped:
             self.error = error
             self.is_stopped = True
+            self.time_limit.clear()
             self.clean_up()
             self.wake_listeners()
 
@@ -212,6 +226,7 @@ class Activity(Observable):
     def finish(self) -> None:
         """Leave the engine, when the cleanup is over or was given up."""
         self.is_finished = True
+        self.time_limit.clear()
         self.engine.activities.discard(self)
         self.engine.continue_closing()
         self.wake_listeners()
@@ -222,6 +237,15 @@ class Activity(Observable):
         """Submit or schedule the first request."""
         raise NotImplementedError
 
+    def limit_time(self) -> None:
+        """See to it that the application's wait ends, also if no attempt fails."""
+        if not self.is_ready_or_stopped():
+            self.time_limit.set(self.give_up_at - monotonic(), self.on_time_over)
+
+    def on_time_over(self) -> None:
+        """End the application's wait, with the last failure if there was one."""
+        self.give_up(self.last_failure or QuorumError(NO_ANSWER, transient=True))
+
     def on_failure(self, error: QuorumError) -> None:
         """Take the failure of an attempt.
 
@@ -231,6 +255,7 @@ class Activity(Observable):
         if self.is_ready_or_stopped():
             return
         self.failed_attempts += 1
+        self.last_failure = error
         has_tried_all = self.failed_attempts > self.engine.connections.member_count()
         is_too_late = has_tried_all and monotonic() >= self.give_up_at
         if is_too_late or not error.transient:

@@ -1,6 +1,5 @@
 """The exceptions of the library, and the translation of the drivers' exceptions into them."""
 
-import logging
 import re
 
 # These hold SQLSTATEs or their classes, for str.startswith().
@@ -12,6 +11,7 @@ NOT_STARTED_STATES = ("57P03", "57P05")  # in class 57, but the statement was no
 POLL_MISSING_STATES = ("42883", "3F000")
 
 CLIENT_CLOSED = "the client is closed"
+NO_ANSWER = "timeout: no server has answered in time"
 
 # libpq drops the SQLSTATE of a login that has failed, so it is found from the English message.
 LOGIN_ERROR_PATTERNS = {
@@ -20,8 +20,6 @@ LOGIN_ERROR_PATTERNS = {
     "3D000": r'database ".*" does not exist',
     "42501": r"permission denied for database",
 }
-
-log = logging.getLogger("pg_quorum")
 
 
 class QuorumError(Exception):

@@ -3,7 +3,8 @@
 The section "Names" of clients/README.md has the rules.
 """
 
-from ._errors import QuorumError, log
+from . import _log as log
+from ._errors import QuorumError
 from ._wire import Json
 
 # The field by which quorum.poll names a cluster, and the one by which the fallback script does

@@ -7,10 +7,12 @@ configurations.  They are created in the application's thread.  Their methods ru
 from collections.abc import Callable
 from datetime import timedelta
 from functools import partial
+from math import inf
 from time import monotonic
 
+from . import _log as log
 from ._engine import CLOSE_TIMEOUT, Engine
-from ._errors import QuorumError, log
+from ._errors import QuorumError
 from ._item import Item
 from ._loop import Handle
 from ._machine import INTERVALS_PER_TTL, ItemClass
@@ -105,11 +107,14 @@ class LeasedKey(LeasedItem):
     def __init__(self, engine: Engine, key: str, ttl: timedelta) -> None:
         super().__init__(engine, key, ttl, {"key": encode("key", key)})
         self.value: str | None = None  # in base64
+        self.give_up_at = inf  # until it has a value, which can take long
 
     def set_value(self, value: str | None) -> None:
         """Write or renew the key now, with a value in base64.  None deletes it."""
         if self.is_stopped:
             return
+        if self.give_up_at == inf:
+            self.restart_timeout()
         is_renewal = self.token != 0 and value == self.value
         self.value = value
         if value is not None:

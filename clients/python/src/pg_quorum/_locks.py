@@ -61,6 +61,7 @@ class LockItem(LeasedItem):
         super().__init__(engine, name, ttl, fields)
 
         self.give_up_at = inf if timeout is None else monotonic() + to_seconds("timeout", timeout)
+        self.is_try = timeout == timedelta(0)
         self.is_listed_as_waiter = False  # in engine.lock_waiters
         self.deadline = -inf  # a waiter has one too, which tells when its place was renewed
         self.refusal: str | None = None  # the error with which the last renewal was answered
@@ -69,6 +70,22 @@ class LockItem(LeasedItem):
 
     def on_start(self) -> None:
         self.poller.schedule(self, ItemClass.NEW)
+
+    def limit_time(self) -> None:
+        if self.is_try:
+            # A timeout of zero only means not to wait for other holders.
+            self.time_limit.set(self.engine.retry_timeout, self.on_time_over)
+        else:
+            super().limit_time()
+
+    def on_time_over(self) -> None:
+        if self.is_listed_as_waiter and self.last_failure is None:
+            self._stop_waiting()
+        else:
+            super().on_time_over()
+
+    def _stop_waiting(self) -> None:
+        self.stop(LockTimeout(f'lock "{self.name}" is held by others'))
 
     def build_request(self, is_due: bool) -> Json:
         request = super().build_request(is_due)
@@ -101,6 +118,7 @@ class LockItem(LeasedItem):
     # The waiter
 
     def _apply_waiter_answer(self, answer: Json, sent_at: float) -> None:
+        self.last_failure = None
         if "lost" in answer:
             # Its place has expired or was revoked.
             self._unlist_waiter()
@@ -113,7 +131,7 @@ class LockItem(LeasedItem):
         if "admitted" in answer:
             self._on_admission()
         elif sent_at >= self.give_up_at:
-            self.stop(LockTimeout(f'lock "{self.name}" is held by others'))
+            self._stop_waiting()
         elif self.token:
             self._keep_waiting()
         else:

@@ -8,6 +8,7 @@ In the whole library, times are those of time.monotonic(), and durations are sec
 """
 
 import itertools
+import logging
 import os
 import sys
 import threading
@@ -19,8 +20,6 @@ from functools import partial
 from math import inf
 from time import monotonic
 from typing import NamedTuple, Protocol
-
-from ._errors import log
 
 Callback = Callable[[], object]
 
@@ -207,4 +206,4 @@ class ThreadLoop:
         try:
             callback()
         except Exception:
-            log.exception("error in %r", callback)
+            logging.getLogger("pg_quorum").exception("error in %r", callback)

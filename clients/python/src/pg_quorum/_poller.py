@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import Protocol
 
-from ._errors import QuorumError
+from ._errors import TRANSIENT_STATES, QuorumError
 from ._loop import Callback
 from ._machine import ItemClass, Kind, Schedule, Send
-from ._wire import Json, get_number
+from ._wire import Json, get_item_error, get_number
 
 
 class Pollable(Protocol):
@@ -47,6 +47,11 @@ class Batch:
         answered = {answer["id"] for answer in response.get("items", ())}
         return answered.issuperset(self.due)
 
+    def outage_in(self, response: Json) -> QuorumError | None:
+        """Return the error of an item that another server may not have, such as that of a read-only one."""
+        answers = response.get("items", ())
+        return next((get_item_error(answer) for answer in answers if _is_outage(answer)), None)
+
     def is_served_by(self, response: Json) -> bool:
         """Return whether the member hears from the Raft leader, and has refused no lock its renewal."""
         if "revision" not in response:
@@ -55,6 +60,10 @@ class Batch:
             "error" in answer and "lock" in self.requests[answer["id"]]
             for answer in response.get("items", ())
         )
+
+
+def _is_outage(answer: Json) -> bool:
+    return "error" in answer and answer["error"]["code"].startswith(TRANSIENT_STATES)
 
 
 def to_machine_time(seconds: float) -> int:
@@ -144,7 +153,8 @@ class Poller:
         self.seen_revision = get_number(response, "revision") or self.seen_revision
         for answer in response.get("items", ()):
             item = self.items.get(answer["id"])
-            if item is not None:  # else it was removed meanwhile
+            # An item can have been removed meanwhile.  After an outage it is sent again.
+            if item is not None and not _is_outage(answer):
                 item.on_answer(batch.requests[item.id], answer, batch.sent_at)
 
     def end(self, batch: Batch) -> None:

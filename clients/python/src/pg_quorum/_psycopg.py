@@ -9,50 +9,66 @@ from functools import cache, partial
 from typing import Any
 
 import psycopg
-from psycopg.conninfo import conninfo_to_dict
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from ._driver import (
     APPLICATION_NAME,
     BAD_MEMBER,
     MAX_LOGIN_TIMEOUT,
-    Address,
     SessionListener,
     Source,
-    pair_addresses,
+    source_of_service,
     source_per_host,
     to_conninfo,
 )
 from ._errors import QuorumError
 from ._loop import Loop
 from ._psycopg_session import Borrow, Connection, Session
+from ._servers import Server, pair_servers
 
 # From this version on, a listener of SQLAlchemy's event do_connect gets a copy of the options, and may change it.
 SQLALCHEMY_COPIES_OPTIONS = (2, 0, 48)
 
-# The host and port of the spare that this thread is opening through SQLAlchemy
+# The server of the spare that this thread is opening through SQLAlchemy
 _spare_address: ContextVar[Mapping[str, Any]] = ContextVar("spare_address")
 
 
 def _open_member(
     connect: Callable[..., Connection], loop: Loop, listener: SessionListener, **address: object
 ) -> Session:
-    """Return a session with a connection of its own.  `address` is empty, or has a host and a port."""
-    options = dict(address)
-    if address:
-        # A hostaddr in the connection string would take precedence over the host.
-        options["hostaddr"] = ""
-    return Session(loop, listener, lambda: closing(connect(**options)), is_pool=False)
+    """Return a session with a connection of its own.  `address` is empty, or has the fields of a Server."""
+    return Session(loop, listener, lambda: closing(connect(**address)), is_pool=False)
 
 
-def _addresses_of(options: Mapping[str, Any]) -> list[Address]:
-    """Return the addresses that libpq's options or environment variables name, or none if only libpq knows them."""
+def _setting(options: Mapping[str, Any], name: str) -> str:
+    return str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
 
-    def setting(name: str) -> str:
-        return str(options.get(name) or os.environ.get(f"PG{name.upper()}", ""))
 
-    if setting("hostaddr") or setting("service"):
-        return []
-    return pair_addresses(setting("host").split(","), setting("port").split(","))
+def _servers_of(options: Mapping[str, Any]) -> list[Server]:
+    """Return the servers that libpq's options, a service or the environment name, or none if they are malformed."""
+    if _setting(options, "service"):
+        options = _with_service(options)
+    hosts, ports, hostaddrs = (_setting(options, name).split(",") for name in Server._fields)
+    return pair_servers(hosts, ports, hostaddrs)
+
+
+def _with_service(options: Mapping[str, Any]) -> dict[str, str]:
+    """Return the options with those of their service, as libpq finds them.  This does not connect."""
+    given = {name: options[name] for name in ("service", *Server._fields) if options.get(name)}
+    # libpq rejects this mode after it has read the service.  With a password, it reads no file of them.
+    conninfo = make_conninfo("", sslmode="none", password="none", **given)
+    attempt = psycopg.pq.PGconn.connect_start(conninfo.encode())
+    try:
+        return {each.keyword.decode(): os.fsdecode(each.val or b"") for each in attempt.info}
+    finally:
+        attempt.finish()
+
+
+def _sources_for(open_session: Callable[..., Session], options: Mapping[str, Any]) -> list[Source]:
+    """Return the sources for the servers of libpq's options."""
+    if _setting(options, "service"):
+        return [source_of_service(open_session, partial(_servers_of, options))]
+    return source_per_host(open_session, _servers_of(options))
 
 
 def _member_sources(member: str) -> list[Source]:
@@ -70,7 +86,7 @@ def _member_sources(member: str) -> list[Source]:
         connect_timeout=MAX_LOGIN_TIMEOUT,
         fallback_application_name=default_name,
     )
-    return source_per_host(partial(_open_member, connect), _addresses_of(options))
+    return _sources_for(partial(_open_member, connect), options)
 
 
 def _pool_source(
@@ -120,14 +136,16 @@ def _psycopg_pool_source(pool: Any) -> Source:
         )
 
     def replace_after_fork() -> Source:
-        return Source(partial(_open_member, connect))
+        if options is None:
+            return Source(partial(_open_member, connect))
+        return source_of_service(partial(_open_member, connect), partial(_servers_of, options))
 
-    addresses = []
+    options = None
     # A callable can block, and can name other hosts each time.
     if not callable(pool.conninfo) and not callable(pool.kwargs):
         with suppress(psycopg.ProgrammingError):  # the login will tell what is wrong
-            addresses = _addresses_of(conninfo_to_dict(pool.conninfo or "") | (pool.kwargs or {}))
-    spares = source_per_host(open_spare, addresses)
+            options = conninfo_to_dict(pool.conninfo or "") | (pool.kwargs or {})
+    spares = [Source(open_spare)] if options is None else _sources_for(open_spare, options)
     return _pool_source(pool.connection, replace_after_fork, spares, (PoolTimeout,))
 
 
@@ -168,7 +186,7 @@ def _sqlalchemy_source(engine: Any, get_pool: Callable[[], Any]) -> Source:
 
 
 def _sqlalchemy_spares(engine: Any) -> list[Source]:
-    """Return the spares of an Engine.  If its URL has several hosts, this adds a listener that chooses among them."""
+    """Return the spares of an Engine.  If there can be several, this adds a listener that chooses among them."""
     import sqlalchemy
 
     @contextmanager
@@ -185,22 +203,27 @@ def _sqlalchemy_spares(engine: Any) -> list[Source]:
         return Session(loop, listener, partial(connect, address), is_pool=False)
 
     _, options = engine.dialect.create_connect_args(engine.url)
-    addresses = _addresses_of(options)
+    spares = _sources_for(open_spare, options)
     release = re.fullmatch(r"(\d+)\.(\d+)\.(\d+)", sqlalchemy.__version__)
     version = () if release is None else tuple(map(int, release.groups()))
-    if len(addresses) < 2 or version < SQLALCHEMY_COPIES_OPTIONS:
+    has_choice = len(spares) > 1 or spares[0].look_up is not None
+    if not has_choice or version < SQLALCHEMY_COPIES_OPTIONS:
         return [Source(open_spare)]
     if not sqlalchemy.event.contains(engine, "do_connect", _choose_spare_host):
         sqlalchemy.event.listen(engine, "do_connect", _choose_spare_host)
-    return source_per_host(open_spare, addresses)
+    return spares
 
 
 def _choose_spare_host(
     dialect: object, record: object, arguments: object, options: dict[str, Any]
 ) -> None:
-    """Narrow the options of a spare's login to its host, unless the application has replaced the hosts of the URL."""
+    """Narrow the options of a spare's login to its server, unless the application has replaced the hosts of the URL."""
     address = _spare_address.get(None)
-    if address and (address["host"], address["port"]) in _addresses_of(options):
+    if not address:
+        return
+    server = Server(**address)
+    named = _servers_of(options)
+    if server in named or server._replace(hostaddr="") in named:
         options.update(address)
 
 

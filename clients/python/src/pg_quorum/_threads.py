@@ -15,6 +15,7 @@ from time import monotonic
 from typing import Any, Protocol, Self, TypeVar
 
 from . import _calls, _fence
+from . import _log as log
 from ._client import (
     DEFAULT_KEEP,
     DEFAULT_RETRY_TIMEOUT,
@@ -26,7 +27,7 @@ from ._client import (
     Client,
 )
 from ._engine import CLOSE_TIMEOUT, INTERRUPT_TIMEOUT, Activity, Observable
-from ._errors import LockLost, QuorumError, log
+from ._errors import LockLost, QuorumError
 from ._followers import Event, Leader
 from ._kv import Compare, KeyValue, Op, TxnResult, if_mod_revision, op_delete, op_get, op_put
 from ._leased import Registration, ReportHealth, service_prefix
@@ -506,3 +507,4 @@ class Quorum(_Closing):
         # Many keys take longer.  The engine gives them up by itself when it makes no progress.
         while engine.is_closed and engine.activities and not engine.is_orphaned():
             _wait(engine, engine.has_shut_down, INTERRUPT_TIMEOUT)
+        log.flush()  # the process may end next, and not by atexit

@@ -9,8 +9,9 @@ from math import inf
 from time import monotonic
 from typing import NamedTuple, Self
 
+from . import _log as log
 from ._engine import Engine
-from ._errors import QuorumError, log
+from ._errors import QuorumError
 from ._followers import Event, Leader
 from ._item import Item
 from ._leased import Confirmation
@@ -119,8 +120,7 @@ class KeyWatcher(Watcher):
 
     def apply_answer(self, request: Json, answer: Json, sent_at: float) -> None:
         # A long load is no outage, so each page begins the retry timeout anew.
-        self.give_up_at = monotonic() + self.engine.retry_timeout
-        self.failed_attempts = 0
+        self.restart_timeout()
 
         is_behind = "more" in answer
         if is_behind:

@@ -22,6 +22,7 @@ from weakref import WeakKeyDictionary
 import asyncpg
 
 from . import _asyncpg, _calls, _eager, _fence
+from . import _log as log
 from ._client import (
     DEFAULT_KEEP,
     DEFAULT_RETRY_TIMEOUT,
@@ -33,7 +34,7 @@ from ._client import (
     Client,
 )
 from ._engine import CLOSE_TIMEOUT, INTERRUPT_TIMEOUT, Activity, Engine, Observable
-from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, WaitTimeout, log, reason_of
+from ._errors import HistoryLost, LockLost, LockTimeout, QuorumError, WaitTimeout, reason_of
 from ._followers import Event, Leader
 from ._kv import (
     Compare,

@@ -1,10 +1,11 @@
-// Inserts rows in fenced transactions, through every kind of transaction of pgx, and prints a line of JSON for each.
+// Inserts rows in fenced transactions, through every kind of transaction of pgx and database/sql, and prints a line of JSON for each.
 // t/clients/library_fences.pl then looks for the rows.  "Fences" in ../../README.md explains the fields, among them
 // a transaction's use and its lock's fate.
 package main
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,12 +13,32 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 	"pgquorum"
 )
 
 // A runner begins a transaction, calls the body, and commits unless that fails.
 type runner func(pool *pgxpool.Pool, body func(pgx.Tx) error) error
+
+// A standardTx passes a transaction of database/sql to a body.
+type standardTx struct {
+	pgx.Tx
+	standard *sql.Tx
+}
+
+func (tx standardTx) Exec(ctx context.Context, statement string, arguments ...any) (pgconn.CommandTag, error) {
+	_, err := tx.standard.ExecContext(ctx, statement, arguments...)
+	return pgconn.CommandTag{}, err
+}
+
+func fence(ctx context.Context, held *pgquorum.Held, tx pgx.Tx) error {
+	if tx, isStandard := tx.(standardTx); isStandard {
+		return held.FenceSQL(ctx, tx.standard)
+	}
+	return held.Fence(ctx, tx)
+}
 
 type transactionKind struct {
 	name string
@@ -34,6 +55,8 @@ var transactionKinds = []transactionKind{
 	{"serializable", "right", withOptions(pgx.TxOptions{IsoLevel: pgx.Serializable})},
 	{"of a connection", "right", onAcquiredConnection},
 	{"nested", "right", nested},
+	{"of database/sql", "right", ofDatabaseSQL("SELECT")},
+	{"of database/sql, ended by a statement", "unfit", ofDatabaseSQL("COMMIT")},
 	{"never begun", "unfit", withOptions(pgx.TxOptions{BeginQuery: "SELECT"})},
 	{"ended by a statement", "unfit", withFirstStep(func(tx pgx.Tx) { must(tx.Exec(ctx, "COMMIT")) })},
 	{"closed", "unfit", withFirstStep(func(tx pgx.Tx) { check(tx.Commit(ctx)) })},
@@ -74,6 +97,21 @@ func onAcquiredConnection(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
 	return pool.AcquireFunc(ctx, func(pooled *pgxpool.Conn) error { return pgx.BeginFunc(ctx, pooled.Conn(), body) })
 }
 
+// ofDatabaseSQL returns a runner whose transaction begins with this statement.
+func ofDatabaseSQL(firstStatement string) runner {
+	return func(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
+		db := stdlib.OpenDBFromPool(pool)
+		defer func() { check(db.Close()) }()
+		tx := must(db.Begin())
+		must(tx.Exec(firstStatement))
+		if err := body(standardTx{standard: tx}); err != nil {
+			_ = tx.Rollback()
+			return err
+		}
+		return tx.Commit()
+	}
+}
+
 func nested(pool *pgxpool.Pool, body func(pgx.Tx) error) error {
 	return pgx.BeginFunc(ctx, pool, func(outer pgx.Tx) error { return pgx.BeginFunc(ctx, outer, body) })
 }
@@ -90,7 +128,7 @@ func runCase(quorum *pgquorum.Client, pool *pgxpool.Pool, name string, kind tran
 			}
 		}
 		fenceAndInsert := func(tx pgx.Tx) error {
-			if err := held.Fence(workCtx, tx); err != nil {
+			if err := fence(workCtx, held, tx); err != nil {
 				return err
 			}
 			revokeIfFateIs("after")

@@ -7,7 +7,7 @@ from enum import StrEnum
 class Kind(StrEnum):
     """The kinds of requests."""
 
-    PROBE = "probe"  # an empty poll: the handshake, or the test of a member before a move
+    PROBE = "probe"  # an empty poll: the handshake, or the test of a member in a move or a search
     RENEWAL = "renewal"  # the items that are held
     POLL = "poll"  # the other items that are due, and the subscribed ones
     LOAD = "load"  # large pages for watchers that are behind

@@ -16,9 +16,12 @@ class Connection:
     member: Member
     timeout: Timeout | None = None  # which the attempt's outcome adapts
     since: int = 0  # when the attempt or the idle time began
-    expires_at: int = 0  # of the attempt
+    patience: int = 0  # the time after which the attempt is late
+    late_at: int = 0
+    expires_at: int = 0
     is_open: bool = False
     is_for_renewal: bool = False  # the login was begun for one
+    is_searching: bool = False  # a search has begun the attempt
     has_served: bool = False
     is_spent: bool = False  # its last renewal did not serve
     is_unwanted: bool = False  # the next step closes it
@@ -32,6 +35,10 @@ class Connection:
     def is_renewing(self) -> bool:
         """Return whether it has a renewal in flight, or logs in for one."""
         return self.kind is Kind.RENEWAL if self.is_open else self.is_for_renewal
+
+    def is_working(self) -> bool:
+        """Return whether it has a request in flight that does not only test its member."""
+        return self.kind not in (None, Kind.PROBE) and not self.is_searching
 
     def is_idle(self) -> bool:
         """Return whether it can take a request."""

@@ -21,14 +21,15 @@ MAX_REFRESH_DELAY = 250  # after a poll that was no refresh
 MIN_RETRY_DELAY = 100  # after a response that did not serve
 REFUSAL_DELAY = 500  # after all members have refused
 
-# The search for a member that renews
+# The search for another member, when a renewal is overdue
 SEARCH_DURATION = 4500  # before the deadline, unless the TTL is short or long
 SEARCH_STEPS = 6  # a step of the search is this fraction of the time to the deadline
 MIN_SEARCH_STEP = 100
 MAX_SEARCH_STEP = 1000
 RENEWALS_PER_LOGIN = 4  # a login has at least so many round trips
 
-# Timeouts of one attempt
+# Timeouts of one attempt, after which it is late
+FIRST_TIMEOUT = 750  # until a member has served the client for the first time
 LOGIN_TIMEOUT = 5000
 POOL_TIMEOUT = 500
 RESPONSE_TIMEOUT = 2000
@@ -36,6 +37,8 @@ WRITE_TIMEOUT = 5000
 MAX_TIMEOUT = 15_000
 MAX_CALL_TIMEOUT = 80_000
 MAX_LOAD_TIMEOUT = 320_000
+CROWD_FACTOR = 2  # the timeout of a login is for one in a crowd; another is late so much sooner
+TIMEOUTS_TO_EXPIRY = 2  # for an attempt that is given up although no other is served
 ITEMS_PER_MILLISECOND = 2
 BYTES_PER_MILLISECOND = 32
 TICK = 100  # between steps while an attempt is under way

@@ -3,7 +3,7 @@
 from . import constants as c
 from .actions import Action, Failure, Kind, Response, Verdict
 from .connection import Connection
-from .members import Origin
+from .members import Member, Origin
 from .state import State
 from .step import Step
 
@@ -25,7 +25,7 @@ class Machine(State):
         connection = self.connections[number]
         assert not connection.is_open
         connection.is_open = True
-        if connection.is_for_renewal:
+        if connection.is_for_renewal or connection.is_searching:
             connection.member.tried_at = c.LONG_AGO  # a search uses the connection at once
         self._end_attempt(connection, now)
 
@@ -47,9 +47,7 @@ class Machine(State):
             self._note_items(connection, response, now)
 
         if response.serves:
-            connection.has_served = True
-            connection.member.served_at = now
-            connection.member.failed_at = c.LONG_AGO
+            self._note_service(connection, now)
         if response.hangs_up:
             self._hang_up(connection, now)
         if connection.member.origin is Origin.SPARE:
@@ -77,8 +75,10 @@ class Machine(State):
         self.forget(connection)
         if connection.is_open and connection.kind is None:
             return Verdict()
-        if connection.is_renewing():
+        if connection.is_renewing() or connection.is_searching:
             connection.member.tried_at = now
+        if connection.is_searching and not connection.is_open:
+            self.search_login_at = c.LONG_AGO  # the next member need not wait for this one
         return self._judge(connection, failure, now)
 
     def closed_all(self) -> None:
@@ -94,12 +94,31 @@ class Machine(State):
         connection.kind = None
         connection.call = None
         connection.held = []
+        connection.is_searching = False
         connection.since = now
 
     # Responses
 
+    def _note_service(self, connection: Connection, now: int) -> None:
+        connection.has_served = True
+        connection.member.served_at = now
+        connection.member.failed_at = c.LONG_AGO
+        self.served_since = max(self.served_since, connection.since)
+        for login in self.connections.values():
+            if login.is_open:
+                continue
+            # While the client is served, no login is late, and only a renewal is worth a search.
+            login.late_at = now + login.patience
+            if login.is_searching and not login.is_for_renewal:
+                login.is_unwanted = True
+
     def _note_probe(self, connection: Connection, serves: bool, now: int) -> None:
         members = self.members
+        # The first member that serves has given the client its keyspace.
+        is_sought = self.is_late(now) or not members.is_bound
+        if serves and is_sought and connection.member is not members.current:
+            self._end_search_at(connection.member, now)
+
         if not members.is_bound:
             connection.member.failed_at = c.LONG_AGO
             members.bind(now)
@@ -142,10 +161,18 @@ class Machine(State):
             if other.is_renewing() and other is not connection:
                 other.is_unwanted = True
         if connection.member is not self.members.current:
-            # This member has won a search.
-            self.members.current.failed_at = now
-            self.members.make_current(connection.member, now)
-            self.items.refresh()
+            self._end_search_at(connection.member, now)
+
+    def _end_search_at(self, winner: Member, now: int) -> None:
+        """Leave the current member for one that has served in a search."""
+        for other in self.to(self.members.current):
+            if not other.is_open:
+                other.is_unwanted = True
+        self.members.current.failed_at = now
+        self.members.make_current(winner, now)
+        self.members.learn_at = now  # the list of members may have changed
+        self.calls.back_off()
+        self.items.refresh()
 
     def _hang_up(self, connection: Connection, now: int) -> None:
         """Make room on a member that is nearly full.  A holder gives up its last connection only after renewing."""
@@ -168,20 +195,22 @@ class Machine(State):
         """Decide whether the member is to blame, and leave it then."""
         members = self.members
         member = connection.member
-        if self._was_extra_login(connection, failure):
+        if self._was_extra_login(connection, failure, now):
             self.extra_login_at = now + c.MAX_BACKOFF
             self.calls.back_off()
             return Verdict()
 
         was_current = member is members.current
         # The members that a search or a move tries can be dead, which says nothing about the link.
-        is_slow = failure is Failure.TIMEOUT and (was_current or connection.call is not None)
+        is_slow = failure is Failure.TIMEOUT and (was_current or connection.is_working())
         if is_slow and connection.timeout is not None:
-            connection.timeout.note_expiry(now - connection.since)
+            allowed = (connection.expires_at - connection.since) // c.TIMEOUTS_TO_EXPIRY
+            connection.timeout.note_expiry(allowed)
 
         member.failed_at = now
         member.last_failure = failure
         verdict = Verdict(
+            tells_items=is_slow,
             is_final=failure is Failure.REFUSAL and members.is_unanimous(Failure.REFUSAL),
             is_cluster_replaced=members.is_unanimous(Failure.OTHER_CLUSTER),
         )
@@ -203,13 +232,16 @@ class Machine(State):
             members.give_up_move(now)
         return verdict
 
-    def _was_extra_login(self, connection: Connection, failure: Failure) -> bool:
+    def _was_extra_login(self, connection: Connection, failure: Failure, now: int) -> bool:
         """Return whether a login has failed at a member that serves on other connections, as a full one does."""
         if connection.is_open:
             return False
         if connection.member.served_at > connection.since:
             return True
-        has_other = any(other.is_open for other in self.to(connection.member))
+        has_other = any(
+            other.is_idle() or (other.is_open and other.late_at > now)
+            for other in self.to(connection.member)
+        )
         return has_other and failure is not Failure.TIMEOUT
 
     def _leave_current(self, now: int) -> None:

@@ -23,10 +23,11 @@ class Member:
 
     number: int
     origin: Origin
+    host: int  # the addresses of one host name are members with the number of the first here
     served_at: int = c.LONG_AGO
     failed_at: int = c.LONG_AGO  # LONG_AGO again once it has served
-    opened_at: int = c.LONG_AGO  # when its last login began
-    tried_at: int = c.LONG_AGO  # when an attempt to renew there last began, or came to nothing
+    used_at: int = c.LONG_AGO  # when its last attempt began
+    tried_at: int = c.LONG_AGO  # when a renewal or a search there last began, or came to nothing
     last_failure: Failure | None = None  # since the last response of any member
 
     def is_named(self) -> bool:
@@ -49,7 +50,7 @@ class Members:
         assert origins and Origin.LEARNED not in origins
         self.learns = learns
         self.dice = dice
-        self.known = [Member(number, origin) for number, origin in enumerate(origins)]
+        self.known = [Member(number, origin, number) for number, origin in enumerate(origins)]
         self.current = self.known[0]
         self.target: Member | None = None
         self.move_at = 0
@@ -65,6 +66,11 @@ class Members:
             drawn = self._draw([member for member in self.known if member.failed_at == c.LONG_AGO])
             self._aim_at(drawn, now)
 
+    def add_address(self, number: int, host: int) -> None:
+        """Add a further address of a given member or a spare, behind the others of that host."""
+        last = max(index for index, member in enumerate(self.known) if member.host == host)
+        self.known.insert(last + 1, Member(number, self.known[last].origin, host))
+
     def learn(self, numbers: list[int], now: int) -> None:
         """Replace the learned members.  A new one gets its share of the clients, and the others stay."""
         self.learn_at = now + c.LEARN_INTERVAL
@@ -73,7 +79,7 @@ class Members:
         before = {member.number: member for member in self.known}
         self.known = [member for member in self.known if member.origin is not Origin.LEARNED]
         for number in numbers:
-            self.known.append(before.get(number) or Member(number, Origin.LEARNED))
+            self.known.append(before.get(number) or Member(number, Origin.LEARNED, number))
         drawn = self._draw(self.known)
         if drawn.number not in before:
             self._aim_at(drawn, now)
@@ -110,12 +116,15 @@ class Members:
         else:
             self.target = None
 
-    def has_usable_spare(self, now: int) -> bool:
-        """Return whether there is a spare that has not failed lately."""
-        return any(
-            member.origin is Origin.SPARE and member.failed_at < now - c.AVOID_DURATION
-            for member in self.known
-        )
+    def choose_for_search(self, candidates: list[Member], now: int) -> Member:
+        """Return the candidate that was used longest ago.  Of equal ones, draw one to spread the load."""
+
+        def rank(member: Member) -> tuple[int, bool]:
+            return max(member.used_at, now - c.AVOID_DURATION), not member.seems_reachable()
+
+        best = min(rank(member) for member in candidates)
+        equals = [member for member in candidates if rank(member) == best]
+        return self._draw(equals) if self.is_bound else equals[0]
 
     def forget_failures(self) -> None:
         """Begin anew to collect the failures that is_unanimous() judges."""
@@ -126,13 +135,15 @@ class Members:
         """Return whether all members have failed, and each named one in this way.
 
         One member may lack a role or an update for a while, so its word is not final.  One that was not named may
-        be out of reach for good, so any failure of it counts.
+        be out of reach for good, so any failure of it counts.  So may an address of a host, unless it has served.
         """
+        agreeing_hosts = {member.host for member in self.known if member.last_failure is failure}
         for member in self.known:
             if member.last_failure is None:
                 return False
             if member.is_named() and member.last_failure is not failure:
-                return False
+                if member.host not in agreeing_hosts or member.served_at != c.LONG_AGO:
+                    return False
         return True
 
     def _aim_at(self, member: Member, move_at: int) -> None:

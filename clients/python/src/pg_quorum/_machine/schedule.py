@@ -111,6 +111,11 @@ class Schedule:
 
     # For the machine
 
+    def is_empty(self) -> bool:
+        """Return whether no item is to be sent, now or later."""
+        is_any_due = any(timeline.entries for timeline in self.due.values())
+        return not (is_any_due or self.subscribed or self.loading)
+
     def is_holding(self) -> bool:
         """Return whether the client holds something."""
         return bool(self.deadlines.entries)

@@ -48,6 +48,7 @@ class State:
         self.login_at = 0  # the end of the backoff
         self.extra_login_at = 0  # the same for a login beside an open connection
         self.search_login_at = c.LONG_AGO  # when a search has last begun a login
+        self.served_since = c.LONG_AGO  # when the newest request that was served was sent
         # How long the last two renewals took.  A single slow one may have met an election.
         self.renewal_times = (0, 0)
         self.stepped_at = 0
@@ -64,6 +65,20 @@ class State:
     def in_flight(self, kind: Kind) -> list[Connection]:
         """Return the connections that are busy with a request of this kind."""
         return [each for each in self.connections.values() if each.kind is kind]
+
+    def is_new(self) -> bool:
+        """Return whether no member has served the client yet."""
+        return self.served_since == c.LONG_AGO
+
+    def is_late(self, now: int) -> bool:
+        """Return whether the client waits for an attempt that is late."""
+        if self.items.is_empty() and not self.calls.wanted:
+            return False
+        for each in self.connections.values():
+            is_awaited = each.member is self.members.current or each.is_working()
+            if is_awaited and not each.is_idle() and each.late_at <= now:
+                return True
+        return False
 
     def forget(self, connection: Connection) -> None:
         """Forget a connection that has ended.  Notifications may have been lost with it."""

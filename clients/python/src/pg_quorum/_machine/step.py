@@ -37,17 +37,28 @@ class Step:
             self.wake_at = self.now  # the library reports these failures first
             return
 
-        needs = self._find_needs()
-        if self.state.members.is_bound:
-            self._serve(needs)
-            self._move()
-        elif needs:
-            self._shake_hands()
+        state = self.state
+        is_renewal_due = self._is_renewal_due()
+        urgent = self._overdue_renewal() if is_renewal_due else None
+        is_late = state.is_late(self.now)
+        if urgent or is_late:
+            renews = is_renewal_due and state.members.is_bound
+            self._search(Kind.RENEWAL if renews else Kind.PROBE, urgent)
+
+        # A member that is late gets nothing new.  A write that was sent there could not be repeated.
+        if not is_late:
+            needs = self._find_needs(is_renewal_due and not urgent)
+            if state.members.is_bound:
+                self._serve(needs)
+                self._move()
+            elif needs:
+                self._shake_hands()
         self._close_idle()
 
-        for connection in self.state.connections.values():
+        for connection in state.connections.values():
             if not connection.is_idle():
-                self.wake_at = min(self.wake_at, connection.expires_at, self.now + c.TICK)
+                self.wake_at = min(self.wake_at, self.now + c.TICK)
+                self._has_come(connection.late_at)
 
     def _has_come(self, time: int) -> bool:
         """Return whether a time has come.  If not, arrange for a step at that time."""
@@ -61,7 +72,7 @@ class Step:
                 self._close(connection)
 
     def _expire_attempts(self) -> bool:
-        """End the attempts that have taken too long, and return whether there were any.
+        """End the attempts that the client gives up, and return whether there were any.
 
         The time in which the process stood still does not count.
         """
@@ -70,15 +81,27 @@ class Step:
         self.state.stepped_at = self.now
         for connection in self.state.connections.values():
             if not connection.is_idle():
+                connection.late_at += standstill
                 connection.expires_at += standstill
-                if connection.expires_at <= self.now:
+                if self._is_given_up(connection):
                     self.actions.append(Expire(connection.number))
                     has_expired = True
         return has_expired
 
+    def _is_given_up(self, connection: Connection) -> bool:
+        """Return whether to end an attempt.  If all members are slow, that would only cost them a login."""
+        is_overtaken = connection.is_open and connection.since < self.state.served_since
+        if is_overtaken and connection.late_at <= self.now:
+            return True
+        # The application waits for the outcome of a call, but items can wait for the connection that they have.
+        stays = (
+            connection.has_served and connection.call is None and not self.state.items.is_empty()
+        )
+        return connection.expires_at <= self.now and not stays
+
     # What is needed
 
-    def _find_needs(self) -> list[Need]:
+    def _find_needs(self, wants_renewal: bool) -> list[Need]:
         """Return the requests for the current member: the most urgent first."""
         state = self.state
         needs = []
@@ -90,7 +113,7 @@ class Step:
         for call in islice(state.calls.waiting.values(), room):
             needs.append(Need(Kind.CALL, call.waits_since, call))
         needs.sort(key=lambda need: need.since)  # stable
-        if self._needs_renewal():
+        if wants_renewal and self._may_renew():
             renewal = Need(Kind.RENEWAL, state.lanes[Kind.RENEWAL].waits_since)
             # On a slow link a renewal is always due.  So an older poll goes first, and renews too.
             yields = bool(needs) and needs[0].kind is Kind.POLL and needs[0].since < renewal.since
@@ -113,60 +136,79 @@ class Step:
                 return True
         return False
 
-    def _needs_renewal(self) -> bool:
-        """Return whether a renewal is to be sent to the current member.  If it is overdue, search in its place."""
-        state = self.state
-        lane = state.lanes[Kind.RENEWAL]
-        if not self._has_come(state.items.renewal_due_at()):
+    def _is_renewal_due(self) -> bool:
+        lane = self.state.lanes[Kind.RENEWAL]
+        if not self._has_come(self.state.items.renewal_due_at()):
             lane.waits_since = c.NEVER
             return False
         lane.waits_since = min(lane.waits_since, self.now)
+        return True
 
-        urgent = state.items.most_urgent(self.now)
-        if urgent and state.members.is_bound and self._has_come(self._search_at(urgent)):
-            self._search(urgent)
-            return False
-
+    def _may_renew(self) -> bool:
+        """Return whether the current member can get a renewal now."""
+        state = self.state
         if any(each.kind is Kind.RENEWAL for each in state.to(state.members.current)):
             return False
-        return self._has_come(lane.not_before)
+        return self._has_come(state.lanes[Kind.RENEWAL].not_before)
 
-    def _search_at(self, urgent: Entry) -> int:
-        """Return when a search begins.  That is late, because most outages end by themselves."""
+    def _overdue_renewal(self) -> Entry | None:
+        """Return the next deadline if it calls for a search.  That is late, because most outages end by themselves."""
+        state = self.state
+        urgent = state.items.most_urgent(self.now)
+        if urgent is None or not state.members.is_bound:
+            return None
         half = urgent.interval // 2
         duration = min(max(c.SEARCH_DURATION, 3 * half), 5 * half)
         # While renewals are served, however late, a search would only add to the load.
-        return max(urgent.at - duration, self.state.lanes[Kind.RENEWAL].waits_since + half)
+        search_at = max(urgent.at - duration, state.lanes[Kind.RENEWAL].waits_since + half)
+        return urgent if self._has_come(search_at) else None
 
     # Where it is sent
 
-    def _search(self, urgent: Entry) -> None:
-        """Try to renew at all members, without ending any attempt."""
+    def _search(self, kind: Kind, urgent: Entry | None) -> None:
+        """Send a renewal or a probe to all members, without ending any attempt."""
         state = self.state
-        step = (urgent.at - self.now) // c.SEARCH_STEPS
-        step = min(max(step, c.MIN_SEARCH_STEP), c.MAX_SEARCH_STEP)
+        step = c.MAX_SEARCH_STEP
+        if urgent is not None:
+            step = min(max((urgent.at - self.now) // c.SEARCH_STEPS, c.MIN_SEARCH_STEP), step)
         candidates = []
         for member in state.members.known:
-            pause = step
-            if any(each.is_renewing() for each in state.to(member)):
-                # The member may only be busy, so an attempt gets half of the time that was left.
-                pause = max(step, (urgent.at - member.tried_at) // 2, urgent.interval // 4)
-            if not self._has_come(member.tried_at + pause):
+            if not self._has_come(self._retry_at(member, step, urgent)):
                 continue
             idle = state.idle_to(member)
             if idle is not None:
-                self._send(idle, Kind.RENEWAL)
+                idle.is_searching = True
+                self._send(idle, kind)
+                member.tried_at = self.now
             # Behind a balancer or a proxy, a new connection may lead to another server than a spent one.
             if idle is None or idle.is_spent:
                 candidates.append(member)
 
-        # Logins cost the servers most, so they begin one by one, and no faster than they can succeed.
-        login_time = c.RENEWALS_PER_LOGIN * min(state.renewal_times)
-        if candidates and self._has_come(state.search_login_at + max(step, login_time)):
+        if candidates and self._has_come(self._search_login_at(step, urgent)):
             state.search_login_at = self.now
-            member = min(candidates, key=lambda candidate: candidate.opened_at)
-            self._open(member, is_for_renewal=True)
+            member = state.members.choose_for_search(candidates, self.now)
+            self._open(member, is_for_renewal=kind is Kind.RENEWAL, is_searching=True)
         self.wake_at = min(self.wake_at, self.now + step)
+
+    def _search_login_at(self, step: int, urgent: Entry | None) -> int:
+        """Return when a search may begin another login.  Those cost the servers most, so they begin one by one."""
+        state = self.state
+        if urgent is not None:
+            login_time = c.RENEWALS_PER_LOGIN * min(state.renewal_times)
+            return state.search_login_at + max(step, login_time)
+        attempts = [each for each in state.connections.values() if each.is_searching]
+        return max((each.late_at for each in attempts), default=0)
+
+    def _retry_at(self, member: Member, step: int, urgent: Entry | None) -> int:
+        """Return when a search tries a member again.  Only a deadline is worth a second attempt beside its own."""
+        connections = self.state.to(member)
+        if urgent is None:
+            is_under_way = any(each.is_searching or not each.is_open for each in connections)
+            return c.NEVER if is_under_way else member.tried_at + step
+        if any(each.is_renewing() for each in connections):
+            # The member may only be busy, so an attempt gets half of the time that was left.
+            step = max(step, (urgent.at - member.tried_at) // 2, urgent.interval // 4)
+        return member.tried_at + step
 
     def _serve(self, needs: list[Need]) -> None:
         """Send requests on the idle connections to the current member, and open more for the rest."""
@@ -213,7 +255,7 @@ class Step:
         idle = state.idle_to(state.members.current)
         if idle is not None:
             self._send(idle, Kind.PROBE)
-        elif not state.connections and self._has_come(state.login_at):
+        elif not state.to(state.members.current) and self._has_come(state.login_at):
             self._open(state.members.current)
 
     def _move(self) -> None:
@@ -253,17 +295,15 @@ class Step:
 
     # The actions
 
-    def _open(self, member: Member, is_for_renewal: bool = False) -> None:
+    def _open(
+        self, member: Member, is_for_renewal: bool = False, is_searching: bool = False
+    ) -> None:
         state = self.state
         state.last_number += 1
         connection = Connection(state.last_number, member, is_for_renewal=is_for_renewal)
-        if member.origin is Origin.POOL and state.members.has_usable_spare(self.now):
-            # Those who have all connections of the pool may be waiting for this client.
-            self._begin_attempt(connection, None, c.POOL_TIMEOUT)
-        else:
-            self._begin_attempt(connection, state.login_timeout, state.login_timeout.duration)
+        connection.is_searching = is_searching
+        self._begin_attempt(connection, state.login_timeout, state.login_timeout.duration)
         state.connections[connection.number] = connection
-        member.opened_at = self.now
         if is_for_renewal:
             member.tried_at = self.now
         self.actions.append(Open(connection.number, member.number))
@@ -319,9 +359,24 @@ class Step:
                 # Items of this poll may become subscribed, and the server notifies of them only after a refresh.
                 items.refresh_at = min(items.refresh_at, self.now + c.MAX_REFRESH_DELAY)
 
-    def _begin_attempt(
-        self, connection: Connection, timeout: Timeout | None, duration: int
-    ) -> None:
+    def _begin_attempt(self, connection: Connection, timeout: Timeout, duration: int) -> None:
         connection.timeout = timeout
         connection.since = self.now
-        connection.expires_at = self.now + duration
+        connection.patience = self._patience(connection, duration)
+        connection.late_at = self.now + connection.patience
+        connection.expires_at = self.now + c.TIMEOUTS_TO_EXPIRY * duration
+        connection.member.used_at = self.now
+
+    def _patience(self, connection: Connection, duration: int) -> int:
+        """Return after how long an attempt with this timeout is late."""
+        state = self.state
+        if connection.member.origin is Origin.POOL and not connection.is_open:
+            # Those who have all connections of the pool may be waiting for this client.
+            return c.POOL_TIMEOUT
+        if state.is_new() and not connection.is_searching and not connection.is_working():
+            return c.FIRST_TIMEOUT
+        if connection.is_open:
+            return duration
+        # After a failure, all clients of that member log in at once.
+        is_in_crowd = not state.is_new() and (connection.is_searching or state.failures > 0)
+        return duration if is_in_crowd else duration // c.CROWD_FACTOR

@@ -15,9 +15,9 @@ class Timeout:
         """Allow twice the time that this attempt has needed.  A longer timeout decays slowly."""
         self._set(max(self.duration * 9 // 10, elapsed * 2))
 
-    def note_expiry(self, elapsed: int) -> None:
+    def note_expiry(self, allowed: int) -> None:
         """Allow the next attempt more time than this one had."""
-        self._set(elapsed + elapsed * self.growth // 100)
+        self._set(max(self.duration, allowed + allowed * self.growth // 100))
 
     def _set(self, duration: int) -> None:
         self.duration = min(max(duration, self.minimum), self.maximum)
