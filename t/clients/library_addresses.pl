@@ -20,7 +20,7 @@ use Hosts;
 use List::Util 'all';
 use Test::More;
 
-use constant { PASSWORD => 'only-for-this-test', TTL => 10 };
+use constant { PASSWORD => 'only-for-this-test', TTL => 15 };
 
 my $obstacle = Hosts::obstacle();
 my @drivers = drivers(sub { $obstacle // missing("libraries/$_[0]") });
@@ -56,9 +56,9 @@ sub start_workers
 	{
 		for my $way (qw(members pool))
 		{
-			push @workers,
-			  map { start_worker($driver, $way, $_, /name/ ? 'verify-ca' : 'verify-full', @servers) }
-			  Fleet::Forms::of($driver, $way);
+			push @workers, map {
+				start_worker($driver, $way, $_, /name/ ? 'verify-ca' : 'verify-full', @servers)
+			} Fleet::Forms::of($driver, $way);
 		}
 	}
 	return @workers;
@@ -91,16 +91,14 @@ sub ends
 
 my %faults = (
 	'silent' => [ sub { $_[0]->link_down }, sub { $_[0]->link_up } ],
-	'cut off' => [
-		sub { my ($host, @others) = @_; $bed->partition([$host], \@others) },
-		sub { $bed->heal }
-	]);
+	'cut off' =>
+	  [ sub { my ($host, @others) = @_; $bed->partition([$host], \@others) }, sub { $bed->heal } ]);
 for my $fault (sort keys %faults)
 {
 	my ($begin, $end) = @{ $faults{$fault} };
 	my @servers = ($bed->followers, $bed->leader);
-	my @holders = map { $_->start('quiet', "$fault/$_->{name}" =~ tr/ /-/r, 1, TTL) }
-	  start_workers(@servers);
+	my @holders =
+	  map { $_->start('lock', "$fault/$_->{name}" =~ tr/ /-/r, 1, TTL) } start_workers(@servers);
 	await('held', @holders);
 
 	$begin->(@servers);

@@ -89,23 +89,12 @@ func (s *step) expireAttempts() (hasExpired bool) {
 		}
 		c.lateAt += standstill
 		c.expiresAt += standstill
-		if s.isGivenUp(c) {
+		if s.isGivenUp(c, s.now) {
 			s.actions = append(s.actions, Expire{c.number})
 			hasExpired = true
 		}
 	}
 	return hasExpired
-}
-
-// isGivenUp reports whether to end an attempt.  If all members are slow, that would only cost them a login.
-func (s *step) isGivenUp(c *connection) bool {
-	isOvertaken := c.isOpen && c.since < s.servedSince
-	if isOvertaken && c.lateAt <= s.now {
-		return true
-	}
-	// The application waits for the outcome of a call, but items can wait for the connection that they have.
-	stays := c.hasServed && c.call == nil && !s.Items.isEmpty()
-	return c.expiresAt <= s.now && !stays
 }
 
 // findNeeds returns the requests for the current member: the most urgent first.
@@ -177,17 +166,10 @@ func (s *step) mayRenew() bool {
 	return s.hasCome(s.lanes[KindRenewal].notBefore)
 }
 
-// overdueRenewal returns the next deadline if it calls for a search, or nil.  That is late, because most outages end
-// by themselves.
+// overdueRenewal returns the next deadline if it makes a search urgent, or nil.
 func (s *step) overdueRenewal() *entry {
 	urgent := s.Items.mostUrgent(s.now)
-	if urgent == nil || !s.Members.isBound {
-		return nil
-	}
-	half := urgent.interval / 2
-	duration := min(max(searchDuration, 3*half), 5*half)
-	// While renewals are served, however late, a search would only add to the load.
-	if !s.hasCome(max(urgent.at-duration, s.lanes[KindRenewal].waitsSince+half)) {
+	if urgent == nil || !s.Members.isBound || !s.hasCome(s.urgentAt(urgent)) {
 		return nil
 	}
 	return urgent
@@ -195,10 +177,7 @@ func (s *step) overdueRenewal() *entry {
 
 // search sends a renewal or a probe to all members, without ending any attempt.  urgent can be nil.
 func (s *step) search(kind Kind, urgent *entry) {
-	searchStep := Millis(maxSearchStep)
-	if urgent != nil {
-		searchStep = min(max((urgent.at-s.now)/searchSteps, minSearchStep), searchStep)
-	}
+	searchStep := searchStepAt(urgent, s.now)
 	var candidates []*member
 	for _, m := range s.Members.known {
 		if !s.hasCome(s.retryAt(m, searchStep, urgent)) {
@@ -222,36 +201,6 @@ func (s *step) search(kind Kind, urgent *entry) {
 		s.open(&connection{member: m, isForRenewal: kind == KindRenewal, isSearching: true})
 	}
 	s.wakeAt = min(s.wakeAt, s.now+searchStep)
-}
-
-// nextSearchLoginAt returns when a search may begin another login.  Those cost the servers most, so they begin one by
-// one.
-func (s *step) nextSearchLoginAt(searchStep Millis, urgent *entry) Millis {
-	if urgent != nil {
-		loginTime := renewalsPerLogin * min(s.renewalTimes[0], s.renewalTimes[1])
-		return s.searchLoginAt + max(searchStep, loginTime)
-	}
-	var loginAt Millis
-	for _, c := range s.connections {
-		if c.isSearching {
-			loginAt = max(loginAt, c.lateAt)
-		}
-	}
-	return loginAt
-}
-
-// retryAt returns when a search tries a member again.  Only a deadline is worth a second attempt beside its own.
-func (s *step) retryAt(m *member, searchStep Millis, urgent *entry) Millis {
-	connections := s.to(m)
-	isUnderWay := func(c *connection) bool { return c.isSearching || !c.isOpen }
-	if urgent == nil && slices.ContainsFunc(connections, isUnderWay) {
-		return Never
-	}
-	if urgent != nil && slices.ContainsFunc(connections, (*connection).isRenewing) {
-		// The member may only be busy, so an attempt gets half of the time that was left.
-		return m.triedAt + max(searchStep, (urgent.at-m.triedAt)/2, urgent.interval/4)
-	}
-	return m.triedAt + searchStep
 }
 
 // serve sends requests on the idle connections to the current member, and opens more for the rest.
@@ -432,19 +381,4 @@ func (s *step) beginAttempt(c *connection, t *timeout, duration Millis) {
 	c.lateAt = s.now + c.patience
 	c.expiresAt = s.now + timeoutsToExpiry*duration
 	c.member.usedAt = s.now
-}
-
-// patience returns after how long an attempt with this timeout is late.
-func (s *step) patience(c *connection, duration Millis) Millis {
-	// After a failure, all clients of that member log in at once.
-	isInCrowd := !s.isNew() && (c.isSearching || s.failures > 0)
-	switch {
-	case c.member.origin == OriginPool && !c.isOpen:
-		return poolTimeout // those who have all connections of the pool may be waiting for this client
-	case s.isNew() && !c.isSearching && !c.isWorking():
-		return firstTimeout
-	case c.isOpen || isInCrowd:
-		return duration
-	}
-	return duration / crowdFactor
 }

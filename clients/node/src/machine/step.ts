@@ -10,6 +10,7 @@ import { type Entry, POLLED_CLASSES } from './schedule';
 import { divide, least, take } from './sequences';
 import type { State } from './state';
 import type { Timeout } from './timeout';
+import * as timing from './timing';
 
 /** A request that waits for a connection to the current member */
 interface Need {
@@ -85,22 +86,12 @@ export class Step {
         for (const connection of this.state.where((each) => !each.isIdle())) {
             connection.lateAt += standstill;
             connection.expiresAt += standstill;
-            if (this.isGivenUp(connection)) {
+            if (timing.isGivenUp(this.state, connection, this.now)) {
                 this.actions.push({ type: 'expire', connection: connection.number });
                 hasExpired = true;
             }
         }
         return hasExpired;
-    }
-
-    /** Returns whether to end an attempt. If all members are slow, that would only cost a login. */
-    private isGivenUp(connection: Connection): boolean {
-        const isOvertaken = connection.isOpen && connection.since < this.state.servedSince;
-        if (isOvertaken && connection.lateAt <= this.now) return true;
-        // The application waits for the outcome of a call, but items can wait for the connection
-        // that they have.
-        const stays = connection.hasServed && !connection.call && !this.state.items.isEmpty();
-        return connection.expiresAt <= this.now && !stays;
     }
 
     // What is needed
@@ -170,19 +161,11 @@ export class Step {
         return this.hasCome(state.lanes.renewal.notBefore);
     }
 
-    /**
-     * Returns the next deadline if it calls for a search. That is late, because most outages end by
-     * themselves.
-     */
+    /** Returns the next deadline if it makes a search urgent. */
     private overdueRenewal(): Entry | undefined {
-        const { state } = this;
-        const urgent = state.items.mostUrgent(this.now);
-        if (!urgent || !state.members.isBound) return undefined;
-        const half = divide(urgent.interval, 2);
-        const duration = Math.min(Math.max(c.SEARCH_DURATION, 3 * half), 5 * half);
-        // While renewals are served, however late, a search would only add to the load.
-        const searchAt = Math.max(urgent.at - duration, state.lanes.renewal.waitsSince + half);
-        return this.hasCome(searchAt) ? urgent : undefined;
+        const urgent = this.state.items.mostUrgent(this.now);
+        if (!urgent || !this.state.members.isBound) return undefined;
+        return this.hasCome(timing.urgentAt(this.state, urgent)) ? urgent : undefined;
     }
 
     // Where it is sent
@@ -190,14 +173,10 @@ export class Step {
     /** Sends a renewal or a probe to all members, without ending any attempt. */
     private search(kind: Kind, urgent?: Entry): void {
         const { state } = this;
-        let step = c.MAX_SEARCH_STEP;
-        if (urgent) {
-            const share = divide(urgent.at - this.now, c.SEARCH_STEPS);
-            step = Math.min(Math.max(share, c.MIN_SEARCH_STEP), step);
-        }
+        const step = timing.searchStep(urgent, this.now);
         const candidates: Member[] = [];
         for (const member of state.members.known) {
-            if (!this.hasCome(this.retryAt(member, step, urgent))) continue;
+            if (!this.hasCome(timing.retryAt(state, member, step, urgent))) continue;
             const idle = state.idleTo(member);
             if (idle) {
                 idle.isSearching = true;
@@ -209,42 +188,12 @@ export class Step {
             if (!idle || idle.isSpent) candidates.push(member);
         }
 
-        if (candidates.length > 0 && this.hasCome(this.searchLoginAt(step, urgent))) {
+        if (candidates.length > 0 && this.hasCome(timing.searchLoginAt(state, step, urgent))) {
             state.searchLoginAt = this.now;
             const member = state.members.chooseForSearch(candidates, this.now);
             this.open(member, { isForRenewal: kind === 'renewal', isSearching: true });
         }
         this.wakeAt = Math.min(this.wakeAt, this.now + step);
-    }
-
-    /**
-     * Returns when a search may begin another login. Those cost the servers most, so they begin one
-     * by one.
-     */
-    private searchLoginAt(step: number, urgent?: Entry): number {
-        const { state } = this;
-        if (urgent) {
-            const loginTime = c.RENEWALS_PER_LOGIN * Math.min(...state.renewalTimes);
-            return state.searchLoginAt + Math.max(step, loginTime);
-        }
-        const attempts = state.where((each) => each.isSearching);
-        return Math.max(0, ...attempts.map((each) => each.lateAt));
-    }
-
-    /**
-     * Returns when a search tries a member again. Only a deadline is worth a second attempt beside
-     * its own.
-     */
-    private retryAt(member: Member, step: number, urgent?: Entry): number {
-        const connections = this.state.to(member);
-        if (!urgent) {
-            const isUnderWay = connections.some((each) => each.isSearching || !each.isOpen);
-            return isUnderWay ? c.NEVER : member.triedAt + step;
-        }
-        if (!connections.some((each) => each.isRenewing())) return member.triedAt + step;
-        // The member may only be busy, so an attempt gets half of the time that was left.
-        const halfOfRest = divide(urgent.at - member.triedAt, 2);
-        return member.triedAt + Math.max(step, halfOfRest, divide(urgent.interval, 4));
     }
 
     /**
@@ -440,23 +389,9 @@ export class Step {
     private beginAttempt(connection: Connection, timeout: Timeout, duration: number): void {
         connection.timeout = timeout;
         connection.since = this.now;
-        connection.patience = this.patience(connection, duration);
+        connection.patience = timing.patience(this.state, connection, duration);
         connection.lateAt = this.now + connection.patience;
         connection.expiresAt = this.now + c.TIMEOUTS_TO_EXPIRY * duration;
         connection.member.usedAt = this.now;
-    }
-
-    /** Returns after how long an attempt with this timeout is late. */
-    private patience(connection: Connection, duration: number): number {
-        const { state } = this;
-        // Those who have all connections of the pool may be waiting for this client.
-        if (connection.member.origin === 'pool' && !connection.isOpen) return c.POOL_TIMEOUT;
-        if (state.isNew() && !connection.isSearching && !connection.isWorking()) {
-            return c.FIRST_TIMEOUT;
-        }
-        if (connection.isOpen) return duration;
-        // After a failure, all clients of that member log in at once.
-        const isInCrowd = !state.isNew() && (connection.isSearching || state.failures > 0);
-        return isInCrowd ? duration : divide(duration, c.CROWD_FACTOR);
     }
 }

@@ -32,7 +32,7 @@ Borrow = Callable[[], AbstractContextManager[Connection]]
 Outcome = Row | psycopg.Error
 
 # Durations, in seconds
-EXIT_TIMEOUT = 1.0  # from close(), for which the end of the process waits for a session's thread
+EXIT_TIMEOUT = 1.0  # for which the end of the process waits for a session's thread
 BORROW_RETRY_DELAY = 0.05
 
 _sessions: set["Session"] = set()  # whose threads run
@@ -63,7 +63,9 @@ class Session:
         self.pid = os.getpid()
         self.pgconn: PGconn | None = None
         self.next_statement: Statement | None = None  # until the thread takes it
+        self.began_at = monotonic()
         self.closed_at: float | None = None
+        self.has_logged_in = False
         # Whoever gets this reports the end: the thread after its login, or close() before that
         self.reporter = threading.Lock()
         self.is_sent = False  # a statement is in flight
@@ -129,6 +131,7 @@ class Session:
             with ExitStack() as stack:
                 connection = self._log_in(stack)
                 halt_if_forked(self.pid)
+                self.has_logged_in = True
                 is_reporter = self.reporter.acquire(blocking=False)
                 if is_reporter:
                     pool_outcome = self._use(connection)
@@ -273,4 +276,6 @@ def _wait_for_closed_sessions() -> None:
     """Let the threads of closed sessions end.  A process can crash if it exits while one is in libpq or OpenSSL."""
     for session in _sessions.copy():
         if session.pid == os.getpid() and session.closed_at is not None:
-            session.thread.join(max(session.closed_at + EXIT_TIMEOUT - monotonic(), 0))
+            # A login that has taken long waits for a silent server, and would only delay the exit.
+            since = session.closed_at if session.has_logged_in else session.began_at
+            session.thread.join(max(since + EXIT_TIMEOUT - monotonic(), 0))

@@ -4,6 +4,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from . import constants as c
+from . import timing
 from .actions import Action, Close, Expire, Kind, Open, Send
 from .calls import Call
 from .connection import Connection
@@ -83,21 +84,10 @@ class Step:
             if not connection.is_idle():
                 connection.late_at += standstill
                 connection.expires_at += standstill
-                if self._is_given_up(connection):
+                if timing.is_given_up(self.state, connection, self.now):
                     self.actions.append(Expire(connection.number))
                     has_expired = True
         return has_expired
-
-    def _is_given_up(self, connection: Connection) -> bool:
-        """Return whether to end an attempt.  If all members are slow, that would only cost them a login."""
-        is_overtaken = connection.is_open and connection.since < self.state.served_since
-        if is_overtaken and connection.late_at <= self.now:
-            return True
-        # The application waits for the outcome of a call, but items can wait for the connection that they have.
-        stays = (
-            connection.has_served and connection.call is None and not self.state.items.is_empty()
-        )
-        return connection.expires_at <= self.now and not stays
 
     # What is needed
 
@@ -152,28 +142,21 @@ class Step:
         return self._has_come(state.lanes[Kind.RENEWAL].not_before)
 
     def _overdue_renewal(self) -> Entry | None:
-        """Return the next deadline if it calls for a search.  That is late, because most outages end by themselves."""
-        state = self.state
-        urgent = state.items.most_urgent(self.now)
-        if urgent is None or not state.members.is_bound:
+        """Return the next deadline if it makes a search urgent."""
+        urgent = self.state.items.most_urgent(self.now)
+        if urgent is None or not self.state.members.is_bound:
             return None
-        half = urgent.interval // 2
-        duration = min(max(c.SEARCH_DURATION, 3 * half), 5 * half)
-        # While renewals are served, however late, a search would only add to the load.
-        search_at = max(urgent.at - duration, state.lanes[Kind.RENEWAL].waits_since + half)
-        return urgent if self._has_come(search_at) else None
+        return urgent if self._has_come(timing.urgent_at(self.state, urgent)) else None
 
     # Where it is sent
 
     def _search(self, kind: Kind, urgent: Entry | None) -> None:
         """Send a renewal or a probe to all members, without ending any attempt."""
         state = self.state
-        step = c.MAX_SEARCH_STEP
-        if urgent is not None:
-            step = min(max((urgent.at - self.now) // c.SEARCH_STEPS, c.MIN_SEARCH_STEP), step)
+        step = timing.search_step(urgent, self.now)
         candidates = []
         for member in state.members.known:
-            if not self._has_come(self._retry_at(member, step, urgent)):
+            if not self._has_come(timing.retry_at(state, member, step, urgent)):
                 continue
             idle = state.idle_to(member)
             if idle is not None:
@@ -184,31 +167,11 @@ class Step:
             if idle is None or idle.is_spent:
                 candidates.append(member)
 
-        if candidates and self._has_come(self._search_login_at(step, urgent)):
+        if candidates and self._has_come(timing.search_login_at(state, step, urgent)):
             state.search_login_at = self.now
             member = state.members.choose_for_search(candidates, self.now)
             self._open(member, is_for_renewal=kind is Kind.RENEWAL, is_searching=True)
         self.wake_at = min(self.wake_at, self.now + step)
-
-    def _search_login_at(self, step: int, urgent: Entry | None) -> int:
-        """Return when a search may begin another login.  Those cost the servers most, so they begin one by one."""
-        state = self.state
-        if urgent is not None:
-            login_time = c.RENEWALS_PER_LOGIN * min(state.renewal_times)
-            return state.search_login_at + max(step, login_time)
-        attempts = [each for each in state.connections.values() if each.is_searching]
-        return max((each.late_at for each in attempts), default=0)
-
-    def _retry_at(self, member: Member, step: int, urgent: Entry | None) -> int:
-        """Return when a search tries a member again.  Only a deadline is worth a second attempt beside its own."""
-        connections = self.state.to(member)
-        if urgent is None:
-            is_under_way = any(each.is_searching or not each.is_open for each in connections)
-            return c.NEVER if is_under_way else member.tried_at + step
-        if any(each.is_renewing() for each in connections):
-            # The member may only be busy, so an attempt gets half of the time that was left.
-            step = max(step, (urgent.at - member.tried_at) // 2, urgent.interval // 4)
-        return member.tried_at + step
 
     def _serve(self, needs: list[Need]) -> None:
         """Send requests on the idle connections to the current member, and open more for the rest."""
@@ -362,21 +325,7 @@ class Step:
     def _begin_attempt(self, connection: Connection, timeout: Timeout, duration: int) -> None:
         connection.timeout = timeout
         connection.since = self.now
-        connection.patience = self._patience(connection, duration)
+        connection.patience = timing.patience(self.state, connection, duration)
         connection.late_at = self.now + connection.patience
         connection.expires_at = self.now + c.TIMEOUTS_TO_EXPIRY * duration
         connection.member.used_at = self.now
-
-    def _patience(self, connection: Connection, duration: int) -> int:
-        """Return after how long an attempt with this timeout is late."""
-        state = self.state
-        if connection.member.origin is Origin.POOL and not connection.is_open:
-            # Those who have all connections of the pool may be waiting for this client.
-            return c.POOL_TIMEOUT
-        if state.is_new() and not connection.is_searching and not connection.is_working():
-            return c.FIRST_TIMEOUT
-        if connection.is_open:
-            return duration
-        # After a failure, all clients of that member log in at once.
-        is_in_crowd = not state.is_new() and (connection.is_searching or state.failures > 0)
-        return duration if is_in_crowd else duration // c.CROWD_FACTOR
