@@ -295,6 +295,19 @@ takes_part(void)
 }
 
 /*
+ * A member can know a leader that does not answer it.  So one that has failed
+ * must prove more before sessions come back to it.
+ */
+static bool
+has_recovered(int member)
+{
+	if (!proxy_has_failed(member) || proxy_member_serves())
+		return true;
+	proxy_note_unreachable(member);
+	return false;
+}
+
+/*
  * The time may never suffice for a member that hangs.  A client that gives up
  * its new session and connects again must not wait for the same member again.
  */
@@ -320,7 +333,7 @@ try_member(int member, bool *part, char **problem)
 	PG_ENSURE_ERROR_CLEANUP(give_up_member, 0);
 	{
 		connected = connect_to(conninfo, problem);
-		*part = connected && takes_part();
+		*part = connected && takes_part() && has_recovered(member);
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(give_up_member, 0);
 	if (*part)

@@ -70,6 +70,9 @@ extern bool proxy_takes_reports;
  */
 extern bool proxy_execute_quietly(const char *sql);
 
+/* Can the member serve anybody?  Its session must not be in a transaction. */
+extern bool proxy_member_serves(void);
+
 /* Commit the member's transaction; raises its errors */
 extern void proxy_commit(void);
 
@@ -146,7 +149,7 @@ extern bool proxy_member_is_given_up(void);
 
 /* ---------- members.c; a member is an index into proxy_members() ---------- */
 
-/* A login has timed out.  New connections avoid the member. */
+/* It has held up a login in vain.  New connections avoid the member. */
 extern void proxy_note_unreachable(int member);
 
 /* The member hangs as a whole, so its present connections are useless too */
@@ -161,6 +164,9 @@ extern void proxy_note_served(int member, ClockTime asked_at);
  * avoided, or it is the caller's turn to see whether it is back.
  */
 extern ClockTime proxy_avoided_since(int member);
+
+/* Has it failed, and not shown since then that it takes part? */
+extern bool proxy_has_failed(int member);
 
 /* Was it found silent after this time, while another is not avoided? */
 extern bool proxy_should_leave(int member, ClockTime connected_at);
@@ -199,6 +205,13 @@ extern void proxy_end_comparison(void);
 /* For each wait: the time that it may sleep, and whether it is to end */
 extern long proxy_urgent_sleep_ms(long sleep_ms);
 extern bool proxy_urgent_gives_up(ClockTime silent_since);
+
+/*
+ * The same for any other brief call; may_leave is that of its ProxyLimit.  The
+ * caller of the wait must call proxy_end_overdue(), also after an error.
+ */
+extern bool proxy_overdue_gives_up(ClockTime silent_since, bool may_leave);
+extern void proxy_end_overdue(void);
 
 /* ---------- loopback.c ---------- */
 
@@ -246,6 +259,7 @@ typedef struct ProxyLimit
 {
 	ClockTime	deadline;
 	int			silence_ms;		/* without any traffic; 0: no limit */
+	bool		may_leave;		/* another member could answer in its place */
 } ProxyLimit;
 
 /* The limit for a short statement, and that for any other one */

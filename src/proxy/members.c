@@ -155,6 +155,12 @@ proxy_avoided_since(int member)
 }
 
 bool
+proxy_has_failed(int member)
+{
+	return read_place(member).failed_at != 0;
+}
+
+bool
 proxy_should_leave(int member, ClockTime connected_at)
 {
 	if (likely(read_place(member).silent_at < connected_at))

@@ -152,9 +152,8 @@ rethrow_interrupted(ProxyStatement kind, bool writes, MemoryContext context)
  * ----------------------------------------------------------------
  */
 
-/* Can the member serve anybody?  Its session must not be in a transaction. */
-static bool
-member_serves(void)
+bool
+proxy_member_serves(void)
 {
 	return proxy_execute_quietly("SELECT quorum.read_barrier('3s')");
 }
@@ -171,7 +170,7 @@ stays_after_refusal(void)
 	if (!proxy_has_lease() && !row_locks_are_marked())
 		return false;
 	if (!proxy_in_transaction())
-		return member_serves();
+		return proxy_member_serves();
 	proxy_connection.in_doubt = true;	/* find out after the transaction */
 	return true;
 }
@@ -183,7 +182,7 @@ clear_doubt(void)
 	if (!proxy_connection.in_doubt || proxy_in_transaction())
 		return true;
 	proxy_connection.in_doubt = false;
-	return member_serves();
+	return proxy_member_serves();
 }
 
 /* ----------------------------------------------------------------
@@ -244,11 +243,13 @@ proxy_commit(void)
 	}
 	PG_CATCH();
 	{
+		proxy_end_overdue();
 		if (is_executing())
 			rethrow_interrupted(PROXY_WRITE, true, context);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	proxy_end_overdue();
 }
 
 /* ----------------------------------------------------------------
@@ -408,6 +409,17 @@ writes_at_once(ProxyStatement kind)
 	return kind == PROXY_WRITE && setting_commit_mode == COMMIT_IMMEDIATE;
 }
 
+/* A write is not given up early, since it may yet succeed where it is */
+static ProxyLimit
+limit_of(const ProxyRequest *request, bool last_try)
+{
+	ProxyLimit	limit = proxy_limit(request->brief);
+
+	limit.may_leave = request->kind == PROXY_READ && !last_try &&
+		proxy_can_move();
+	return limit;
+}
+
 /* Execute the statement on the present connection */
 static Outcome
 try_request(const ProxyRequest *request, bool last_try)
@@ -426,7 +438,7 @@ try_request(const ProxyRequest *request, bool last_try)
 			sent = send_statement(request);
 		}
 		if (sent)
-			outcome = read_results(proxy_limit(request->brief),
+			outcome = read_results(limit_of(request, last_try),
 								   last_try || request->kind == PROXY_STREAM,
 								   request->visit, request->arg);
 	}
@@ -435,6 +447,7 @@ try_request(const ProxyRequest *request, bool last_try)
 		/* to prepare a statement writes nothing, and obtains no lock */
 		ProxyStatement kind = sent ? request->kind : PROXY_READ;
 
+		proxy_end_overdue();
 		if (is_executing() && joined)
 			rethrow_interrupted(kind, writes_at_once(kind), context);
 		if (is_executing())
@@ -442,6 +455,7 @@ try_request(const ProxyRequest *request, bool last_try)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	proxy_end_overdue();
 	return outcome;
 }
 

@@ -7,6 +7,10 @@
  * than usual, the session has it compared with the others (compare.c).  If that or
  * any other session finds the member silent, the call is repeated on another.
  *
+ * Other brief calls have that done when they are overdue.  A member that is cut
+ * off answers every probe, so each session of a pool would otherwise wait for its
+ * own timeout there.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -29,6 +33,9 @@
 /* Time in ms for which a call that was not served awaits a member that would */
 #define AWAIT_LEAD_MS			400
 
+/* Silence in ms after which a brief call is overdue; an election is shorter */
+#define OVERDUE_MS				3000
+
 static bool is_urgent = false;
 static bool is_comparing = false;
 
@@ -37,9 +44,9 @@ static bool is_comparing = false;
 long
 proxy_urgent_sleep_ms(long sleep_ms)
 {
-	if (!is_urgent)
-		return sleep_ms;
-	return Min(sleep_ms, is_comparing ? STEP_MS : LOOK_MS);
+	if (is_comparing)
+		return Min(sleep_ms, STEP_MS);
+	return is_urgent ? Min(sleep_ms, LOOK_MS) : sleep_ms;
 }
 
 bool
@@ -56,7 +63,32 @@ proxy_urgent_gives_up(ClockTime silent_since)
 	return proxy_member_is_given_up();
 }
 
-/* ---------- the call ---------- */
+bool
+proxy_overdue_gives_up(ClockTime silent_since, bool may_leave)
+{
+	if (is_urgent || InterruptHoldoffCount > 0)
+		return false;
+	if (proxy_member_is_given_up())
+	{
+		proxy_end_overdue();
+		return may_leave;
+	}
+	if (clock_now() >= clock_plus_ms(silent_since, OVERDUE_MS))
+		proxy_begin_comparison();
+	is_comparing = proxy_step_comparison() != COMPARISON_NONE;
+	return may_leave && proxy_member_is_given_up();
+}
+
+void
+proxy_end_overdue(void)
+{
+	if (is_urgent)
+		return;
+	is_comparing = false;
+	proxy_end_comparison();
+}
+
+/* ---------- an urgent call ---------- */
 
 /*
  * The member has answered that it hears no leader.  Is it the only one?  If the

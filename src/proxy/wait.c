@@ -57,7 +57,7 @@ static ClockTime next_check;	/* see check_session() */
 ProxyLimit
 proxy_short_limit(void)
 {
-	return (ProxyLimit) {clock_plus_ms(clock_now(), PROXY_SHORT_MS), 0};
+	return (ProxyLimit) {clock_plus_ms(clock_now(), PROXY_SHORT_MS), 0, false};
 }
 
 /* A brief call can wait for the undo of an earlier one, and then for its own */
@@ -66,8 +66,9 @@ proxy_limit(bool brief)
 {
 	int			timeout = setting_request_timeout != DEFAULT_REQUEST_TIMEOUT ?
 		setting_request_timeout : proxy_connection.own_timeout;
+	int			silence_ms = brief ? 2 * timeout + PROXY_SHORT_MS : 0;
 
-	return (ProxyLimit) {CLOCK_NEVER, brief ? 2 * timeout + PROXY_SHORT_MS : 0};
+	return (ProxyLimit) {CLOCK_NEVER, silence_ms, false};
 }
 
 /* A cluster without a quorum must not hold up the shutdown of this server */
@@ -248,7 +249,8 @@ is_silent_too_long(ProxyLimit limit, ClockTime since)
 	if (limit.deadline != CLOCK_NEVER)
 		return false;
 	if (limit.silence_ms != 0 &&
-		clock_exceeds(since, clock_now(), limit.silence_ms))
+		(clock_exceeds(since, clock_now(), limit.silence_ms) ||
+		 proxy_overdue_gives_up(since, limit.may_leave)))
 		return true;
 	return proxy_member_hangs(since);
 }

@@ -80,6 +80,9 @@ ask($locker, 'COMMIT;');
 $cluster->wait_until('the store is readable', sub { $cluster->try_sql(1, "SELECT quorum.get('paid')") });
 is($cluster->current_sql(2, "SELECT count(*) FROM quorum.history('paid')"), '1', 'is not sent twice');
 
+# New sessions would avoid the member that has held this call up.
+$proxy->restart;
+
 # ---------------------------------------------------------------------------
 # Both kinds of writes in one transaction
 # ---------------------------------------------------------------------------
