@@ -105,6 +105,11 @@ our %OPTIONS = (
 	'new-password' => { help => 'replace the password by a random one, and print it' },
 	certificate =>
 	  { help => 'log in with a certificate of "client-certificate" in place of a password' },
+	driver => {
+		value => 'DRIVER',
+		choices => [qw(libpq jdbc pgx asyncpg node-postgres)],
+		help => 'print the connection string for this driver'
+	},
 	drop => { help => 'drop the role, end its sessions, and revoke its certificates' },
 
 	mode => {
@@ -360,7 +365,7 @@ our @COMMANDS = (
 		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
-		options => [qw(privileges password new-password certificate drop yes if-needed)],
+		options => [qw(privileges password new-password certificate driver drop yes if-needed)],
 		ignores => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
 		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',

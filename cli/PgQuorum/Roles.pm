@@ -19,7 +19,7 @@ package PgQuorum::Roles;
 
 use strict;
 use warnings;
-use List::Util 'uniq';
+use List::Util 'any';
 use MIME::Base64 'decode_base64';
 use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
 use PgQuorum::Access;
@@ -27,6 +27,7 @@ use PgQuorum::Address;
 use PgQuorum::Auth;
 use PgQuorum::Common;
 use PgQuorum::Connected;
+use PgQuorum::Drivers;
 use PgQuorum::Error;
 use PgQuorum::Majority;
 use PgQuorum::Member;
@@ -276,27 +277,36 @@ sub store_login
 	return;
 }
 
-# The conninfo for an application.  It names this member and all voters, and has timeouts, so
-# that a client gets past a machine that is dead.
-sub connection_string
+# Where applications connect: this member and all voters
+sub servers
 {
-	my ($member, $name, $method) = @_;
+	my ($member) = @_;
 	my @servers = grep { $_->{host} && (!$_->{is_learner} || $_->{is_self}) } $member->records;
 	@servers = ({ host => $member->{address}, port => $member->{port} }) if !@servers;
 
 	# The members of a larger cluster try each other's addresses all the time.
 	PgQuorum::Address::warn_if_unreachable(@{ $servers[0] }{qw(host port)}) if @servers == 1;
-	my @hosts = map { $_->{host} } @servers;
-	my @ports = map { $_->{port} } @servers;
+	return @servers;
+}
 
-	# libpq takes a single port for all hosts.
-	@ports = ($ports[0]) if uniq(@ports) == 1;
+# Scripts take the string from the last line.  $driver may be undef.
+sub show_connection_string
+{
+	my ($member, $name, $method, $driver) = @_;
+	my @notes =
+	  defined $driver
+	  ? PgQuorum::Drivers::notes($driver)
+	  : 'With --driver, the string suits your driver, and also leaves a member that is cut off.';
+	say_line($_) for @notes;
+	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
 
-	my @parts = ('host=' . join(',', @hosts), 'port=' . join(',', @ports));
-	push(@parts, "dbname=postgres user=$name sslmode=verify-full sslrootcert=ca.crt");
-	push(@parts, "sslcert=$name.crt sslkey=$name.key") if $method eq 'certificate';
-	push(@parts, 'connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1');
-	return join(' ', @parts);
+	my $login = { name => $name, method => $method, servers => [ servers($member) ] };
+	my $string =
+	  defined $driver
+	  ? PgQuorum::Drivers::string($driver, $login)
+	  : PgQuorum::Drivers::plain_string($login);
+	say_line("  $string");
+	return;
 }
 
 # Warn of the access that the change from the login $old, which may be undef, to $new has not ended.
@@ -330,7 +340,7 @@ sub warn_of_remaining_access
 # Tell the user what the role may do, and how applications connect.
 sub report_login
 {
-	my ($member, $name, $login, $has_new_password) = @_;
+	my ($member, $option, $name, $login, $has_new_password) = @_;
 	say_line(describe_login($name, $login));
 	if ($login->{method} eq 'certificate')
 	{
@@ -341,13 +351,7 @@ sub report_login
 		say_line('It keeps its password; --new-password makes another one.');
 	}
 	show_prefixes($member, $name);
-
-	# Scripts take the string from the last line, and may use it where the option is refused.
-	say_line(
-		"To pass over members without a leader, add options='-c pg_quorum.require_leader=on' to the string below."
-	);
-	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
-	say_line('  ' . connection_string($member, $name, $login->{method}));
+	show_connection_string($member, $name, $login->{method}, $option->{driver});
 	return;
 }
 
@@ -396,11 +400,22 @@ sub create_or_change_role
 	}
 
 	my $has_new_password = defined $password;
-	report_login($member, $name, $new, $has_new_password);
+	report_login($member, $option, $name, $new, $has_new_password);
 	PgQuorum::Access::verify_members($member, $name);
 	warn_of_remaining_access($member, $name, $old, $new, $has_new_password);
 	PgQuorum::Auth::warn_of_roles_without_user($member, $name);
 	return;
+}
+
+# "role NAME --driver" without a change.  Returns false if the role must be made or changed first.
+sub show_existing_role
+{
+	my ($member, $option, $name) = @_;
+	return 0 if any { $option->{$_} } qw(privileges password new-password certificate);
+	my %logins = logins($member);
+	return 0 if !$logins{$name};
+	report_login($member, $option, $name, $logins{$name}, 0);
+	return 1;
 }
 
 # "role" without a name
@@ -426,13 +441,20 @@ sub check_options
 	my ($option, $name) = @_;
 	my @exclusive = grep { $option->{$_} } qw(password new-password certificate drop);
 
-	# --privileges goes with any way to log in, but needs a role that stays.
-	if ($option->{privileges} && ($option->{drop} || !defined $name))
+	# These go with any way to log in, but need a role that stays.
+	if ($option->{drop} || !defined $name)
 	{
-		push(@exclusive, 'privileges');
+		push(@exclusive, grep { $option->{$_} } qw(privileges driver));
 	}
 	fail("--$exclusive[0] needs the name of a role") if @exclusive && !defined $name;
 	fail("--$exclusive[0] and --$exclusive[1] do not go together") if @exclusive > 1;
+
+	# Each has the last line of the output.
+	if ($option->{driver} && $option->{'if-needed'})
+	{
+		fail('--driver and --if-needed do not go together',
+			'With --driver alone, the command changes no role that exists.');
+	}
 	return;
 }
 
@@ -475,6 +497,7 @@ sub command
 	$member->must_run;
 	return list_roles($member) if !defined $name;
 	return drop_role($member, $option, $name) if $option->{drop};
+	return if $option->{driver} && show_existing_role($member, $option, $name);
 	return create_or_change_role($member, $option, $name);
 }
 

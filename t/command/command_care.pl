@@ -248,8 +248,19 @@ like(
 	'its connection string names all members, and works');
 like(
 	$changed,
-	qr/options='-c pg_quorum.require_leader=on'.*\n.*\n  host=/,
-	'the option for a leader is named before it');
+	qr/With --driver.*\n.*\n  host=/,
+	'the option for drivers is named before it');
+my $logins = sql('n1', q{SELECT string_agg(l::text, ' ') FROM quorum.logins() l});
+like(
+	outcome('', $program, qw(role app --name n1 --driver node-postgres)),
+	qr/\A0: Role "app" may read .*takes one host.*HAProxy.*^  postgresql:\S+always\n\z/ms,
+	'--driver prints another string as the last line, and no plan');
+is(sql('n1', q{SELECT string_agg(l::text, ' ') FROM quorum.logins() l}),
+	$logins, 'and changes no role');
+like(
+	outcome('', $program, qw(role --name n1 --driver pgx), @$_),
+	qr/\A1: .*--driver.* (?:needs the name|do not go together)/,
+	"--driver is refused with \"@$_\"") for [], [qw(app --drop)], [qw(app --if-needed)];
 {
 	local $ENV{PGOPTIONS} = "-c pg_quorum.require_leader=on $ENV{PGOPTIONS}";
 	like(outcome('', $program, qw(psql --name n1 -XAt -c), 'SHOW pg_quorum.require_leader'),

@@ -143,6 +143,7 @@ my %other_value = (
 	prefix => '/other/',
 	days => 100,
 	privileges => 'reader',
+	driver => 'pgx',
 	mode => 'edit');
 
 # The reference says what these mean where there is nothing to do.
