@@ -100,6 +100,8 @@ require_leader_check_login(const Port *port)
 
 	if (required == REQUIRE_LEADER_OFF)
 		return;
+	if (required == REQUIRE_LEADER_ALWAYS)
+		lapse_sessions_spare_log();
 
 	/* no cause is named, since this role may have no right to the status */
 	if (!has_leader())

@@ -80,7 +80,6 @@ $cluster->wait_until('the end of the sessions', sub { sessions_on(1) !~ /always/
 is(sessions_on(1), 'on', 'only the sessions with "always" end');
 $_->{psql}->finish for @sessions;
 like($sessions[1]{output}, qr/FATAL: +terminating connection/, 'the busy one is told');
-$cluster->node(1)->wait_for_log(qr/terminating the sessions that have set "pg_quorum.require_leader"/);
 is(answer(\@ports, ''), $ports[0], 'without the option it admits the login');
 
 for my $options (

@@ -8,6 +8,9 @@
  * so the watchdog ends these sessions as pg_terminate_backend() does.  It runs
  * in every state of the member, also while the raft worker hangs.
  *
+ * The cause can be a stalled disk, which may have the server's log too.  So
+ * nobody logs these ends during the lapse, and the watchdog does so afterwards.
+ *
  * If all members lapse, the sessions lose nothing that they could have used, and
  * their next logins are refused before they cost a session.
  *
@@ -34,6 +37,7 @@
 #include "util/compat.h"
 
 static Gauge *pids;				/* by process number; 0: nobody */
+static emit_log_hook_type previous_hook;
 
 Size
 lapse_sessions_shmem_size(void)
@@ -58,6 +62,26 @@ leave(int code, Datum arg)
 	gauge_set(&pids[pgq_my_procno()], 0);
 }
 
+/* emit_log_hook: for the end of this session, and for the refusal of its login */
+static void
+spare_log(ErrorData *error)
+{
+	if (error->elevel == FATAL &&
+		(error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN ||
+		 error->sqlerrcode == ERRCODE_CANNOT_CONNECT_NOW) &&
+		serving_is_lapse(member_serving()))
+		error->output_to_server = false;
+	else if (previous_hook != NULL)
+		previous_hook(error);
+}
+
+void
+lapse_sessions_spare_log(void)
+{
+	previous_hook = emit_log_hook;
+	emit_log_hook = spare_log;
+}
+
 void
 lapse_sessions_enter(void)
 {
@@ -68,30 +92,24 @@ lapse_sessions_enter(void)
 void
 lapse_sessions_end(void)
 {
-	static bool is_logged = false;	/* for the present lapse */
+	static Serving cause = SERVING; /* of ends that are not logged yet */
 	Serving		serving = member_serving();
-	bool		has_ended = false;
 
-	if (!serving_is_lapse(serving))
+	if (serving == SERVING && cause != SERVING)
 	{
-		is_logged = false;
-		return;
+		ereport(LOG,
+				(errmsg("sessions that had set \"%s\" to \"always\" were terminated",
+						REQUIRE_LEADER_SETTING),
+				 errdetail("The cause was: %s", serving_describe(cause))));
+		cause = SERVING;
 	}
+	if (!serving_is_lapse(serving))
+		return;
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		pid_t		pid = (pid_t) gauge_get(&pids[i]);
 
 		if (pid != 0 && kill(pid, SIGTERM) == 0)
-			has_ended = true;
-	}
-
-	/* only now, since the log can be on the disk that has stalled */
-	if (has_ended && !is_logged)
-	{
-		ereport(LOG,
-				(errmsg("terminating the sessions that have set \"%s\" to \"always\"",
-						REQUIRE_LEADER_SETTING),
-				 errdetail("%s", serving_describe(serving))));
-		is_logged = true;
+			cause = serving;
 	}
 }

@@ -16,6 +16,9 @@
 extern Size lapse_sessions_shmem_size(void);
 extern void lapse_sessions_shmem_init(void);
 
+/* At the login, before it may be refused: log no FATAL that a lapse causes */
+extern void lapse_sessions_spare_log(void);
+
 /* At the login: let this session be one of them */
 extern void lapse_sessions_enter(void);
 
