@@ -76,6 +76,7 @@ find_language()
 		playbook.yml) language=ansible ;;
 		*.yaml) language=yaml ;;
 		*.java) language=java ;;
+		*.rb) language=ruby ;;
 		*.md|*.txt|*.out|*.tsv|*.json|*.jsonl|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
 		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
 		*.docs|*.install|*.manpages|*.triggers|*.j2) language=none ;;

@@ -90,7 +90,7 @@ sub environment
 	if ($row->{via} eq 'login')
 	{
 		($variables{PGOPTIONS}) = text_of('docs/use/recipes/README.md') =~ /PGOPTIONS='(.*)'/;
-		my ($options) = text_of('docs/use/recipes/leader-election.md') =~ /jdbc:\S+user=app(\S*)/;
+		my $options = '&options=' . $variables{PGOPTIONS} =~ s/ /%20/gr =~ s/=/%3D/gr;
 		$variables{JDBC_URL} =
 		  'jdbc:postgresql://' . join(',', @addresses) . "/postgres?user=$row->{role}$options";
 	}

@@ -153,6 +153,7 @@ my %NEEDS = (
 	'java-client' => client_programs('clients/java'),
 	'node-client' => client_programs('clients/node'),
 	'rust-client' => client_programs('clients/rust', 'protoc'),
+	pools => client_programs('clients/pools', qw(pip activerecord)),
 	console => client_programs('clients/console', 'browser'),
 
 	'arm64-packages' =>

@@ -1,0 +1,32 @@
+"""Calls through the manual's pool that the argument names; see README.md."""
+
+import contextlib
+import importlib
+import sys
+import time
+
+PUT = "SELECT quorum.put('calls/python', 'x')"
+
+if sys.argv[1] == "SQLAlchemy":
+    engine = importlib.import_module("manual.with_sqlalchemy").engine
+    size, borrow, method = engine.pool.size(), engine.connect, "exec_driver_sql"
+else:
+    pool = importlib.import_module("manual.with_psycopg_pool").pool
+    size, borrow, method = pool.max_size, pool.connection, "execute"
+
+with contextlib.ExitStack() as borrowed:
+    for _ in range(size):
+        connection = borrowed.enter_context(borrow())
+        if "behind-pooler" in sys.argv:
+            connection.prepare_threshold = None
+        getattr(connection, method)(PUT)
+print("ready")
+
+while True:
+    try:
+        with borrow() as connection:
+            getattr(connection, method)(PUT)
+        print("ok")
+    except Exception as error:
+        print("failed", *str(error).split())
+    time.sleep(0.2)
