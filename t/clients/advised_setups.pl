@@ -162,7 +162,8 @@ sub stop_clients
 sub start_writer
 {
 	my $put = sub { "quorum.op_put('app/$_[0]', extract(epoch FROM now())::text)" };
-	my $sql = 'SELECT FROM quorum.txn(NULL, ARRAY[' . $put->('a') . ', ' . $put->('b') . '], NULL);';
+	my $sql =
+	  'SELECT FROM quorum.txn(NULL, ARRAY[' . $put->('a') . ', ' . $put->('b') . '], NULL);';
 	return $witness->start(
 		'while read -rt 0.2; (($? > 128)); do echo "$SQL"; done | psql -Xq "$SERVER"',
 		env => { SQL => $sql, SERVER => $witness->conninfo });
@@ -200,7 +201,8 @@ sub judge_events
 		sub {
 			none { $_->{client}->missing_events(@written) } @watches;
 		});
-	is(scalar($_->{client}->missing_events(@written)), 0, "$round: " . label($_) . ' has all events')
+	is(scalar($_->{client}->missing_events(@written)),
+		0, "$round: " . label($_) . ' has all events')
 	  for @watches;
 	return;
 }
@@ -302,7 +304,7 @@ sub fail_database
 	for my $setup (grep { $_->{needs_database} } @holders)
 	{
 		$setup->{client}->finish;
-		ok(happens_within(5, sub { $setup->{client}->says('failed') }),
+		ok( happens_within(5, sub { $setup->{client}->says('failed') }),
 			'without the database: ' . label($setup) . ' is lost, as the manual says');
 	}
 	stop_clients(@holders);

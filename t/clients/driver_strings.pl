@@ -17,6 +17,7 @@ use Advice::Client;
 use Advice::Commands qw(DRIVERS watch_command);
 use ClientPrograms 'missing';
 use Hosts;
+use Manual 'text_of';
 use Test::More;
 
 my $reason = missing('clients/pools');
@@ -35,18 +36,31 @@ $first->pg_quorum('client-certificate', $roles[1], '--out', $folder);
 $first->must("umask 077; echo '*:*:*:$roles[0]:secret' >$folder/pgpass");
 $first->sql("SELECT quorum.put('app/color', 'green')");
 
+sub string_for
+{
+	my ($role, $driver) = @_;
+	return ($first->pg_quorum('role', $role, '--driver', $driver) =~ /^ *(.*)\z/m)[0];
+}
+
+sub connects
+{
+	my ($driver, $string, $name) = @_;
+	note($string);
+	my %env = (QUORUM => $string, PGPASSFILE => "$folder/pgpass");
+	my $client = Advice::Client->start($first, \%env, watch_command($driver));
+	ok($client->await_start && $client->says('KEYS .*green'), $name) or diag($client->all_output);
+	$client->stop;
+	return;
+}
+
 for my $role (@roles)
 {
-	my @clients;
-	for my $driver (DRIVERS)
-	{
-		my ($string) = $first->pg_quorum('role', $role, '--driver', $driver) =~ /^ *(.*)\z/m;
-		note($string);
-		my %env = (QUORUM => $string, PGPASSFILE => "$folder/pgpass");
-		push(@clients, Advice::Client->start($first, \%env, watch_command($driver)));
-		ok($clients[-1]->await_start && $clients[-1]->says('KEYS .*green'), "$driver, as $role")
-		  or diag($clients[-1]->all_output);
-	}
-	$_->stop for @clients;
+	connects($_, string_for($role, $_), "$_, as $role") for DRIVERS;
 }
+
+my ($conversion) = text_of('docs/use/connecting.md') =~ /^ +(openssl pkcs8 .*)/m;
+$first->must("cd $folder && " . $conversion =~ s/app\./$roles[1]./gr);
+my $converted = string_for($roles[1], 'jdbc') =~ s/\.key&pemKeyAlgorithm=EC/.pk8/r;
+like($converted, qr/\.pk8/, 'the key can be converted as the manual says');
+connects('jdbc', $converted, 'and JDBC takes that too');
 done_testing();

@@ -94,7 +94,8 @@ all_print(qr{^KEYS .*app/first.*old}m, 'it reads the keys');
 sql("SELECT quorum.delete('app/first')");
 all_print(qr{^DELETE "?app/first}m, 'it gets a deletion');
 
-sql("SELECT quorum.txn(NULL, ARRAY[quorum.op_put('app/cut', '1'), quorum.op_put('app/rest', '2')], NULL)");
+sql("SELECT quorum.txn(NULL, ARRAY[quorum.op_put('app/cut', '1'), quorum.op_put('app/rest', '2')], NULL)"
+);
 all_print(qr{^PUT "?app/cut.*^PUT "?app/cut.*^PUT "?app/rest}ms, 'it repeats a broken revision');
 
 sql('ALTER ROLE app NOLOGIN');

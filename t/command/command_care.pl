@@ -246,10 +246,7 @@ like(
 	),
 	qr/^0: app$/,
 	'its connection string names all members, and works');
-like(
-	$changed,
-	qr/With --driver.*\n.*\n  host=/,
-	'the option for drivers is named before it');
+like($changed, qr/With --driver.*\n.*\n  host=/, 'the option for drivers is named before it');
 my $logins = sql('n1', q{SELECT string_agg(l::text, ' ') FROM quorum.logins() l});
 like(
 	outcome('', $program, qw(role app --name n1 --driver node-postgres)),

@@ -44,7 +44,8 @@ for my $part (qw(follower leader))
 	my ($follower, $other) = $bed->followers;
 	my $victim = $part eq 'leader' ? $leader : $follower;
 	$bed->wait_until('the service', sub { $victim->try_sql("SELECT quorum.put('a', 'b')") });
-	my $listener = $client->start([ '/usr/bin/python3', '-c', $LISTEN, $victim->conninfo, $ALWAYS ]);
+	my $listener =
+	  $client->start([ '/usr/bin/python3', '-c', $LISTEN, $victim->conninfo, $ALWAYS ]);
 	$listener->hear(qr/listens/) or BAIL_OUT($listener->errors);
 	my $writes_until_end = sub {
 		$other->try_sql("SELECT quorum.put('a', 'b')");

@@ -52,7 +52,8 @@ sub with_our_addresses
 sub block
 {
 	my ($self, $heading, $language) = @_;
-	my ($code) = section(text_of('docs/use/connecting.md'), $heading) =~ /^```$language\n(.*?)^```$/ms
+	my ($code) =
+	  section(text_of('docs/use/connecting.md'), $heading) =~ /^```$language\n(.*?)^```$/ms
 	  or croak "there is no code in $language under \"$heading\"";
 	return $self->with_our_addresses($code);
 }

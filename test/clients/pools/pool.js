@@ -13,7 +13,9 @@ async function main() {
 
     // The pool closes a connection that is idle for ten seconds, so all take turns.
     for (; ; await sleep(200)) {
-        const calls = await Promise.allSettled(clients.map((_, i) => pool.query(i ? 'SELECT' : PUT)));
+        const calls = await Promise.allSettled(
+            clients.map((_, i) => pool.query(i ? 'SELECT' : PUT)),
+        );
         const failure = calls.find((call) => call.status === 'rejected');
         console.log(failure ? `failed ${failure.reason.message}` : 'ok');
     }
