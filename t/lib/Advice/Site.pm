@@ -86,7 +86,9 @@ sub add_application
 {
 	my ($self) = @_;
 	my $host = $self->{application} = $self->add_host('app');
-	my $pooler = $self->block('PgBouncer', 'ini');
+
+	# Its socket would be in /tmp, which all beds share.
+	my $pooler = $self->block('PgBouncer', 'ini') . "unix_socket_dir =\n";
 	my $database = 'host=' . $self->database->address . ' port=' . $self->database->port;
 	my $second_pooler = $pooler =~ s/host=.*/$database/r =~ s/^server_tls.*\n//mgr;
 	$second_pooler =~ s/listen_port = \K\d+/SECOND_POOLER/e;

@@ -4,6 +4,7 @@ import contextlib
 import importlib
 import sys
 import time
+from typing import Any
 
 PUT = "SELECT quorum.put('calls/python', 'x')"
 
@@ -14,18 +15,22 @@ else:
     pool = importlib.import_module("manual.with_psycopg_pool").pool
     size, borrow, method = pool.max_size, pool.connection, "execute"
 
+
+def put(connection: Any) -> None:
+    if "behind-pooler" in sys.argv:
+        connection.prepare_threshold = None
+    getattr(connection, method)(PUT)
+
+
 with contextlib.ExitStack() as borrowed:
     for _ in range(size):
-        connection = borrowed.enter_context(borrow())
-        if "behind-pooler" in sys.argv:
-            connection.prepare_threshold = None
-        getattr(connection, method)(PUT)
+        put(borrowed.enter_context(borrow()))
 print("ready")
 
 while True:
     try:
         with borrow() as connection:
-            getattr(connection, method)(PUT)
+            put(connection)
         print("ok")
     except Exception as error:
         print("failed", *str(error).split())
