@@ -114,6 +114,16 @@ for my $case ([ dead => '>1' ], [ 'cut-off' => $cluster->links_between([1], [ 2,
 	};
 }
 
+subtest 'a member that is still cut off when it is tried again' => sub {
+	my ($poller) = pool(1);
+	$cluster->set_links('freeze', $cluster->links_between([1], [ 2, 3 ]));
+	eventually('a poll leaves it', sub { is_served($poller) }, 30);
+	$cluster->advance_clock(30);
+	is($cluster->sql(1, 'SELECT leader FROM quorum.status'), 'n3', 'it still names a leader');
+	isnt(first_member(), 'n1', 'but no session returns to it');
+	bring_back();
+};
+
 # The verdict must not cost a login of its own, or a short lock would end on a busy machine.
 subtest 'a poll finds a dead member while logins are slow' => sub {
 	my ($poller) = pool(1);
