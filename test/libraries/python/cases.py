@@ -170,6 +170,8 @@ def test_connection_strings_of_libpq() -> None:
     for kind in Quorum, aio.Quorum:
         with raises(ValueError, "connection string"):
             kind("password='open")
+    with raises(ValueError, "options"):
+        Quorum("postgresql://db/postgres?uselibpqcompat=true")
 
 
 def test_close_ends_waits_and_holds() -> None:

@@ -77,7 +77,8 @@ def _member_sources(member: str) -> list[Source]:
     try:
         options = conninfo_to_dict(conninfo)
     except psycopg.ProgrammingError:
-        raise ValueError(BAD_MEMBER) from None  # the message of libpq can quote the password
+        # The message of libpq can quote the password.
+        raise ValueError(f"{BAD_MEMBER}, with options that libpq knows") from None
 
     default_name = options.get("fallback_application_name", APPLICATION_NAME)
     connect = partial(
