@@ -131,6 +131,14 @@ sub has_lz4
 	return $status == 0;
 }
 
+# Returns the setting for the clients of etcd's API as a hash, if its default could fill $memory.
+sub client_memory
+{
+	my ($memory) = @_;
+	return () if !$memory || $memory >= 1024 * MB;
+	return ('pg_quorum.client_memory' => clamped_size(($memory - 96 * MB) / 2, 16, 512));
+}
+
 # Returns the settings for the buffers and the WAL of any member, as a hash.  Its instance must
 # exist.  Warns if the free space is not known.
 sub settings
@@ -154,7 +162,8 @@ sub for_clients
 	my $connections = max(100, min($by_memory, @by_processes, 1000));
 	my %settings = (
 		max_connections => $connections + OPERATOR_CONNECTIONS,
-		'pg_quorum.max_watches' => max(1024, 10 * $connections));
+		'pg_quorum.max_watches' => max(1024, 10 * $connections),
+		client_memory(memory()));
 
 	# PostgreSQL multiplies these by the connections, and fills that memory at its start.
 	if ($connections >= 500)
@@ -183,7 +192,7 @@ sub for_little_memory
 		shared_buffers => clamped_size($memory / 8, 8, 32),
 		maintenance_work_mem => clamped_size($memory / 16, 4, 64),
 		'pg_quorum.queue_size' => clamped_size($memory / 64, 4, 16),
-		'pg_quorum.client_memory' => clamped_size(($memory - 96 * MB) / 2, 16, 512));
+		client_memory($memory));
 }
 
 1;

@@ -594,7 +594,7 @@ client_metrics(StringInfo text)
 		  "Most memory that is held for clients.",
 		  setting_client_memory * 1024.0);
 	counter(text, "pg_quorum_gateway_shed_connections_total",
-			"Busy connections closed for want of memory.",
+			"Busy connections closed, and calls cancelled, for want of memory.",
 			transport_stats.shed);
 	counter(text, "pg_quorum_gateway_refused_connections_total",
 			"Connections refused because there were too many.",

@@ -47,6 +47,8 @@
 #include "gateway/call/run.h"
 #include "gateway/call/turn.h"
 #include "gateway/gateway.h"
+#include "gateway/memory/claim.h"
+#include "gateway/memory/congestion.h"
 #include "gateway/services/watch/watch_hub.h"
 #include "gateway/pages.h"
 #include "gateway/publish.h"
@@ -206,6 +208,8 @@ turn(void)
 	conns_flush();
 	conns_reap();
 	calls_reap();
+	claims_grant();
+	congestion_resume();
 
 	/*
 	 * After a turn that answered a client, that client's next request may

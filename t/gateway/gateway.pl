@@ -514,8 +514,9 @@ subtest 'slow readers' => sub {
 	note('memory taken, in kB: ' . (memory() - $before));
 	my $log = -s $node->logfile;
 	configure(client_memory => '16MB');
+	$cluster->advance_clock(6);
 	ok($cluster->wait_until('less memory', sub { $held->() < 16 }), 'connections are shed');
-	like(slurp_file($node->logfile, $log), qr/gateway closes a connection that holds \d+ bytes/, 'and the log says so');
+	like(slurp_file($node->logfile, $log), qr/gateway is closing connections of slow clients/, 'and the log says so');
 	alive('when the memory of clients is limited');
 	@slow = ();
 	configure(client_memory => '512MB');

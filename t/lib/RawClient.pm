@@ -224,6 +224,17 @@ sub next_frame
 	}
 }
 
+sub keep_frame
+{
+	my ($self, $type, $stream, $payload) = @_;
+	$self->{data}{$stream} .= $payload if $type == DATA;
+	if ($type == HEADERS && $payload =~ /\Q$grpc_status\E([\x01\x02])/)
+	{
+		$self->{status}{$stream} = substr($payload, $+[1], ord $1);
+	}
+	return;
+}
+
 # Read until a frame of a type comes, for a stream if it is given; its payload.  What streams
 # are told meanwhile is kept.
 sub await
@@ -234,11 +245,7 @@ sub await
 	{
 		my ($type, $flags, $stream, $payload) = $self->next_frame($left);
 		return undef unless defined $type;
-		$self->{data}{$stream} .= $payload if $type == DATA;
-		if ($type == HEADERS && $payload =~ /\Q$grpc_status\E([\x01\x02])/)
-		{
-			$self->{status}{$stream} = substr($payload, $+[1], ord $1);
-		}
+		$self->keep_frame($type, $stream, $payload);
 		return $payload if $type == $wanted && (!defined $for || $for == $stream) && !($type == SETTINGS && $flags & ACK);
 		return $payload if defined $for && defined $self->{status}{$for} && $wanted < 0;
 	}

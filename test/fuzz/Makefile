@@ -28,7 +28,7 @@ TARGETS = http1 http2 grpc message json websocket bolt
 GATEWAY = $(TOP)/src/gateway
 # All of the transport but what needs a socket, and the calls without what they ask the member for
 TRANSPORT = $(TOP)/src/util/timers.c $(filter-out $(UNUSED_SOURCES),$(wildcard $(GATEWAY)/http/*.c)) \
-	$(filter-out %/listen.c %/poll.c %/tls.c,$(wildcard $(GATEWAY)/transport/*.c)) \
+	$(filter-out %/listen.c %/poll.c %/tls.c,$(wildcard $(GATEWAY)/transport/*.c)) $(wildcard $(GATEWAY)/memory/*.c) \
 	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c gzip.c json.c method.c origin.c route.c run.c server_call.c)
 PROTO = $(patsubst $(TOP)/proto/%.proto,$(TOP)/proto/build/%.pb-c.c,$(wildcard $(TOP)/proto/*.proto))
 EVERY = build/every.pb-c.c

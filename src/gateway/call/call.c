@@ -69,13 +69,7 @@ call_finish(Call *call, GrpcCode code, const char *message)
 bool
 call_is_congested(const Call *call)
 {
-	ServerCall *sc = server_call_of(call);
-
-	if (sc->stream.out_bytes < CALL_HIGH_WATER)
-		return false;
-	/* makes the transport call drained() */
-	sc->stream.low_water = CALL_LOW_WATER;
-	return true;
+	return congestion_check(&server_call_of(call)->stream);
 }
 
 size_t
@@ -96,6 +90,23 @@ void
 call_hold_shared(Call *call, size_t size)
 {
 	stream_hold_shared(&server_call_of(call)->stream, size);
+}
+
+ClaimResult
+call_claim(Call *call, size_t size, void (*start_over) (Call *call, void *arg),
+		   void *arg)
+{
+	ServerCall *sc = server_call_of(call);
+
+	sc->start_over.function = start_over;
+	sc->start_over.arg = arg;
+	return claim_grow(&sc->stream, size);
+}
+
+void
+call_finish_claim(Call *call, size_t size)
+{
+	claim_finish(&server_call_of(call)->stream, size);
 }
 
 /* ---------- from the client ---------- */

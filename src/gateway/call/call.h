@@ -36,6 +36,8 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "util/clock.h"
+#include "gateway/memory/claim.h"
+#include "gateway/memory/congestion.h"
 #include "gateway/transport/shared_bytes.h"
 #include "gateway/transport/timer.h"
 
@@ -89,8 +91,8 @@ typedef struct Method
 	 */
 	void		(*half_closed) (Call *call);
 	/*
-	 * After call_is_congested() returned true: the queue has fallen below
-	 * CALL_LOW_WATER.  May be NULL.
+	 * After call_is_congested() returned true: the service may send again.
+	 * May be NULL.
 	 */
 	void		(*drained) (Call *call);
 	/*
@@ -185,11 +187,9 @@ extern void call_reply_packed(Call *call, const uint8 *head, size_t head_len,
 extern void call_finish(Call *call, GrpcCode code, const char *message);
 
 /*
- * Is CALL_HIGH_WATER or more queued, because the client reads too slowly?
+ * Is much queued, because the client reads too slowly, or is memory lacking?
  * Then the service should stop sending until its drained() is called.
  */
-#define CALL_HIGH_WATER			(1024 * 1024)
-#define CALL_LOW_WATER			(256 * 1024)
 extern bool call_is_congested(const Call *call);
 extern size_t call_queued_bytes(const Call *call);
 
@@ -202,6 +202,17 @@ extern size_t call_queued_bytes(const Call *call);
  */
 extern void call_hold(Call *call, ssize_t n);
 extern void call_hold_shared(Call *call, size_t size);
+
+/*
+ * Claim the memory for the only answer of a call, before that grows to this
+ * size.  After CLAIM_LATER the service frees what it has built, and start_over
+ * is run when there is memory.  A complete answer reports its size with
+ * call_finish_claim(), so that the next one can begin.
+ */
+extern ClaimResult call_claim(Call *call, size_t size,
+							  void (*start_over) (Call *call, void *arg),
+							  void *arg);
+extern void call_finish_claim(Call *call, size_t size);
 
 /*
  * Identifies the connection of the call, which may have other calls too.  NULL

@@ -19,6 +19,7 @@
 #include <zlib.h>
 
 #include "gateway/call/gzip.h"
+#include "gateway/memory/budget.h"
 
 /* The largest window, with the header and trailer of gzip */
 #define GZIP_WINDOW			(MAX_WBITS + 16)
@@ -102,7 +103,7 @@ gzip_begin(const uint8 *head, size_t head_len, const SharedBytes *body)
 	GzipJob    *job;
 
 	if (len < MIN_BYTES || len > PG_INT32_MAX ||
-		!memory_allows(len + GZIP_JOB_BYTES))
+		!budget_allows(LEVEL_SHORT, len + GZIP_JOB_BYTES))
 		return NULL;
 	job = calloc(1, sizeof(GzipJob));
 	if (job == NULL)

@@ -41,7 +41,7 @@ typedef struct GzipJob GzipJob;
 /*
  * Begin to compress head and then body, which may be NULL.  Both must exist
  * until gzip_end().  Returns NULL if they are too short to gain from it, or
- * pg_quorum.client_memory has no room for the result.
+ * the result would make the memory for clients short.
  */
 extern GzipJob *gzip_begin(const uint8 *head, size_t head_len,
 						   const SharedBytes *body);

@@ -356,7 +356,6 @@ write_later(ServerCall *sc, const uint8 *head, size_t head_len,
 	text->body = body;
 	body->references++;
 	stream_hold_shared(&sc->stream, body->len);
-	stream_wait(&sc->stream, body->len);
 	sc->unwritten = text;
 	MemoryContextSwitchTo(old);
 	begin_answer(sc, 200);
@@ -367,7 +366,6 @@ json_drop_text(ServerCall *sc)
 {
 	JsonText   *text = sc->unwritten;
 
-	stream_wait(&sc->stream, -(ssize_t) text->body->len);
 	shared_bytes_release(text->body);
 	stream_hold_shared(&sc->stream, 0);
 	sc->unwritten = NULL;		/* its memory belongs to the call */

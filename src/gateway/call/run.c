@@ -234,6 +234,7 @@ reap(ServerCall *sc)
 	if (sc->unwritten != NULL)
 		sc->codec->drop_unwritten(sc);
 	stream_drop_input(&sc->stream);
+	claim_abandon(&sc->stream);
 	if (sc->is_page)
 	{
 		if (sc->started && sc->stream.status == 0)
@@ -491,6 +492,7 @@ run_call(ServerCall *sc)
 	else if (has_more(sc))
 		server_call_make_runnable(sc);
 	calls_reap();
+	claims_grant();
 	MemoryContextSwitchTo(gateway_context);
 	MemoryContextReset(handler_context);
 	return ok;

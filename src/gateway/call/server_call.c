@@ -60,6 +60,14 @@ deadline_fires(Timer *timer)
 	server_call_finish(sc, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
 }
 
+/* Can a call of this method go on for any time? */
+static bool
+may_last(const Method *method)
+{
+	return method->server_streams || method->client_streams ||
+		method->waits_for_others;
+}
+
 void
 server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 {
@@ -73,6 +81,7 @@ server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 	{
 		stream_count_client(&sc->stream);
 		sc->stream.endless_body = method->client_streams;
+		sc->stream.brief = !may_last(method);
 		sc->stats = method_stats(method);
 		sc->stats->started++;
 		if (sc->version == NULL)
@@ -290,6 +299,14 @@ note_drained(Stream *stream)
 }
 
 static void
+note_granted(Stream *stream)
+{
+	ServerCall *sc = server_call_of_stream(stream);
+
+	call_run_later(&sc->call, sc->start_over.function, sc->start_over.arg);
+}
+
+static void
 refuse_malformed(Stream *stream, int status, const char *text)
 {
 	ServerCall *sc = server_call_of_stream(stream);
@@ -320,8 +337,7 @@ shut_down(Stream *stream)
 	const Method *method = sc->call.method;
 
 	if (sc->codec != NULL && !sc->finished && method != NULL &&
-		(method->server_streams || method->client_streams ||
-		 method->waits_for_others))
+		may_last(method))
 		server_call_finish(sc, GRPC_UNAVAILABLE, TEXT_STOPPED);
 }
 
@@ -350,6 +366,7 @@ static const StreamHandler handler = {
 	.body = take_body,
 	.body_complete = complete_body,
 	.drained = note_drained,
+	.granted = note_granted,
 	.malformed = refuse_malformed,
 	.closed = cancel,
 	.shutdown = shut_down,

@@ -121,6 +121,7 @@ struct ServerCall
 	dlist_node	over_node;
 	LaterCall  *later_head;
 	LaterCall  *later_tail;
+	LaterCall	start_over;		/* see call_claim() */
 	InMessage  *decoding;		/* message being decoded; freed after an
 								 * ERROR */
 

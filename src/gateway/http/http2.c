@@ -490,5 +490,6 @@ const Protocol http2_protocol = {
 	.end = http2_end,
 	.wake = http2_wake,
 	.consumed = http2_consumed,
-	.expect = http2_expect
+	.expect = http2_expect,
+	.cancel_if_withheld = http2_cancel_if_withheld
 };

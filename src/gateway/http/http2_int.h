@@ -33,7 +33,7 @@ typedef struct Http2
 	bool		in_head;		/* a header block is being received */
 	size_t		before_head;	/* conn->allocated when it began */
 	uint32		streams;
-	size_t		reserved;		/* bytes granted out of LARGE_BUDGET */
+	size_t		reserved;		/* bytes granted to large messages */
 	dlist_head	waiting;		/* streams that wait for a grant */
 	ClockTime	last_ping;
 	int			strikes;
@@ -72,6 +72,7 @@ extern int	http2_on_send_data(nghttp2_session *ng, nghttp2_frame *frame,
 extern int	http2_on_frame_sent(nghttp2_session *ng, const nghttp2_frame *frame,
 								void *arg);
 extern void http2_wake(Stream *stream);
+extern bool http2_cancel_if_withheld(Stream *stream);
 
 /* A frame of so many bytes has come after the answer to its request */
 extern void http2_count_dropped(Stream *stream, size_t len);

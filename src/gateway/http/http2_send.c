@@ -257,6 +257,21 @@ http2_wake(Stream *stream)
 		(void) nghttp2_session_resume_data(http2->ng, stream->id);
 }
 
+/* Protocol.cancel_if_withheld: is only the stream's own window closed? */
+bool
+http2_cancel_if_withheld(Stream *stream)
+{
+	nghttp2_session *ng = http2_of(stream->conn)->ng;
+
+	if (stream->conn->write_blocked ||
+		nghttp2_session_get_remote_window_size(ng) <= 0 ||
+		nghttp2_session_get_stream_remote_window_size(ng, stream->id) > 0)
+		return false;
+	conn_touch(stream->conn);
+	return nghttp2_submit_rst_stream(ng, NGHTTP2_FLAG_NONE, stream->id,
+									 NGHTTP2_ENHANCE_YOUR_CALM) == 0;
+}
+
 /* Tell the client to send no more of a request (RFC 9113, section 8.1) */
 static void
 refuse_rest(Stream *stream)

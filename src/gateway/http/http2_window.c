@@ -9,9 +9,10 @@
  *
  * A message that is larger than the usual window could never arrive
  * completely.  So when its length is known, the stream's window is enlarged by
- * that length, as far as the connection's LARGE_BUDGET allows.  Other large
+ * that length, as far as the budget of a connection allows.  Other large
  * messages wait in a queue.  A stream that got its grant can always complete
- * its message, so there is no deadlock.
+ * its message, so there is no deadlock.  A write keeps its grant until it is
+ * answered, so the writes that cannot be carried out yet stay with the client.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -23,12 +24,6 @@
 #include "postgres.h"
 
 #include "gateway/http/http2_int.h"
-
-/*
- * Most bytes that may be granted to the large messages of a connection at a
- * time.
- */
-#define LARGE_BUDGET			(16 * 1024 * 1024)
 
 static void
 grant(Http2 *http2, Stream *stream)
@@ -45,7 +40,7 @@ static bool
 fits_budget(const Http2 *http2, const Stream *stream)
 {
 	return http2->reserved == 0 ||
-		http2->reserved + stream->partial_want <= LARGE_BUDGET;
+		http2->reserved + stream->partial_want <= budget_of_requests();
 }
 
 static void
@@ -116,7 +111,8 @@ http2_consumed(Stream *stream, size_t len)
 {
 	Http2	   *http2 = http2_of(stream->conn);
 
-	http2_give_back(http2, stream, !stream->half_closed);
+	if (!stream->brief)
+		http2_give_back(http2, stream, !stream->half_closed);
 	if (stream->half_closed)
 		return;
 	(void) nghttp2_session_consume_stream(http2->ng, stream->id, len);

@@ -12,14 +12,13 @@
  */
 #include "postgres.h"
 
+#include "port/pg_bitutils.h"
+
 #include "util/bytes.h"
 #include "gateway/services/kv_body.h"
 
 /* Initial size of a response's buffer */
 #define BODY_MIN_BYTES			4096
-
-/* A buffer up to this size is allocated even when memory is short */
-#define BODY_SMALL_BYTES		(64 * 1024)
 
 /* Bytes that kv_body_open() leaves for the length of a message */
 #define OPEN_LENGTH_BYTES		5
@@ -31,9 +30,82 @@
 #define TAG_RESPONSE_RANGE		0x0a	/* ResponseOp.response_range */
 #define TAG_HEADER				0x0a	/* RangeResponse.header */
 #define TAG_REVISION			0x18	/* ResponseHeader.revision */
+#define TAG_KEY					0x0a	/* the fields of a KeyValue */
+#define TAG_CREATE_REVISION		0x10
+#define TAG_MOD_REVISION		0x18
+#define TAG_VERSION				0x20
+#define TAG_VALUE				0x2a
+#define TAG_LEASE				0x30
 
 static const CallError no_memory =
 {GRPC_RESOURCE_EXHAUSTED, "etcdserver: out of memory"};
+
+/* Stands in "failed" while the body waits for memory; no client sees it */
+static const CallError waits_for_memory =
+{GRPC_RESOURCE_EXHAUSTED, "etcdserver: out of memory"};
+
+void
+kv_body_init(KvBody *body, Call *call, size_t max,
+			 void (*start_over) (Call *call, void *arg))
+{
+	*body = (KvBody) {.call = call, .max = max, .start_over = start_over};
+}
+
+/* The allocated size */
+static size_t
+room_of(const KvBody *body)
+{
+	return body->bytes == NULL ? 0 : body->bytes->len;
+}
+
+/* The size to allocate if "wanted" bytes do not fit */
+static size_t
+room_for(size_t wanted)
+{
+	size_t		room = BODY_MIN_BYTES;
+
+	if (wanted > FREE_STEP_BYTES)
+		return TYPEALIGN(FREE_STEP_BYTES, wanted);
+	while (room < wanted)
+		room *= 2;
+	return room;
+}
+
+/* Claims memory for so many bytes.  Returns false and sets "failed" if not. */
+static bool
+claim(KvBody *body, size_t room)
+{
+	ClaimResult result;
+
+	if (body->start_over == NULL)
+		return true;
+	result = call_claim(body->call, room + body->beside, body->start_over,
+						body);
+	if (result == CLAIM_LATER)
+		body->failed = &waits_for_memory;
+	else if (result == CLAIM_NEVER)
+		body->failed = &no_memory;
+	return result == CLAIM_GRANTED;
+}
+
+static bool
+grow(KvBody *body, size_t room)
+{
+	SharedBytes *bytes;
+
+	if (!claim(body, room))
+		return false;
+	bytes = body->bytes == NULL ? shared_bytes_new(room) :
+		shared_bytes_resize(body->bytes, room);
+	if (bytes == NULL)
+	{
+		body->failed = &no_memory;
+		return false;
+	}
+	body->bytes = bytes;
+	call_hold_shared(body->call, room);
+	return true;
+}
 
 /*
  * Makes room for "more" bytes in the body.  Returns NULL and sets "failed" if
@@ -51,25 +123,24 @@ reserve(KvBody *body, size_t more)
 		body->failed = errors_of_store(STORE_RESULT_TOO_LARGE);
 		return NULL;
 	}
-	if (body->bytes == NULL || wanted > body->bytes->len)
-	{
-		size_t		old = body->bytes == NULL ? 0 : body->bytes->len;
-		size_t		room = Max(Max(wanted, BODY_MIN_BYTES), old * 2);
-		SharedBytes *bytes = NULL;
-
-		/* small responses must be possible even when memory is short */
-		if (room <= BODY_SMALL_BYTES || memory_allows(room - old))
-			bytes = body->bytes == NULL ? shared_bytes_new(room) :
-				shared_bytes_resize(body->bytes, room);
-		if (bytes == NULL)
-		{
-			body->failed = &no_memory;
-			return NULL;
-		}
-		body->bytes = bytes;
-		call_hold_shared(body->call, room);
-	}
+	if ((body->bytes == NULL || wanted > body->bytes->len) &&
+		!grow(body, room_for(wanted)))
+		return NULL;
 	return body->bytes->data + body->used;
+}
+
+void
+kv_body_claim_beside(KvBody *body, size_t size)
+{
+	body->beside = size;
+	if (body->failed == NULL)
+		(void) claim(body, room_of(body));
+}
+
+bool
+kv_body_waits(const KvBody *body)
+{
+	return body->failed == &waits_for_memory;
 }
 
 bool
@@ -100,10 +171,60 @@ kv_body_add_message(KvBody *body, uint8 tag, const ProtobufCMessage *message)
 	return true;
 }
 
+/* The size of a field with its tag.  One that is 0 or empty is left out. */
+static inline size_t
+number_size(uint64 value)
+{
+	return value == 0 ? 0 : 2 + pg_leftmost_one_pos64(value) / 7;
+}
+
+static inline size_t
+bytes_size(ProtobufCBinaryData bytes)
+{
+	return number_size(bytes.len) + bytes.len;
+}
+
+/* These return the end of the field */
+static inline uint8 *
+put_number(uint8 *to, uint8 tag, uint64 value)
+{
+	if (value == 0)
+		return to;
+	to[0] = tag;
+	return to + 1 + varint_put(to + 1, value);
+}
+
+static inline uint8 *
+put_bytes(uint8 *to, uint8 tag, ProtobufCBinaryData bytes)
+{
+	if (bytes.len == 0)
+		return to;
+	to = put_number(to, tag, bytes.len);
+	memcpy(to, bytes.data, bytes.len);
+	return to + bytes.len;
+}
+
+/* protobuf-c would take longer to pack a key than the store to read it */
 bool
 kv_body_add_kv(KvBody *body, const Mvccpb__KeyValue *kv)
 {
-	return kv_body_add_message(body, TAG_KVS, &kv->base);
+	size_t		len = bytes_size(kv->key) + number_size(kv->create_revision) +
+		number_size(kv->mod_revision) + number_size(kv->version) +
+		bytes_size(kv->value) + number_size(kv->lease);
+	uint8	   *to = reserve(body, FIELD_HEAD_MAX + len);
+
+	if (to == NULL)
+		return false;
+	Assert(len > 0 && len == protobuf_c_message_get_packed_size(&kv->base));
+	to = put_number(to, TAG_KVS, len);
+	to = put_bytes(to, TAG_KEY, kv->key);
+	to = put_number(to, TAG_CREATE_REVISION, kv->create_revision);
+	to = put_number(to, TAG_MOD_REVISION, kv->mod_revision);
+	to = put_number(to, TAG_VERSION, kv->version);
+	to = put_bytes(to, TAG_VALUE, kv->value);
+	to = put_number(to, TAG_LEASE, kv->lease);
+	body->used = to - body->bytes->data;
+	return true;
 }
 
 bool
@@ -186,14 +307,22 @@ kv_body_close_range(KvBody *body, const KvBodyRange *start,
 	kv_body_close(body, start->op);
 }
 
+void
+kv_body_finish(KvBody *body)
+{
+	/* cannot fail, as the size does not grow */
+	if (body->bytes != NULL)
+		body->bytes = shared_bytes_resize(body->bytes, body->used);
+	call_finish_claim(body->call, body->used);
+}
+
 SharedBytes *
 kv_body_take(KvBody *body)
 {
-	SharedBytes *bytes = body->bytes;
+	SharedBytes *bytes;
 
-	if (bytes != NULL)
-		/* cannot fail, as the size does not grow */
-		bytes = shared_bytes_resize(bytes, body->used);
+	kv_body_finish(body);
+	bytes = body->bytes;
 	body->bytes = NULL;
 	body->used = 0;
 	call_hold_shared(body->call, 0);
@@ -207,6 +336,7 @@ kv_body_drop(KvBody *body)
 		shared_bytes_release(body->bytes);
 	body->bytes = NULL;
 	body->used = 0;
+	body->beside = 0;
 	body->failed = NULL;
 	call_hold_shared(body->call, 0);
 }

@@ -4,7 +4,8 @@
  *	  A packed response that grows while keys are read.
  *
  * Keys are packed into the response as they are read, so the result is in
- * memory only once.
+ * memory only once.  The body claims its memory as it grows.  If it has to wait
+ * for that, the service drops it, and starts over later.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -34,9 +35,27 @@ typedef struct KvBody
 	size_t		max;			/* largest size, in bytes */
 	SharedBytes *bytes;			/* its len is the allocated size */
 	size_t		used;
+	size_t		beside;			/* see kv_body_claim_beside() */
+	void		(*start_over) (Call *call, void *arg);
 	/* NULL, or why the body could not take everything */
 	const CallError *failed;
 } KvBody;
+
+/*
+ * start_over is run when a body that has waited gets its memory, with the body
+ * as its argument.  It is NULL for the parts of a stream, which need no claim.
+ */
+extern void kv_body_init(KvBody *body, Call *call, size_t max,
+						 void (*start_over) (Call *call, void *arg));
+
+/* Claim memory that the read holds for sorting, too.  May set "failed" */
+extern void kv_body_claim_beside(KvBody *body, size_t size);
+
+/*
+ * Has the body failed only for now?  Then the service must drop it and end its
+ * read at once, and do nothing until start_over is run.
+ */
+extern bool kv_body_waits(const KvBody *body);
 
 /*
  * Add to the body.  If that is not possible, these functions set "failed" and
@@ -73,6 +92,9 @@ extern bool kv_body_open_range(KvBody *body, int64 revision,
 							   KvBodyRange *start);
 extern void kv_body_close_range(KvBody *body, const KvBodyRange *start,
 								const StoreRangeInfo *info);
+
+/* The body is complete, but is not taken at once: let others be built */
+extern void kv_body_finish(KvBody *body);
 
 /* Returns the body, cut to its used size, and begins a new one; may be NULL */
 extern SharedBytes *kv_body_take(KvBody *body);

@@ -185,6 +185,7 @@ ask_time_to_live(Call *call)
 	TimeToLive *ttl = call->state;
 	char		question[sizeof(int64)];
 
+	kv_body_finish(&ttl->body);
 	lease_put_word(question, 0, ttl->id);
 	ttl->request.pending =
 		member_call_ask_leader(gateway_requests, call_connection(call),
@@ -224,6 +225,11 @@ collect_keys(Call *call, void *arg)
 									   ttl->last, ttl->last_len, add_key, ttl);
 	if (error != STORE_OK)
 		errors_finish(call, error);
+	else if (kv_body_waits(&ttl->body))
+	{
+		kv_body_drop(&ttl->body);
+		ttl->last_len = 0;
+	}
 	else if (ttl->body.failed != NULL)
 		errors_finish_with(call, ttl->body.failed);
 	else if (ttl->read == KEYS_A_SLICE)
@@ -262,8 +268,7 @@ time_to_live_message(Call *call, const ProtobufCMessage *message)
 	}
 	ttl = request_new(call, sizeof(TimeToLive));
 	ttl->id = request->id;
-	ttl->body.call = call;
-	ttl->body.max = KEYS_MAX_BYTES;
+	kv_body_init(&ttl->body, call, KEYS_MAX_BYTES, collect_keys);
 	if (request->keys)
 		ttl->request.pending = member_call_read(gateway_requests, -1,
 												keys_barrier_passed, call);

@@ -115,7 +115,10 @@ pack_slice(Call *call, void *arg)
 		list->packed++;
 		if (lease->remaining_ms >= 0 && !pack_lease(&list->body, lease))
 		{
-			errors_finish_with(call, list->body.failed);
+			if (kv_body_waits(&list->body))
+				kv_body_drop(&list->body);
+			else
+				errors_finish_with(call, list->body.failed);
 			return;
 		}
 	}
@@ -150,6 +153,13 @@ reply_list(Call *call, void *arg)
 {
 	LeaseList  *list = call->state;
 	MemoryContext old;
+
+	/* this is KvBody.start_over too */
+	if (list->heap != NULL)
+		binaryheap_free(list->heap);
+	list->heap = NULL;
+	list->sorted = 0;
+	list->packed = 0;
 
 	if (list->asked < list->n || list->n == 0 || list->n > PG_INT32_MAX)
 	{
@@ -293,8 +303,7 @@ lease_list_message(Call *call, const ProtobufCMessage *message)
 	}
 	list = request_new(call, sizeof(LeaseList));
 	list->context = call->context;
-	list->body.call = call;
-	list->body.max = LIST_MAX_BYTES;
+	kv_body_init(&list->body, call, LIST_MAX_BYTES, reply_list);
 	read_slice(call, NULL);
 }
 

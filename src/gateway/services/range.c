@@ -105,6 +105,8 @@ send_chunk(RangeCall *range, bool last)
 static bool
 chunk_is_full(const RangeCall *range)
 {
+	if (range->body.used >= SMALL_BYTES && memory_is_short())
+		return true;
 	return range->keys >= range->chunk_keys ||
 		range->body.used >= (size_t) setting_max_request_bytes;
 }
@@ -117,11 +119,12 @@ static void
 turn_chunk(RangeCall *range)
 {
 	size_t		bytes = range->body.used;
+	bool		has_all_keys = range->keys >= range->chunk_keys;
 
 	send_chunk(range, false);
 	if (bytes > (size_t) setting_max_request_bytes)
 		range->chunk_keys = Max(range->chunk_keys / 2, 1);
-	else if (bytes < (size_t) setting_max_request_bytes / 2)
+	else if (has_all_keys && bytes < (size_t) setting_max_request_bytes / 2)
 		range->chunk_keys *= 2;
 }
 
@@ -180,6 +183,9 @@ read_slice(Call *call, void *arg)
 	StoreRangeState state;
 	StoreError	error = STORE_OK;
 
+	/* range_stream_drained() continues */
+	if (range->streams && call_is_congested(call))
+		return;
 	if (range->read == NULL)
 	{
 		StoreCaller caller;
@@ -208,6 +214,15 @@ read_slice(Call *call, void *arg)
 	if (range->body.failed == NULL &&
 		store_range_memory(range->read) > RESPONSE_MAX_BYTES)
 		range->body.failed = errors_of_store(STORE_RESULT_TOO_LARGE);
+	if (state == STORE_RANGE_MORE)
+		kv_body_claim_beside(&range->body, store_range_memory(range->read));
+	if (kv_body_waits(&range->body))
+	{
+		kv_body_drop(&range->body);
+		store_range_end(range->read);
+		range->read = NULL;
+		return;
+	}
 	if (range->body.failed != NULL)
 	{
 		fail(range, range->body.failed);
@@ -224,9 +239,7 @@ read_slice(Call *call, void *arg)
 			call_run_later(call, read_slice, NULL);
 			break;
 		case STORE_RANGE_MORE:
-			/* if congested, range_stream_drained() continues */
-			if (!call_is_congested(call))
-				call_run_later(call, read_slice, NULL);
+			call_run_later(call, read_slice, NULL);
 			break;
 	}
 }
@@ -242,8 +255,9 @@ begin(Call *call, const Etcdserverpb__RangeRequest *request, bool streams)
 {
 	RangeCall  *range = request_new(call, sizeof(RangeCall));
 
-	range->call = range->body.call = call;
-	range->body.max = RESPONSE_MAX_BYTES;
+	range->call = call;
+	kv_body_init(&range->body, call, RESPONSE_MAX_BYTES,
+				 streams ? NULL : read_slice);
 	range->streams = streams;
 	range->chunk_keys = FIRST_CHUNK_KEYS;
 	range->request = *request;

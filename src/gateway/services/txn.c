@@ -128,8 +128,16 @@ read_slice(Call *call, void *arg)
 									 &state);
 		MemoryContextSwitchTo(old);
 	}
+	if (error == STORE_OK && state == STORE_RANGE_MORE)
+		kv_body_claim_beside(&txn->body, store_txn_read_memory(txn->read));
 	if (error != STORE_OK)
 		errors_finish(call, error);
+	else if (kv_body_waits(&txn->body))
+	{
+		kv_body_drop(&txn->body);
+		store_txn_read_end(txn->read);
+		txn->read = NULL;
+	}
 	else if (txn->body.failed != NULL)
 		errors_finish_with(call, txn->body.failed);
 	else if (state == STORE_RANGE_DONE)
@@ -184,8 +192,7 @@ read_txn(Call *call, const Etcdserverpb__TxnRequest *request)
 	TxnCall    *txn = call->state;
 
 	call->only_reads = true;
-	txn->body.call = call;
-	txn->body.max = STORE_MAX_RESULT_BYTES;
+	kv_body_init(&txn->body, call, STORE_MAX_RESULT_BYTES, read_slice);
 	txn->request =
 		(Etcdserverpb__TxnRequest *) txn_keep_message(call, &request->base);
 	if (ops_are_serializable(request->success, request->n_success) &&

@@ -103,10 +103,15 @@ read_range(TxnFinish *finish)
 	/* cannot fail: see store_range_begin_deferred() */
 	(void) store_range_slice(finish->read, call_store(), KV_SLICE_USEC,
 							 visit_kv, finish, &state);
+	if (finish->body.failed != NULL)
+		return;
 	if (store_range_memory(finish->read) / 2 > finish->body.max)
 		finish->body.failed = errors_of_store(STORE_DONE_RESULT_TOO_LARGE);
 	if (state != STORE_RANGE_DONE)
+	{
+		kv_body_claim_beside(&finish->body, store_range_memory(finish->read));
 		return;
+	}
 	kv_body_close_range(&finish->body, &finish->range,
 						store_range_info(finish->read));
 	store_range_end(finish->read);
@@ -170,6 +175,19 @@ next_response(TxnFinish *finish)
 		(void) kv_body_add_message(&finish->body, KV_TAG_RESPONSES, &op->base);
 }
 
+/* Forget all that was packed.  The history stays held, so it can be read anew */
+static void
+drop_responses(TxnFinish *finish)
+{
+	kv_body_drop(&finish->body);
+	if (finish->read != NULL)
+		store_range_end(finish->read);
+	finish->read = NULL;
+	finish->next = 0;
+	finish->depth = 0;
+	enter_txn(finish, finish->result->txn);
+}
+
 /*
  * call_run_later(): reads for the time of a slice, and continues in the next
  * turn if there is more.
@@ -197,7 +215,9 @@ finish_slice(Call *call, void *arg)
 			 clock_now() < end);
 	MemoryContextSwitchTo(old);
 
-	if (finish->body.failed != NULL)
+	if (kv_body_waits(&finish->body))
+		drop_responses(finish);
+	else if (finish->body.failed != NULL)
 		/* whatever the reason: the transaction was carried out */
 		errors_finish(call, STORE_DONE_RESULT_TOO_LARGE);
 	else if (finish->depth > 0)
@@ -209,6 +229,13 @@ finish_slice(Call *call, void *arg)
 				  finish->result->txn->succeeded, &finish->body);
 }
 
+/* KvBody.start_over */
+static void
+start_over(Call *call, void *body)
+{
+	finish_slice(call, (char *) body - offsetof(TxnFinish, body));
+}
+
 TxnFinish *
 txn_finish_begin(Call *call, const Quorum__Result *result)
 {
@@ -217,8 +244,7 @@ txn_finish_begin(Call *call, const Quorum__Result *result)
 
 	finish->result =
 		(const Quorum__Result *) txn_keep_message(call, &result->base);
-	finish->body.call = call;
-	finish->body.max = STORE_MAX_RESULT_BYTES;
+	kv_body_init(&finish->body, call, STORE_MAX_RESULT_BYTES, start_over);
 	finish->max_depth = 4;
 	finish->levels = palloc(finish->max_depth * sizeof(TxnLevel));
 	enter_txn(finish, finish->result->txn);

@@ -82,11 +82,10 @@ client_address_add(const struct sockaddr_storage *from)
 
 	if (client == NULL)
 	{
-		client = malloc(sizeof(ClientAddress));
+		client = calloc(1, sizeof(ClientAddress));
 		if (client == NULL)
 			return NULL;
 		client->key = key_of(from);
-		client->connections = 0;
 		dlist_init(&client->idle);
 		dlist_push_tail(bucket_of(client->key), &client->node);
 	}

@@ -17,6 +17,8 @@
 
 #include "lib/ilist.h"
 
+#include "gateway/memory/budget.h"
+
 struct sockaddr_storage;
 
 typedef struct ClientAddress
@@ -25,6 +27,7 @@ typedef struct ClientAddress
 	uint64		key;
 	uint32		connections;
 	dlist_head	idle;			/* its idle connections; conn_idle.c */
+	uint32		in_line[SIZE_CLASSES];	/* those that wait for memory */
 } ClientAddress;
 
 /* NULL if there is no connection from this address */

@@ -49,6 +49,13 @@
  */
 #define WRITE_STALL_MS		60000
 
+/*
+ * The kernel takes no more bytes for a client while so many are unsent.  It
+ * would take megabytes, behind which renewals and events would have to wait,
+ * and which would hide for seconds that a slow client is reading.
+ */
+#define UNSENT_BYTES		(128 * 1024)
+
 /* How long CONN_LINGER lasts at most */
 #define LINGER_MS			2000
 
@@ -128,6 +135,7 @@ conn_abort(Conn *conn)
 	dlist_delete(&conn->node);
 	dlist_push_tail(&dead, &conn->node);
 	conn_settle(conn);
+	claims_end(conn);
 	client_address_remove(conn->address);
 	conn->address = NULL;
 	transport_stats.connections--;
@@ -160,14 +168,15 @@ free_conn(Conn *conn)
 	conn_drop_out(conn);
 	conn_wait(conn, -(ssize_t) conn->own_waiting);
 	conn_charge(conn, -(ssize_t) (conn->tls_bytes + sizeof(Conn)));
-	Assert(conn->buffered == 0 && conn->waiting == 0);
+	Assert(conn->buffered == 0 && conn->unfinished == 0 && conn->queued == 0);
+	Assert(claims_held_by(conn) == 0);
 	clients_leave(conn->ticket);
 	free(conn->peer_user);
 	free(conn);
 }
 
 /*
- * Free dead connections, and close others while clients hold too much memory.
+ * Free dead connections, and close others whose memory is needed.
  * Called at the end of a turn.
  */
 void
@@ -177,7 +186,7 @@ conns_reap(void)
 	{
 		while (!dlist_is_empty(&dead))
 			free_conn(dlist_container(Conn, node, dlist_pop_head_node(&dead)));
-	} while (conns_shed());
+	} while (shed_one());
 }
 
 static void
@@ -225,6 +234,7 @@ set_socket_options(int fd)
 	int			on = 1;
 	int			keepalive_s = KEEPALIVE_S;
 	int			stall_ms = WRITE_STALL_MS;
+	int			unsent = UNSENT_BYTES;
 
 	/* these fail on sockets other than TCP, which do not need them */
 	(void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -235,6 +245,8 @@ set_socket_options(int fd)
 					  sizeof(keepalive_s));
 	(void) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms,
 					  sizeof(stall_ms));
+	(void) setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent,
+					  sizeof(unsent));
 }
 
 bool
@@ -281,6 +293,7 @@ conn_new(int fd, TlsUse tls, Purpose purpose,
 	conn->last_read = conn->progress_at = gateway_now;
 	dlist_init(&conn->streams);
 	dlist_init(&conn->scheduled);
+	claims_begin(conn);
 	dlist_push_tail(&conns_alive, &conn->node);
 	transport_stats.connections++;
 	conn_charge(conn, sizeof(Conn));

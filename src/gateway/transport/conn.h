@@ -76,10 +76,12 @@ struct Conn
 	size_t		buffered;		/* all bytes held for it; see conn_hold() */
 	size_t		allocated;		/* those from conn_realloc() */
 	size_t		tls_bytes;		/* those of OpenSSL; see conn_account() */
-	size_t		waiting;		/* those that wait for the client; see
-								 * conn_wait() */
+	size_t		unfinished;		/* those of requests; see conn_wait() */
 	size_t		own_waiting;	/* these without those of its streams */
-	ClockTime	waiting_since;	/* when they became more than a few */
+	ClockTime	unfinished_since;	/* when they became more than a few */
+	size_t		queued;			/* those to be sent; see conn_queue() */
+	Reading		reading;		/* of these */
+	ConnClaims	claims[SIZE_CLASSES];
 	ClientAddress *address;		/* where the client connects from */
 	uint32		requests;		/* streams whose request has a complete head */
 	bool		idle;			/* in the two lists of conn_idle.c */
@@ -180,23 +182,19 @@ extern void *conn_realloc(Conn *conn, void *block, size_t size);
 extern void conn_free(Conn *conn, void *block);
 
 /*
- * Add n to the bytes that wait for the client: requests that it has not
- * finished, and answers that it has not read.  They are counted by conn_hold()
- * too.
+ * Add n to the bytes that wait for the client to finish its requests.  They are
+ * counted by conn_hold() too.
  */
 extern void conn_wait(Conn *conn, ssize_t n);
+
+/* The same for bytes that it has to read, of an answer with or without a claim */
+extern void conn_queue(Conn *conn, ssize_t n, bool claimed);
 
 /*
  * Count again what OpenSSL holds for the connection, and which of its own
  * buffers wait for the client.  Called after bytes have been read or written.
  */
 extern void conn_account(Conn *conn);
-
-/*
- * Close a connection if clients hold too much memory.  Returns false if none is
- * to be closed.
- */
-extern bool conns_shed(void);
 
 /* ---- conn_idle.c ---- */
 

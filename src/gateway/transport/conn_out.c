@@ -51,6 +51,7 @@ conn_drop_out(Conn *conn)
 		return;
 	conn->out = NULL;
 	conn_charge(conn, -(ssize_t) sizeof(OutBuffer));
+	conn_queue(conn, -(ssize_t) sizeof(OutBuffer), false);
 	conn_settle(conn);
 	if (n_free_buffers < OUT_BUFFERS_KEPT)
 	{
@@ -75,6 +76,7 @@ conn_room(Conn *conn, size_t n)
 	if (conn->out == NULL && (conn->out = take_buffer()) != NULL)
 	{
 		conn_charge(conn, sizeof(OutBuffer));
+		conn_queue(conn, sizeof(OutBuffer), false);
 		conn_settle(conn);
 	}
 	if (conn->out == NULL || OUT_BUFFER_BYTES - conn->out->end < n)

@@ -63,6 +63,12 @@ typedef struct Protocol
 	void		(*consumed) (Stream *stream, size_t len);
 	/* A message of len bytes is on its way: allow the client to send it */
 	void		(*expect) (Stream *stream, size_t len);
+
+	/*
+	 * Cancel the stream if its client takes other answers, but not this one.
+	 * Returns whether it did.  NULL if a connection has one stream at a time.
+	 */
+	bool		(*cancel_if_withheld) (Stream *stream);
 } Protocol;
 
 /*

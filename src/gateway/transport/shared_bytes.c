@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * shared_bytes.c
- *	  Reference-counted output buffers, and the limit of memory for clients.
+ *	  Reference-counted output buffers.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -14,10 +14,6 @@
 
 #include "gateway/transport/shared_bytes.h"
 #include "gateway/transport/stats.h"
-#include "settings/settings.h"
-
-/* Bytes that are freed at a time */
-#define FREE_STEP_BYTES		((size_t) 2 * 1024 * 1024)
 
 /* What malloc() needs for a block, roughly */
 #define MALLOC_HEAD_BYTES	16
@@ -30,13 +26,6 @@ static size_t
 space_of(size_t len)
 {
 	return offsetof(SharedBytes, data) + len + MALLOC_HEAD_BYTES;
-}
-
-bool
-memory_allows(size_t more)
-{
-	return transport_stats.buffered + more <=
-		(size_t) setting_client_memory * 1024;
 }
 
 SharedBytes *
@@ -59,6 +48,9 @@ shared_bytes_resize(SharedBytes *bytes, size_t len)
 	SharedBytes *resized;
 
 	Assert(bytes->references == 1);
+	/* blocks that no longer count must go as fast as new ones grow */
+	if (len > old_len && len > FREE_STEP_BYTES)
+		(void) shared_bytes_free_some();
 	resized = realloc(bytes, offsetof(SharedBytes, data) + len);
 	if (resized == NULL && len > old_len)
 		return NULL;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * shared_bytes.h
- *	  Reference-counted output buffers, and the limit of memory for clients.
+ *	  Reference-counted output buffers.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -12,6 +12,9 @@
  */
 #ifndef PGQ_GATEWAY_SHARED_BYTES_H
 #define PGQ_GATEWAY_SHARED_BYTES_H
+
+/* Bytes that are freed at a time.  A block should grow by no more */
+#define FREE_STEP_BYTES		((size_t) 2 * 1024 * 1024)
 
 /* Bytes that may be sent to several clients.  Freed with the last reference */
 typedef struct SharedBytes
@@ -38,13 +41,5 @@ extern void shared_bytes_release(SharedBytes *bytes);
  * steps, one a turn of the event loop.  Returns whether there is more to free.
  */
 extern bool shared_bytes_free_some(void);
-
-/*
- * Does pg_quorum.client_memory allow this many more bytes to be held for
- * clients?  Code that builds a large answer asks before it lets the answer
- * grow.  When queued data exceeds the limit, the connections that hold most
- * are closed.
- */
-extern bool memory_allows(size_t more);
 
 #endif							/* PGQ_GATEWAY_SHARED_BYTES_H */

@@ -30,7 +30,8 @@ typedef struct TransportStats
 	uint32		idle;			/* idle ones; see conn_idle.c */
 	size_t		buffered;		/* bytes held for clients */
 	size_t		idle_bytes;		/* those of idle connections */
-	size_t		waiting;		/* those that wait for clients; conn_wait() */
+	size_t		unfinished;		/* those of requests; see conn_wait() */
+	size_t		unread;			/* those of answers that have no claim */
 } TransportStats;
 
 extern TransportStats transport_stats;

@@ -20,6 +20,7 @@
 #include "postgres.h"
 
 #include "util/bytes.h"
+#include "gateway/memory/congestion.h"
 #include "gateway/transport/conn.h"
 #include "gateway/transport/stream.h"
 #include "member/trust/client_identity.h"
@@ -91,6 +92,8 @@ stream_release(Stream *stream)
 	timer_clear(&stream->drop_timer);
 	stream_free_input(stream);
 	stream_free_output(stream);
+	claim_release(stream);
+	congestion_forget(stream);
 	conn_hold(stream->conn, -(ssize_t) (stream->held + stream->shared));
 	stream->shared = 0;
 	stream_wait(stream, -(ssize_t) stream->waiting);

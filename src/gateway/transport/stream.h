@@ -19,6 +19,8 @@
 
 #include "lib/ilist.h"
 
+#include "gateway/memory/claim.h"
+#include "gateway/memory/shed.h"
 #include "gateway/transport/protocol.h"
 #include "gateway/transport/shared_bytes.h"
 #include "util/timers.h"
@@ -95,11 +97,13 @@ struct Stream
 	bool		head_too_large; /* or there was no memory for it */
 	bool		requested;		/* the head is complete; in conn->requests */
 
-	/* The request's body.  The handler sets wants_body and endless_body */
+	/* The request's body.  The handler sets the last three flags */
 	bool		half_closed;	/* the body is complete */
 	bool		wants_body;		/* the handler needs more of the body */
 	bool		endless_body;	/* the client may pause in the body for any
 								 * time */
+	bool		brief;			/* one message, which is in memory until its
+								 * prompt answer */
 
 	/*
 	 * Messages in the body: complete ones in a list, and the partial one that
@@ -141,6 +145,10 @@ struct Stream
 	size_t		out_offset;		/* bytes already taken of the first segment */
 	size_t		out_bytes;		/* queued bytes not taken yet */
 	size_t		low_water;		/* call drained() when fewer bytes are queued */
+	Reading		reading;
+	Claim		claim;
+	bool		starved;		/* waits for memory; memory/congestion.c */
+	dlist_node	starved_node;
 
 	/* The protocol's own */
 	size_t		reserved;		/* HTTP/2: bytes granted beyond the usual
@@ -194,10 +202,12 @@ typedef struct StreamHandler
 	void		(*body_complete) (Stream *stream);
 
 	/*
-	 * Fewer than stream->low_water bytes are queued.  low_water has been reset
-	 * to 0.
+	 * After congestion_check() returned true: the stream may go on.
 	 */
 	void		(*drained) (Stream *stream);
+
+	/* After claim_grow() returned CLAIM_LATER: the answer may be built now */
+	void		(*granted) (Stream *stream);
 
 	/* The input is not valid HTTP: answer with this status if possible */
 	void		(*malformed) (Stream *stream, int status, const char *text);

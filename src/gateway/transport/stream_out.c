@@ -58,7 +58,7 @@ static void
 hold_output(Stream *stream, ssize_t n)
 {
 	conn_hold(stream->conn, n);
-	stream_wait(stream, n);
+	conn_queue(stream->conn, n, stream->claim.state == CLAIM_BUILT);
 }
 
 void
@@ -100,7 +100,10 @@ stream_queue(Stream *stream, Segment *segment)
 		return;
 	}
 	if (stream->out_tail == NULL)
+	{
 		stream->out_head = segment;
+		reading_begin(&stream->reading);
+	}
 	else
 		stream->out_tail->next = segment;
 	stream->out_tail = segment;
@@ -151,6 +154,8 @@ stream_take(Stream *stream, uint8 *to, size_t size)
 	Assert(size <= stream->out_bytes);
 	stream->out_bytes -= size;
 	hold_output(stream, -(ssize_t) size);
+	reading_advance(&stream->reading, size);
+	reading_advance(&stream->conn->reading, size);
 	while (size > 0)
 	{
 		Segment    *segment = stream->out_head;

@@ -152,6 +152,9 @@ extern StoreError store_txn_read_slice(StoreTxnRead *read, Relation tree,
 /* Valid from the first call of begin(), or after STORE_RANGE_DONE */
 extern int64 store_txn_read_revision(const StoreTxnRead *read);
 extern bool store_txn_read_succeeded(const StoreTxnRead *read);
+
+/* Bytes of memory held for sorting */
+extern Size store_txn_read_memory(const StoreTxnRead *read);
 extern void store_txn_read_end(StoreTxnRead *read);
 
 /*

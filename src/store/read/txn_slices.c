@@ -76,6 +76,12 @@ store_txn_read_succeeded(const StoreTxnRead *read)
 	return read->succeeded;
 }
 
+Size
+store_txn_read_memory(const StoreTxnRead *read)
+{
+	return read->range != NULL ? store_range_memory(read->range) : 0;
+}
+
 static void
 end_range(StoreTxnRead *read)
 {

@@ -20,9 +20,9 @@
 
 #include "util/clock.h"
 #include "gateway/call/caller.h"
+#include "gateway/memory/budget.h"
 #include "gateway/services/watch/watch_hub.h"
 #include "member/member.h"
-#include "settings/settings.h"
 #include "store/auth/access.h"
 #include "util/pbmem.h"
 
@@ -129,8 +129,7 @@ watch_events_joined(const HubEvents *events, int first, int n)
 			return joined->bytes;
 	}
 
-	/* they count towards client_memory, and may keep a quarter of it */
-	while (joined_memory > (Size) setting_client_memory * 1024 / 4)
+	while (joined_memory > budget_of_events())
 		give_up(dlist_head_element(Joined, link, &all_joined));
 	for (int i = 0; i < n; i++)
 		len += items[i]->len;

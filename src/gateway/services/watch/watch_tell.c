@@ -44,7 +44,7 @@
  * Once a stream has accepted a batch, it takes more of that batch until this
  * many bytes are queued.
  */
-#define ADMITTED_MAX			(5 * CALL_HIGH_WATER)
+#define ADMITTED_MAX			(5 * HIGH_WATER_BYTES)
 
 /*
  * etcd allows requests, and responses to be fragmented, to exceed the limit

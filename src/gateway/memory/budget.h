@@ -1,0 +1,61 @@
+/*-------------------------------------------------------------------------
+ *
+ * budget.h
+ *	  How pg_quorum.client_memory is divided.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/gateway/memory/budget.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_GATEWAY_BUDGET_H
+#define PGQ_GATEWAY_BUDGET_H
+
+/* Answers wait for memory in classes by size, so small ones pass large ones */
+typedef enum SizeClass
+{
+	SIZE_SMALL,
+	SIZE_MEDIUM,
+	SIZE_LARGE
+} SizeClass;
+
+#define SIZE_CLASSES		(SIZE_LARGE + 1)
+
+/* The largest answers of the first two classes */
+#define SMALL_BYTES			((size_t) 32 * 1024)
+#define MEDIUM_BYTES		((size_t) 1024 * 1024)
+
+/* Levels of the memory that all clients hold together, in ascending order */
+typedef enum MemoryLevel
+{
+	LEVEL_SHORT,				/* beyond it, memory is taken back */
+	LEVEL_LARGE_ANSWERS,		/* no large answer grows beyond it */
+	LEVEL_ANSWERS,				/* beyond it, other answers and events wait */
+	LEVEL_LIMIT					/* the setting */
+} MemoryLevel;
+
+extern size_t budget_level(MemoryLevel level);
+
+/* Would the memory stay within a level if clients held this much more? */
+extern bool budget_allows(MemoryLevel level, size_t more);
+
+/* No further answer begins while its class, or its connection, has this much */
+extern size_t budget_of_class(SizeClass size_class);
+extern size_t budget_of_connection(SizeClass size_class);
+
+/* The most that is kept of events which further watches may want */
+extern size_t budget_of_events(void);
+
+/* The most that the large requests of one connection may hold */
+extern size_t budget_of_requests(void);
+
+/*
+ * Does a kind of memory take a good part of the whole?  Bytes that several
+ * connections share are counted for each of them, so this alone does not mean
+ * that memory is short.
+ */
+extern bool budget_is_much(size_t bytes);
+
+#endif							/* PGQ_GATEWAY_BUDGET_H */
