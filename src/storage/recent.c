@@ -55,6 +55,21 @@ prefetch_ends(const char *page)
 	__builtin_prefetch(page + BLCKSZ - 1);
 }
 
+/*
+ * recent_prefetch() -- a block will be read soon: have the processor fetch the
+ * buffer in which it was last.
+ */
+void
+recent_prefetch(BlockNumber block)
+{
+	Buffer		buffer = recent[block % RECENT_PAGES];
+
+	if (buffer == InvalidBuffer || BufferIsLocal(buffer))
+		return;
+	__builtin_prefetch(GetBufferDescriptor(buffer - 1));
+	prefetch_ends(BufferGetPage(buffer));
+}
+
 /* Pin the buffer, if it still has the block */
 static inline bool
 pin_recent(Relation rel, BlockNumber block, Buffer buffer)

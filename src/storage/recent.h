@@ -22,5 +22,6 @@
 
 extern Buffer recent_read(Relation rel, BlockNumber block);
 extern Buffer recent_read_used(Relation rel, BlockNumber block, StorageEnd end);
+extern void recent_prefetch(BlockNumber block);
 
 #endif							/* PGQ_RECENT_H */

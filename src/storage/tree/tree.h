@@ -202,6 +202,19 @@ extern bool tree_lookup(Relation rel, TreeId tree, const TreeKey *key,
 extern bool tree_lookup_head(Relation rel, TreeId tree, const TreeKey *key,
 							 uint32 max_value, TreeItem *item);
 
+/* Most keys for one call of tree_lookup_batch() */
+#define TREE_MAX_BATCH			32
+
+/* Gets the value of keys[number], while its leaf is locked */
+typedef void (*TreeFound) (int number, const char *value, uint32 len, void *arg);
+
+/*
+ * reader: look up the items with exactly these keys, faster than one by one.
+ * It may miss any of them, and misses all whose values are on overflow pages.
+ */
+extern void tree_lookup_batch(Relation rel, TreeId tree, const TreeKey *keys,
+							  int nkeys, TreeFound found, void *arg);
+
 /*
  * reader: forward scans.
  *
@@ -219,6 +232,9 @@ extern bool tree_lookup_head(Relation rel, TreeId tree, const TreeKey *key,
  * of the leaf if the key belongs there.  tree_scan_needs_leaf() tells whether
  * the next call of tree_next() will read from the tree.
  *
+ * tree_scan_peek() returns what tree_next() would after so many other calls, if
+ * that is on the current leaf.
+ *
  * tree_scan_find() goes to the item with exactly this key.  It may return an
  * earlier state of the item, so use it only for items that never change.
  */
@@ -227,6 +243,7 @@ extern void tree_seek(TreeScan *scan, const TreeKey *key);
 extern void tree_skip(TreeScan *scan, const TreeKey *key);
 extern bool tree_scan_needs_leaf(TreeScan *scan);
 extern bool tree_next(TreeScan *scan, TreeItem *item);
+extern bool tree_scan_peek(TreeScan *scan, int ahead, TreeItem *item);
 extern bool tree_scan_find(TreeScan *scan, const TreeKey *key, TreeItem *item);
 extern bool tree_scan_value(TreeScan *scan, TreeItem *item);
 extern bool tree_scan_head(TreeScan *scan, uint32 max_value, TreeItem *item);

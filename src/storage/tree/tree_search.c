@@ -452,12 +452,29 @@ load_right(TreeScan *scan)
 	return true;
 }
 
+static inline void
+item_of_tuple(TreeTuple *tuple, TreeItem *item)
+{
+	tree_tuple_key(tuple, &item->key);
+	if (tuple->flags & TREE_TUPLE_OVERFLOW)
+	{
+		OverflowRef chain;
+
+		memcpy(&chain, tree_payload(tuple), sizeof(OverflowRef));
+		item->value = NULL;
+		item->value_len = chain.size;
+	}
+	else
+	{
+		item->value = tree_payload(tuple);
+		item->value_len = (uint32) tree_payload_size(tuple);
+	}
+}
+
 /* reader: go to the next item; false at the end. */
 bool
 tree_next(TreeScan *scan, TreeItem *item)
 {
-	TreeTuple  *tuple;
-
 	if (scan->ended)
 		return false;
 	if (!scan->have_page && !load_start(scan))
@@ -473,21 +490,16 @@ tree_next(TreeScan *scan, TreeItem *item)
 			return false;
 		}
 	}
-	tuple = tree_tuple(scan->page.data, scan->slot++);
-	tree_tuple_key(tuple, &item->key);
-	if (tuple->flags & TREE_TUPLE_OVERFLOW)
-	{
-		OverflowRef chain;
+	item_of_tuple(tree_tuple(scan->page.data, scan->slot++), item);
+	return true;
+}
 
-		memcpy(&chain, tree_payload(tuple), sizeof(OverflowRef));
-		item->value = NULL;
-		item->value_len = chain.size;
-	}
-	else
-	{
-		item->value = tree_payload(tuple);
-		item->value_len = (uint32) tree_payload_size(tuple);
-	}
+bool
+tree_scan_peek(TreeScan *scan, int ahead, TreeItem *item)
+{
+	if (!scan->have_page || scan->slot + ahead >= tree_count(scan->page.data))
+		return false;
+	item_of_tuple(tree_tuple(scan->page.data, scan->slot + ahead), item);
 	return true;
 }
 

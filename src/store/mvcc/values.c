@@ -25,14 +25,12 @@
 #include "store/mvcc/values.h"
 #include "store/mvcc/versions.h"
 
-/* Eight pieces and a high key fill a page of 8 kB */
-#define PIECE_BYTES		990
-
 /* The number of items that the value of a version takes in SPACE_VALUE */
 int
 value_pieces(const KeyVersion *version)
 {
-	uint32		n = (version->value_len + PIECE_BYTES - 1) / PIECE_BYTES;
+	uint32		n = (version->value_len + VALUE_PIECE_BYTES - 1) /
+		VALUE_PIECE_BYTES;
 
 	if (!version->apart)
 		return 0;
@@ -55,13 +53,13 @@ value_piece_key(const KeyVersion *version, int number)
 void
 value_piece(const KeyVersion *version, int number, TreeChange *change)
 {
-	uint32		offset = number * PIECE_BYTES;
+	uint32		offset = number * VALUE_PIECE_BYTES;
 
 	change->key = value_piece_key(version, number);
 	change->remove = version->value == NULL;
 	change->value = change->remove ? NULL : version->value + offset;
-	change->value_len = number < value_pieces(version) - 1 ? PIECE_BYTES :
-		version->value_len - offset;
+	change->value_len = number < value_pieces(version) - 1 ?
+		VALUE_PIECE_BYTES : version->value_len - offset;
 }
 
 /* The first size bytes of a value; NULL if a piece is missing */
@@ -107,7 +105,7 @@ value_read_near(TreeScan *scan, KeyVersion *version)
 	TreeChange	piece;
 	TreeItem	item;
 
-	if (version->value_len > PIECE_BYTES)
+	if (version->value_len > VALUE_PIECE_BYTES)
 		return false;
 	value_piece(version, 0, &piece);
 	if (!tree_scan_find(scan, &piece.key, &item) ||

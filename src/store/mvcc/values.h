@@ -20,6 +20,9 @@
 /* Longer values are stored apart, if the cluster version allows it */
 #define VALUE_MAX_INLINE	64
 
+/* Eight pieces and a high key fill a page of 8 kB */
+#define VALUE_PIECE_BYTES	990
+
 /* A value that would need more is a single item */
 #define VALUE_MAX_PIECES	64
 

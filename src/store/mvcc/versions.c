@@ -346,6 +346,19 @@ versions_next(VersionScan *scan, TreeItem *item)
 	return true;
 }
 
+bool
+versions_peek(VersionScan *scan, int ahead, TreeItem *item)
+{
+	return tree_scan_peek(scan->keys.scan, ahead, item) &&
+		item->key.space == scan->space;
+}
+
+bool
+versions_last_is_archived(const VersionScan *scan)
+{
+	return scan->last == &scan->archive;
+}
+
 /* Go to the version with exactly this key; false if there is none */
 bool
 versions_find(VersionScan *scan, const TreeKey *key, TreeItem *item)

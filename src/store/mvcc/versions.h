@@ -37,6 +37,10 @@ extern VersionScan *versions_begin(Relation tree, KeySet set, int64 since,
 extern void versions_seek(VersionScan *scan, const TreeKey *key);
 extern void versions_skip(VersionScan *scan, const TreeKey *key);
 extern bool versions_next(VersionScan *scan, TreeItem *item);
+
+/* A later version on the current leaf; archived ones may come before it */
+extern bool versions_peek(VersionScan *scan, int ahead, TreeItem *item);
+extern bool versions_last_is_archived(const VersionScan *scan);
 extern bool versions_find(VersionScan *scan, const TreeKey *key,
 						  TreeItem *item);
 extern bool versions_head(VersionScan *scan, uint32 max_value, TreeItem *item);

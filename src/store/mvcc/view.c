@@ -32,6 +32,7 @@
 
 #include "util/fault.h"
 #include "util/progress.h"
+#include "store/mvcc/value_batch.h"
 #include "store/mvcc/values.h"
 #include "store/mvcc/versions.h"
 #include "store/mvcc/view.h"
@@ -44,6 +45,9 @@
 
 /* Values whose revisions differ by less than this may share a leaf */
 #define VIEW_NEAR_REVISIONS		16
+
+/* A scan reads values ahead when so many have needed a descent each */
+#define VIEW_FAR_VALUES			8
 
 struct ViewScan
 {
@@ -62,6 +66,8 @@ struct ViewScan
 	MemoryContext value_context;
 	TreeScan   *value_scan;		/* for keys that were written in their order */
 	int64		value_revision; /* of the last value that was stored apart */
+	int			far_values;
+	ValueBatch *value_batch;	/* for other keys; may be NULL */
 
 	int			overlay_position;
 
@@ -203,6 +209,8 @@ view_scan_begin(StoreView *view, const KeyRange *range, int64 revision)
 	scan->value_context = NULL;
 	scan->value_scan = NULL;
 	scan->value_revision = 0;
+	scan->far_values = 0;
+	scan->value_batch = NULL;
 	scan->overlay_position = -1;
 	scan->items = 0;
 	scan->stop_is_due = false;
@@ -217,6 +225,8 @@ view_scan_end(ViewScan *scan)
 		versions_end(scan->tree_scan);
 	if (scan->value_scan != NULL)
 		tree_scan_end(scan->value_scan);
+	if (scan->value_batch != NULL)
+		pfree(scan->value_batch);
 	if (scan->value_context != NULL)
 		MemoryContextDelete(scan->value_context);
 	pfree(scan);
@@ -261,6 +271,22 @@ read_near_value(ViewScan *scan, KeyVersion *version)
 	return value_read_near(scan->value_scan, version);
 }
 
+/* Try to share that descent with the next keys */
+static bool
+read_batched_value(ViewScan *scan, KeyVersion *version)
+{
+	if (scan->value_batch == NULL)
+	{
+		if (version->value_len > VALUE_PIECE_BYTES ||
+			++scan->far_values <= VIEW_FAR_VALUES)
+			return false;
+		scan->value_batch =
+			value_batch_new(scan->view->tree, scan->tree_scan, &scan->range,
+							tree_revision(scan->view, scan->revision));
+	}
+	return value_batch_read(scan->value_batch, version);
+}
+
 /*
  * Decode the current item, with its value if want_value is set.  Returns false
  * if the item has vanished.  Only a compaction beyond the scan's revision can
@@ -279,7 +305,7 @@ read_version(ViewScan *scan, bool want_value)
 		decode_version(&scan->tree_item, version);
 		if (!version->apart || !want_value)
 			return value_read(scan->view->tree, version, 0);
-		if (read_near_value(scan, version))
+		if (read_near_value(scan, version) || read_batched_value(scan, version))
 			return true;
 	}
 
