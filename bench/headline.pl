@@ -12,6 +12,7 @@ use lib "$FindBin::RealBin/lib";
 use Bench::Common qw(in_turn KEY_BASE);
 use Bench::Etcd;
 use Bench::EtcdGenerator;
+use Bench::Limit;
 use Bench::Quorum;
 use Bench::Report;
 use File::Path qw(make_path remove_tree);
@@ -20,6 +21,8 @@ use List::Util qw(max);
 
 use constant SQL_KEYS => 100_000;
 use constant SQL_SECONDS => 4;
+use constant SQL_NO_WORK_SECONDS => 1;
+use constant KEY_SIZE => length(KEY_BASE);
 
 my %option = (
 	only => 'large,ten,put,puts,get,gets,sql_get,sql_put',
@@ -67,6 +70,7 @@ my %rows = (
 		clients => 64,
 		statements => {
 			table => 'SELECT value FROM plain WHERE key = :key::text',
+			no_work => 'SELECT num_nulls(:key::text)',
 			pg_quorum => 'SELECT quorum.get(:key::text)'
 		}
 	},
@@ -76,9 +80,16 @@ my %rows = (
 		statements => {
 			table => 'INSERT INTO plain VALUES (:key::text, :value::text)'
 			  . ' ON CONFLICT (key) DO UPDATE SET value = excluded.value',
+			no_work => 'SELECT num_nulls(:key::text, :value::text)',
 			pg_quorum => 'SELECT quorum.put(:key::text, :value::text)'
 		}
 	});
+
+# The bytes of the keys and values in a request that writes
+$rows{large}{bytes} = KEY_SIZE + 4096;
+$rows{ten}{bytes} = 10 * (KEY_SIZE + 256);
+$rows{$_}{bytes} = KEY_SIZE + 256 for qw(put puts sql_put);
+
 my @rows = map { $rows{$_} // die "unknown row \"$_\"\n" } split(/,/, $option{only});
 my @grpc_rows = grep { $_->{arguments} } @rows;
 my @sql_rows = grep { $_->{statements} } @rows;
@@ -89,6 +100,19 @@ sub record
 	push @{ $row->{results}{$side} }, $result;
 	my ($rate, $p99) = map { Bench::Report::figure($_) } @$result{qw(ops p99)};
 	print STDERR "$row->{title}, $row->{clients} at a time, $side: $rate a second, p99 $p99 ms\n";
+	return;
+}
+
+# Measure the disk if the row writes, and note the row's limit in this round.
+sub record_limit
+{
+	my ($row, $without_work) = @_;
+	my $flushed = $row->{bytes} && Bench::Limit::flushed($option{dir}, @$row{qw(clients bytes)});
+	my $limit = Bench::Limit::combined($row->{clients}, $without_work, $flushed);
+	push @{ $row->{results}{limit} },
+	  { ops => $limit, without_work => $without_work, flushed => $flushed };
+	my $rate = Bench::Report::figure($limit);
+	print STDERR "$row->{title}, $row->{clients} at a time, limit: $rate a second\n";
 	return;
 }
 
@@ -119,25 +143,32 @@ sub measure_grpc
 	{
 		my @load = (@$row{qw(clients requests)}, $option{benchmark}, @{ $row->{arguments} });
 		record($row, $_->name, Bench::EtcdGenerator::measure($_, @load)) for @clusters;
+		record_limit($row, Bench::Limit::without_work($option{dir}, $option{port} + 6, @load));
 	}
 	return;
+}
+
+sub run_statement
+{
+	my ($cluster, $row, $side, $seconds) = @_;
+	my $draw = sprintf("\\set key random(%d, %d)", KEY_BASE, KEY_BASE + SQL_KEYS - 1);
+	$cluster->settle;
+	return $cluster->run("$draw\n$row->{statements}{$side};\n", $row->{clients}, $seconds);
 }
 
 sub measure_sql
 {
 	my ($cluster, @sides) = @_;
-	my $draw = sprintf("\\set key random(%d, %d)", KEY_BASE, KEY_BASE + SQL_KEYS - 1);
+	my $seconds = max(1, SQL_SECONDS * $option{scale});
 	$cluster->load_keys(SQL_KEYS, 0, 4);
 	$cluster->load_table($cluster->leader, SQL_KEYS);
 	for my $row (@sql_rows)
 	{
 		for my $side (@sides)
 		{
-			my $script = "$draw\n$row->{statements}{$side};\n";
-			$cluster->settle;
-			record($row, $side,
-				$cluster->run($script, $row->{clients}, max(1, SQL_SECONDS * $option{scale})));
+			record($row, $side, run_statement($cluster, $row, $side, $seconds));
 		}
+		record_limit($row, run_statement($cluster, $row, 'no_work', SQL_NO_WORK_SECONDS)->{ops});
 	}
 	return;
 }
@@ -151,5 +182,7 @@ for my $round (1 .. $option{rounds})
 	$_->stop for values %cluster;
 }
 print Bench::Report::with_spread('etcd', $_, @grpc_rows) for qw(ops p99);
-print Bench::Report::with_spread('etcd', 'disk', grep { $_->{title} =~ /puts/ } @grpc_rows);
+print Bench::Report::with_spread('etcd', 'disk', grep { $_->{bytes} } @grpc_rows);
+print Bench::Report::with_limit(@grpc_rows);
 print Bench::Report::with_spread('table', $_, @sql_rows) for qw(ops p99);
+print Bench::Report::with_limit(@sql_rows);

@@ -9,7 +9,7 @@ PG_CONFIG ?= pg_config
 CFLAGS ?= -O2
 CFLAGS += -D_GNU_SOURCE -Wall -Wextra -Wno-unused-parameter
 
-all: grpcload sqlload
+all: grpcload sqlload nowork flushes
 
 grpcload: grpcload.o fill.o pages.o renewals.o watches.o kubernetes.o keys.o grpc.o protobuf.o load.o
 	$(CC) $(CFLAGS) -o $@ $^ -lnghttp2
@@ -17,10 +17,16 @@ grpcload: grpcload.o fill.o pages.o renewals.o watches.o kubernetes.o keys.o grp
 sqlload: sqlload.o load.o
 	$(CC) $(CFLAGS) -o $@ $^ -L"$$($(PG_CONFIG) --libdir)" -lpq
 
+nowork: nowork.o
+	$(CC) $(CFLAGS) -o $@ $^ -lnghttp2
+
+flushes: flushes.o
+	$(CC) $(CFLAGS) -o $@ $^
+
 %.o: %.c $(wildcard *.h) Makefile
 	$(CC) $(CFLAGS) -I"$$($(PG_CONFIG) --includedir)" -c -o $@ $<
 
 clean:
-	rm -f grpcload sqlload *.o
+	rm -f grpcload sqlload nowork flushes *.o
 
 .PHONY: all clean

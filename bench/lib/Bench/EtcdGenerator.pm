@@ -33,22 +33,30 @@ sub parse
 	return (ops => $rate, p99 => 1e3 * ($p99 // 0));
 }
 
+# Send requests to a port of this machine.  Returns the same as parse().
+sub run
+{
+	my ($dir, $port, $clients, $total, @command) = @_;
+	my $log = "$dir/benchmark.log";
+	run_all(600, [ $log, @command, '--endpoints', "127.0.0.1:$port", load($clients, $total) ]);
+	return parse(file_content($log));
+}
+
 # Send requests to the leader of a Bench::Cluster.  Returns ops and p99, and for one request cpu
 # (us) and disk (bytes).  The last two include what the members have put off.
 sub measure
 {
 	my ($side, $clients, $total, @command) = @_;
-	my $log = "$side->{dir}/benchmark.log";
-	my $endpoint = '127.0.0.1:' . $side->client_port($side->leader);
+	my $port = $side->client_port($side->leader);
 	$side->settle;
 	system('sync', '--file-system', $side->{dir}) == 0 or die "sync has failed\n";
 	my $written = Bench::Usage::written_to_device($side->{dir});
 	my $usage = $side->usage;
 	my $from = $usage->sample_now;
-	run_all(600, [ $log, @command, '--endpoints', $endpoint, load($clients, $total) ]);
+	my %result = run($side->{dir}, $port, $clients, $total, @command);
 	$side->settle;
 	return {
-		parse(file_content($log)),
+		%result,
 		cpu => 1e6 * $usage->between($from, $usage->sample_now) / $total,
 		disk => (Bench::Usage::written_to_device($side->{dir}) - $written) / $total
 	};

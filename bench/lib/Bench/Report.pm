@@ -109,6 +109,21 @@ sub with_spread
 		[ 'highest', sub { figure(max(ratios($_, $other, $what))) } ]);
 }
 
+# A table of what the machine allows, and of the share of it that pg_quorum has in the same rounds
+sub with_limit
+{
+	my (@rows) = @_;
+	return table(
+		\@rows,
+		[ 'no work, a second', sub { figure(value($_, 'limit', 'without_work')) } ],
+		[ 'flushed, a second', sub { figure(value($_, 'limit', 'flushed') || undef) } ],
+		[ 'limit', sub { figure(value($_, 'limit', 'ops')) } ],
+		[ 'pg_quorum', sub { figure(value($_, 'pg_quorum', 'ops')) } ],
+		[ 'share', sub { figure(median(ratios($_, 'limit', 'ops'))) } ],
+		[ 'lowest', sub { figure(min(ratios($_, 'limit', 'ops'))) } ],
+		[ 'highest', sub { figure(max(ratios($_, 'limit', 'ops'))) } ]);
+}
+
 # The first row of a workload with as many clients as this row
 sub row_like
 {
