@@ -21,8 +21,10 @@ use List::Util qw(max);
 
 use constant SQL_KEYS => 100_000;
 use constant SQL_SECONDS => 4;
-use constant SQL_NO_WORK_SECONDS => 1;
 use constant KEY_SIZE => length(KEY_BASE);
+
+# pgbench runs for whole seconds, which include its connecting.  The fraction leaves time for that.
+use constant SQL_NO_WORK_SECONDS => 1.25;
 
 my %option = (
 	only => 'large,ten,put,puts,get,gets,sql_get,sql_put',
