@@ -329,9 +329,14 @@ all_serve('after the checkpoints');
 let_time_pass(1, 61);
 $leader = $cluster->leader;
 $before = times_logged($HANDOVER);
+my $FULL_DISK = qr/$HANDOVER.*\n.*almost full/;
+my $full_before = times_logged($FULL_DISK);
 use_up_wal($leader);
 eventually('a leader that alone waits for a checkpoint hands over',
 	sub { $cluster->leader != $leader });
+ok(times_logged(qr/$HANDOVER.*\n.*wait for a checkpoint/), 'its log gives that cause');
+is(times_logged($FULL_DISK), $full_before, 'and not a full disk');
+
 for my $round (1 .. 4)
 {
 	kill('CONT', splice(@checkpointers));

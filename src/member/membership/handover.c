@@ -195,6 +195,18 @@ handover_successor(HandoverReason reason)
 	return best != NULL ? best->id : 0;
 }
 
+/*
+ * A late checkpoint ranks as a low disk, also for members of earlier releases.
+ * But it needs another remedy.
+ */
+static const char *
+detail_of(HandoverReason reason)
+{
+	if (reason == HANDOVER_DISK_LOW && worker->disk == DISK_FINE)
+		return "The writes of this member wait for a checkpoint.";
+	return details[reason];
+}
+
 bool
 hand_over(HandoverReason reason)
 {
@@ -219,6 +231,6 @@ hand_over(HandoverReason reason)
 	ereport(LOG,
 			(errmsg("handing leadership over to member \"%s\"",
 					peers_find(successor)->name),
-			 errdetail("%s", details[reason])));
+			 errdetail("%s", detail_of(reason))));
 	return raft_transfer(worker->raft, successor) == RAFT_OK;
 }
