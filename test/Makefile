@@ -19,7 +19,8 @@ PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototyp
 	-Wdeclaration-after-statement $(WERROR)
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \
-	build/counters build/paces build/rulings build/start_decisions build/timeofday.so build/slowdisk.so build/names.so \
+	build/counters build/paces build/room_plans build/rulings build/start_decisions \
+	build/timeofday.so build/slowdisk.so build/names.so \
 	build/failing.so build/badsector.so build/statfs.so build/renames.so build/diskgate build/volatile_disk
 
 vpath %.c tools
@@ -54,9 +55,10 @@ build/make_history: make_history.c Makefile | build
 	$(CC) $(PGQ_CFLAGS) -o $@ $<
 
 build/paces: paces.c ../src/member/reports/pace.c ../src/member/reports/pace.h ../src/member/shmem/status.h
+build/room_plans: room_plans.c ../src/room/room.c ../src/room/room.h
 build/rulings: rulings.c ../src/judge/judge.c ../src/judge/judge.h
 build/start_decisions: start_decisions.c ../src/member/start/decision.c ../src/member/start/decision.h
-build/paces build/rulings build/start_decisions: Makefile | build
+build/paces build/room_plans build/rulings build/start_decisions: Makefile | build
 	$(CC) $(CFLAGS) -D_GNU_SOURCE -Wall $(WERROR) -I../src -isystem "$$($(PG_CONFIG) --includedir-server)" -o $@ $(filter %.c,$^) \
 		-L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon -lpgport -lm
 

@@ -25,7 +25,7 @@ use PgQuorum::Contents;
 use PgQuorum::Export;
 use PgQuorum::Files;
 use PgQuorum::Member;
-use PgQuorum::Volume;
+use PgQuorum::Room;
 
 # How many copies are kept for each name of a member, and each series
 use constant COPIES => 5;
@@ -99,7 +99,8 @@ sub write_copy
 	}
 
 	# The server sorts the store in temporary files, perhaps on the same disk.
-	my $room = PgQuorum::Volume::spare_bytes($folder) - $store_bytes;
+	my $spare = PgQuorum::Room::of_folder($member, $folder, offline => $store->{offline})->{spare};
+	my $room = $spare - $store_bytes;
 	fail("there is too little room in \"$folder\"") if $room < $store_bytes;
 
 	my $write_content = sub {

@@ -79,14 +79,49 @@ sub cause_in
 	return $messages =~ s/\n.*//sr;
 }
 
-# Call a function with the bytes of each row of quorum.export().  Returns nothing after a success,
-# and otherwise the cause, which may be empty.
+# Execute queries in one session, and call a function with each line of their output.  Returns
+# nothing after a success, and otherwise the cause, which may be empty.
 #
-#   arguments   those of quorum.export(), as SQL
-#   limit       the most rows that are read
-#   before      statements to execute first
 #   offline     the member is stopped
 #   errors      a function that gets each line of the server's messages; the cause then lacks them
+sub each_line
+{
+	my ($member, $queries, $on_line, %how) = @_;
+	my @command;
+	if ($how{offline})
+	{
+		@command = single_user_command($member);
+		$member->remove_stale_lock;
+	}
+	else
+	{
+		@command = $member->psql(map { ('-c', $_) } @$queries);
+	}
+
+	# Single-user mode prints its prompts before the first row.
+	my $without_prompts = sub { return $on_line->($_[0] =~ s/\A(?:backend> )+//r) };
+	my $messages = '';
+	my $child = PgQuorum::Child->start(
+		[ as_user($member->{user}, @command) ],
+		lines => 1,
+		output => $without_prompts,
+		errors => $how{errors} // \$messages);
+	if ($how{offline})
+	{
+		# Single-user mode takes each line for a whole query.
+		my @lines = map { tr/\n/ /r } @$queries;
+		$child->feed(join("\n", @lines) . "\n");
+	}
+	return if $child->finish == 0;
+	return $child->error // cause_in($messages);
+}
+
+# Call a function with the bytes of each row of quorum.export().  Returns what each_line() does.
+#
+#   arguments         those of quorum.export(), as SQL
+#   limit             the most rows that are read
+#   before            statements to execute first
+#   offline, errors   as for each_line()
 sub each_row
 {
 	my ($member, $on_row, %how) = @_;
@@ -96,39 +131,13 @@ sub each_row
 	push(@queries,
 		"COPY (SELECT encode(quorum.export($how{arguments}), 'hex') LIMIT $limit) TO STDOUT");
 
-	my @command;
-	if ($how{offline})
-	{
-		@command = single_user_command($member);
-		$member->remove_stale_lock;
-	}
-	else
-	{
-		@command = $member->psql(map { ('-c', $_) } @queries);
-	}
-
 	my $on_line = sub {
 		my ($line) = @_;
-
-		# Single-user mode prints its prompt before the first row.
-		my ($digits) = $line =~ /\A(?:backend> )*([0-9a-f]+)$/;
+		my ($digits) = $line =~ /\A([0-9a-f]+)$/;
 		$on_row->(pack('H*', $digits)) if defined $digits;
 		return;
 	};
-	my $messages = '';
-	my $child = PgQuorum::Child->start(
-		[ as_user($member->{user}, @command) ],
-		lines => 1,
-		output => $on_line,
-		errors => $how{errors} // \$messages);
-	if ($how{offline})
-	{
-		# Single-user mode takes each line for a whole query.
-		my @lines = map { tr/\n/ /r } @queries;
-		$child->feed(join("\n", @lines) . "\n");
-	}
-	return if $child->finish == 0;
-	return $child->error // cause_in($messages);
+	return each_line($member, \@queries, $on_line, %how);
 }
 
 # Write the store as a snapshot file of etcd to an open handle, which messages call $target.

@@ -19,9 +19,9 @@ use PgQuorum::Common;
 use PgQuorum::Files;
 use PgQuorum::Import;
 use PgQuorum::Member;
+use PgQuorum::Room;
 use PgQuorum::Snapshot;
 use PgQuorum::Unpack;
-use PgQuorum::Volume;
 
 # The store and the log each take about the size of the backup.
 use constant LASTING_COPIES => 2;
@@ -43,7 +43,7 @@ sub copy_for_server
 {
 	my ($member, $file) = @_;
 	my $folder = PgQuorum::Unpack::temporary_folder();
-	return if PgQuorum::Volume::spare_bytes($folder) < $file->{size};
+	return if PgQuorum::Room::of_folder($member, $folder)->{spare} < $file->{size};
 
 	require File::Temp;
 	my $copy = eval { File::Temp->new(DIR => $folder, TEMPLATE => 'pg_quorum-XXXXXXXX') };
@@ -66,18 +66,16 @@ sub stage
 {
 	my ($member, $file) = @_;
 	return if $file->{size} < HARMLESS_BYTES;
-	my $spare = PgQuorum::Volume::spare_bytes($member->{data});
+	my $room = PgQuorum::Room::of_folder($member, $member->{data});
 	my $temporary = $file->{size} * ($file->{is_copy} ? 1 : 2);
-	return if $spare >= $temporary + LASTING_COPIES * $file->{size};
+	return if $room->{spare} >= $temporary + LASTING_COPIES * $file->{size};
 
 	my $copy = is_plain_snapshot($file) ? copy_for_server($member, $file) : undef;
 	return $copy if $copy;
 
-	# A member goes on until half of its reserve is used.
-	my $free = PgQuorum::Volume::space($member->{data})->{free};
-	my $room = max(($spare + $free) / 2, 0);
-	return if $room >= $temporary;
-	my ($needed, $left) = map { PgQuorum::Backup::size_in_words($_) } $temporary, int($room);
+	my $usable = max($room->{usable}, 0);
+	return if $usable >= $temporary;
+	my ($needed, $left) = map { PgQuorum::Backup::size_in_words($_) } $temporary, $usable;
 	return fail(
 		"nothing was restored: temporary copies of the backup need $needed, "
 		  . "and the member's volume can spare $left",

@@ -14,12 +14,7 @@ package PgQuorum::Volume;
 use strict;
 use warnings;
 use Cwd 'abs_path';
-use List::Util qw(max min);
 use PgQuorum::Common;
-
-# By default a member keeps an eighth of its volume free, within these limits
-# (src/member/volume/disks.c).
-use constant { LEAST_RESERVE_BYTES => 48 * 2**20, MOST_RESERVE_BYTES => 256 * 2**20 };
 
 use constant INFINITY => 9**9**9;
 
@@ -40,17 +35,6 @@ sub space
 	return {} if !$size_kb;
 	my $size = $size_kb eq '-' ? INFINITY : 1024 * $size_kb;
 	return { size => $size, free => 1024 * $free_kb };
-}
-
-# Returns how many bytes can be written into a folder without taking the reserve of a member on
-# the same volume.  That may be negative, and is infinite if the file system does not tell.
-sub spare_bytes
-{
-	my ($folder) = @_;
-	my $space = space($folder);
-	return INFINITY if !defined $space->{free};
-	my $reserve = max(LEAST_RESERVE_BYTES, min($space->{size} / 8, MOST_RESERVE_BYTES));
-	return $space->{free} - $reserve;
 }
 
 # The number of free inodes that the file system of $folder reports; undef if it counts none

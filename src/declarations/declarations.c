@@ -245,6 +245,7 @@ const Declaration declarations[] = {
 	{"quorum_user_grant_role(text, text) bool", FN_WRITE},
 	{"quorum_user_map(name, text) bool", FN_WRITE},
 	{"quorum_user_revoke_role(text, text) bool", FN_WRITE},
+	{"quorum_volume_room(int8, int8, bool) (int8, int8) strict", FN_LOCAL},
 	{"quorum_wait_bytea(bytea, bytea, bool, int8, interval, int8) setof (text, bytea, bytea, int8, int8, int8, int8, bytea)", FN_READ | FN_LONG | FN_EVENTS | FN_SINCE},
 	{"quorum_wait_confirmed(text, int8, interval) setof text", FN_READ | FN_LONG},
 	{"quorum_wait_leadership(bytea, bytea, interval, int8) (int8) procedure", FN_SESSION | FN_MAKES_LEASE},

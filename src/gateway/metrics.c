@@ -43,6 +43,7 @@
 #include "member/member.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
+#include "member/volume/sizes.h"
 #include "settings/settings.h"
 #include "storage/tree/tree.h"
 #include "store/read/meta.h"
@@ -229,19 +230,18 @@ refusal_metrics(StringInfo text, const MemberStatus *status)
 static void
 disk_metrics(StringInfo text)
 {
-	uint64		free_bytes = gauge_get(&member_shared->disk_free);
+	Room		room = sizes_room();
 	MemberReport report;
 
 	member_get_report(&report);
 	gauge(text, "pg_quorum_disk_slow", "Whether this member's disk is slow.",
 		  report.effort.slow_disk);
-	if (free_bytes == PG_UINT64_MAX)
+	if (room.free == ROOM_UNLIMITED)
 		return;
 	gauge(text, "pg_quorum_disk_free_bytes",
-		  "Free space on the fullest of this member's disks.", free_bytes);
+		  "Free space on the fullest of this member's disks.", room.free);
 	gauge(text, "pg_quorum_disk_reserve_bytes",
-		  "Free space below which writes can be refused.",
-		  gauge_get(&member_shared->disk_reserve));
+		  "Free space below which writes can be refused.", room.reserve);
 }
 
 static void
@@ -368,7 +368,7 @@ store_metrics(StringInfo text, Relation store)
 	limit = space_size_limit(in_use, (uint64) stat.free_pages * BLCKSZ);
 	if (limit > 0)
 		gauge(text, "etcd_server_quota_backend_bytes",
-			  "Size limit of the store; without a quota, what fits on the disk.",
+			  "Size limit of the store; without a quota or on a disk that is short, what fits.",
 			  limit);
 	gauge(text, "etcd_debugging_mvcc_keys_total", "Number of keys.",
 		  meta->live_keys);

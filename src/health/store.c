@@ -15,6 +15,7 @@
 #include "health/damage.h"
 #include "health/diagnosis.h"
 #include "member/shmem/shared.h"
+#include "member/volume/sizes.h"
 #include "settings/settings.h"
 
 #define COMPACT_SQL	"SELECT quorum.compact(quorum.revision(), physical => true)"
@@ -121,23 +122,19 @@ examine_quota(Diagnosis *d)
 	}
 }
 
-/*
- * Warn before the reserve is reached, and until the member's status does.  That
- * can be later, because the member counts what its log is about to give back.
- */
+/* Warn until the member's status says that its disk is low */
 static void
 examine_free_space(Diagnosis *d)
 {
-	uint64		free_mb = gauge_get(&member_shared->disk_free) >> 20;
-	uint64		reserve_mb = gauge_get(&member_shared->disk_reserve) >> 20;
+	Room		room = sizes_room();
 
-	if (free_mb >= reserve_mb + reserve_mb / 2)
+	if (room.state == ROOM_AMPLE)
 		return;
-	if (free_mb < reserve_mb && d->status.trouble == TROUBLE_DISKS)
+	if (room.state != ROOM_SHORT && d->status.trouble == TROUBLE_DISKS)
 		return;
 	finding_add(d, "disk-low", SEVERITY_WARNING,
 				"The disk of this member has %d MB left before its reserve, at which writes can be refused.  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
-				free_mb > reserve_mb ? (int) (free_mb - reserve_mb) : 0);
+				(int) (Max(room.spare, 0) >> 20));
 }
 
 void

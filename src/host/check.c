@@ -180,22 +180,21 @@ check_members(const EtcdDir *dir)
  * key is in up to three keyspaces, and in inner pages.
  */
 static void
-check_space(const EtcdTrial *trial, Disk disk, uint64 copies)
+check_space(const EtcdTrial *trial, Room room, uint64 copies)
 {
 	uint64		store = trial->dir->keys * CHANGE_BYTES +
 		trial->key_bytes * 5 + trial->value_bytes * 5 / 4;
 	uint64		needed = INSTANCE_BYTES + Min(GROWTH_BYTES, 4 * store) +
-		store + copies + disk.reserve;
+		store + copies;
 
-	if (disk.free != PG_UINT64_MAX)
+	if (room.free != ROOM_UNLIMITED)
 		tell("space",
 			 psprintf("about " UINT64_FORMAT " MB needed, and " UINT64_FORMAT " MB as the reserve of this volume; " UINT64_FORMAT " MB free once etcd has stopped",
-					  (needed - disk.reserve) / MB, disk.reserve / MB,
-					  disk.free / MB));
-	if (disk.free < needed)
+					  needed / MB, room.reserve / MB, room.free / MB));
+	if (room.spare < (int64) needed)
 		tell("problem",
 			 psprintf("The volume of the data directory lacks about " UINT64_FORMAT " MB.  Enlarge it, or compact and defragment etcd.",
-					  (needed - disk.free) / MB + 1));
+					  (uint64) ((int64) needed - room.spare) / MB + 1));
 	if (setting_quota_bytes > 0 && (double) store > setting_quota_bytes)
 		tell("warning",
 			 psprintf("The store may take " UINT64_FORMAT " MB, and then refuses writes.  Raise pg_quorum.quota_bytes, or compact the history.",
@@ -205,7 +204,7 @@ check_space(const EtcdTrial *trial, Disk disk, uint64 copies)
 static void
 check_directory(const char *volume, uint64 copies, uint64 spare, bool has_keys)
 {
-	Disk		disk = disk_measure(volume);
+	Volume		disk = disk_measure(volume);
 	EtcdTrial	trial = etcd_dir_try(setting_etcd_data_dir);
 	ListCell   *cell;
 
@@ -226,9 +225,8 @@ check_directory(const char *volume, uint64 copies, uint64 spare, bool has_keys)
 		tell_peers(trial.dir);
 	if (has_keys)
 		check_peer_certificates(trial.dir);
-	if (disk.free != PG_UINT64_MAX)
-		disk.free += spare;
-	check_space(&trial, disk, copies);
+	disk.free += spare;
+	check_space(&trial, disk_room(disk), copies);
 }
 
 /*

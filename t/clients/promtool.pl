@@ -153,12 +153,14 @@ is(join(' ', grep { /\Apg_quorum_sql_refusals/ && $scrape->{$_} } keys %$scrape)
 
 # ---------- space and alarms ----------
 
-# With a quota, the store's size says nothing about the disk.
+# The quota is far away, and must not hide the disk.
 my $free_mb = int($healthy->{pg_quorum_disk_free_bytes} / 2**20);
 configure('pg_quorum.disk_reserve', int($free_mb * 1.4) . 'MB', 2, 3);
 my $sick = alerts_on_cause('disks_low', 2);
 evaluate('QuorumDiskLow: a disk near its reserve',
 	[ [ ($sick) x 15 ], 'group(ALERTS{alertstate="firing", alertname="QuorumDiskLow"})', '{}' ]);
+evaluate('QuorumQuotaNear: the disk limits the store before the quota does',
+	[ [ ($sick) x 15 ], 'group(ALERTS{alertstate="firing", alertname="QuorumQuotaNear"})', '{}' ]);
 counts_refusal(2, '53100', 'no_space');
 
 my $before = scrape($cluster->endpoint(2));

@@ -459,6 +459,7 @@ for my $release (@releases)
 $fresh->safe_psql('postgres', 'CREATE EXTENSION pg_quorum_peer');
 note_declarations($fresh, 'postgres');
 $declared{'quorum_import_path(text, text, bool) int8'} = 1;    # by cli/PgQuorum/Import.pm
+$declared{'quorum_volume_room(int8, int8, bool) (int8, int8) strict'} = 1;    # by Room.pm
 my @listed = slurp_file("$top/src/declarations/declarations.c") =~ /^\t\{"(quorum_.*)", FN_/mg;
 my %listed = map { $_ => 1 } @listed;
 is(join("\n", grep { !$listed{$_} } sort keys %declared), '', 'the library lists all declarations');

@@ -23,6 +23,7 @@
 #include "member/membership/powerloss.h"
 #include "member/process/launcher.h"
 #include "member/shmem/wakeup.h"
+#include "member/volume/sizes.h"
 #include "member/world/world.h"
 #include "server.h"
 #include "settings/settings.h"
@@ -176,10 +177,11 @@ flusher_main(void *arg)
 	{
 		XLogRecPtr	wanted = gauge_get(&member_shared->flush_wanted);
 		ClockTime	began = sim.now;
+		DiskSizes	disks = {.reserve = (int64) setting_disk_reserve << 20};
 
-		gauge_set(&member_shared->disk_free, sim.server->disk->free_bytes);
-		gauge_set(&member_shared->disk_reserve,
-				  (uint64) setting_disk_reserve << 20);
+		disks.volumes[VOLUME_DATA].size = PG_INT64_MAX;
+		disks.volumes[VOLUME_DATA].free = sim.server->disk->free_bytes;
+		sizes_set_disks(&disks);
 		gauge_set(&member_shared->wal_limit,
 				  sim.server->disk->wal_is_full ? 0 : PG_UINT64_MAX);
 		damage_file_update();

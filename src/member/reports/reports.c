@@ -31,6 +31,7 @@
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
 #include "member/state/timeouts.h"
+#include "member/volume/sizes.h"
 
 Repair
 reports_own_repair(void)
@@ -156,7 +157,7 @@ describe_self(MemberReport *report)
 	memset(report, 0, sizeof(*report));
 	strlcpy(report->version, PGQ_VERSION, sizeof(report->version));
 	report->size = gauge_get(&member_shared->space_in_use);
-	report->disk_free = gauge_get(&member_shared->disk_free);
+	report->disk_free = sizes_room().free;
 	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
 	report->clients = reserve_clients();
 	report->room = reserve_room();

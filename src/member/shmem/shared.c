@@ -57,8 +57,6 @@ shared_shmem_init(void)
 	gauge_init(&member_shared->writeback_asked, 0);
 	gauge_init(&member_shared->database_asked, 0);
 	gauge_init(&member_shared->space_in_use, 0);
-	gauge_init(&member_shared->disk_free, PG_UINT64_MAX);
-	gauge_init(&member_shared->disk_reserve, 0);
 	gauge_init(&member_shared->wal_limit, PG_UINT64_MAX);
 	gauge_init(&member_shared->disks_asked, false);
 	gauge_init(&member_shared->most_disks_low, 0);

@@ -22,6 +22,7 @@
 #include "member/shmem/revision.h"
 #include "member/shmem/status.h"
 #include "member/process/workers.h"
+#include "room/room.h"
 
 /* Of logins/logins_worker.c */
 typedef struct LoginsState
@@ -140,11 +141,11 @@ typedef struct MemberShared
 	Gauge		stalled_workers;
 
 	/* what the flusher has measured (volume/disks.c) */
-	Gauge		disk_free;		/* bytes; PG_UINT64_MAX: not known */
-	Gauge		disk_reserve;	/* bytes, of the same volume */
+	DiskSizes	disk_sizes;		/* under the mutex */
 	Gauge		wal_limit;		/* an LSN */
 	Gauge		disks_asked;	/* must it measure again at once? */
 
+	MemberSizes member_sizes;	/* under the mutex (upkeep/suspend.c) */
 	Gauge		space_in_use;	/* bytes of the store (upkeep/space.c) */
 	/*
 	 * the leader says that no majority of the voters has enough disk space, so

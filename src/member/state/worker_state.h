@@ -116,13 +116,12 @@ typedef struct MemberMeta
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
 				 "MemberMeta does not fit on the log's meta page");
 
-/* How much room there is on a member's disks (upkeep/suspend.c) */
+/* What the members tell each other of their RoomState (upkeep/suspend.c) */
 typedef enum DiskRoom
 {
 	DISK_FINE,
-	DISK_LOW,					/* less than pg_quorum.disk_reserve */
-	DISK_FULL					/* less than half of it: the member is
-								 * suspended */
+	DISK_LOW,
+	DISK_FULL
 } DiskRoom;
 
 /* A "turn" is one iteration of the worker's event loop. */

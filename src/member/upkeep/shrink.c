@@ -29,8 +29,8 @@
 #include "member/state/worker_state.h"
 #include "member/upkeep/compaction.h"
 #include "member/upkeep/shrink.h"
-#include "member/upkeep/space.h"
 #include "member/upkeep/trim.h"
+#include "member/volume/sizes.h"
 #include "storage/tree/tree_shrink.h"
 
 #define PAGES_PER_MB		(INT64CONST(1024) * 1024 / BLCKSZ)
@@ -91,6 +91,12 @@ shrink_create(void)
 	return s;
 }
 
+static bool
+space_is_short(void)
+{
+	return sizes_room().state != ROOM_AMPLE;
+}
+
 static void
 end_store(Shrink *s)
 {
@@ -143,7 +149,7 @@ look_at_store(Shrink *s, ClockTime now)
 	int64		excess;
 
 	tree_stat(worker->tree_rel, &stat);
-	is_short = space_is_short_without((uint64) stat.free_pages * BLCKSZ);
+	is_short = sizes_room().store_must_shrink;
 	in_use = stat.pages - stat.free_pages;
 	excess = stat.pages - (int64) (MAX_FACTOR * in_use * (1 - s->unused));
 	if (is_short ? Max(excess, stat.free_pages) <= ROOM(in_use) :

@@ -31,14 +31,12 @@
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
 #include "member/upkeep/space.h"
+#include "member/volume/sizes.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
 
 #define NOSPACE					ETCDSERVERPB__ALARM_TYPE__NOSPACE
 #define CORRUPT					ETCDSERVERPB__ALARM_TYPE__CORRUPT
-
-/* Space is short this far above the reserve: the log may take so much */
-#define SHORT_BYTES				(UINT64CONST(16) << 20)
 
 typedef struct Space
 {
@@ -161,29 +159,15 @@ space_watch_store(void)
 		admission_watch_quota();
 }
 
-bool
-space_is_short_without(uint64 bytes)
-{
-	return gauge_get(&member_shared->disk_free) <
-		gauge_get(&member_shared->disk_reserve) + SHORT_BYTES + bytes;
-}
-
-bool
-space_is_short(void)
-{
-	return space_is_short_without(0);
-}
-
 uint64
 space_size_limit(uint64 in_use, uint64 unused)
 {
-	uint64		disk_free = gauge_get(&member_shared->disk_free);
-	uint64		reserve = gauge_get(&member_shared->disk_reserve);
+	Sizes		sizes = sizes_get();
+	uint64		limit;
 
-	if (setting_quota_bytes > 0)
-		return (uint64) setting_quota_bytes;
-	if (disk_free == PG_UINT64_MAX)
-		return 0;
-	return disk_free <= reserve ?
-		in_use : in_use + unused + disk_free - reserve;
+	/* the caller shows the limit beside these, which are newer */
+	sizes.member.store_used = in_use;
+	sizes.member.store_unused = unused;
+	limit = room_plan(&sizes).store;
+	return limit == ROOM_UNLIMITED ? 0 : limit;
 }

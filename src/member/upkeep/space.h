@@ -16,15 +16,8 @@
 extern struct Space *space_create(void);
 extern void space_watch_store(void);	/* in a turn */
 
-/* Must the member give back all that it can, lest it refuse writes? */
-extern bool space_is_short(void);
-
-/* Would space be short if the volume had so many free bytes less? */
-extern bool space_is_short_without(uint64 bytes);
-
 /*
- * The size in bytes that the store can reach on this member:
- * pg_quorum.quota_bytes, or without a quota, the limit of its disk.  0 if that
+ * The size in bytes that the store can reach on this member.  0 if that
  * is not known yet.  in_use and unused are the bytes of the store's file
  * in pages that are in use and in free ones.
  */

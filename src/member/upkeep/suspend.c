@@ -7,28 +7,17 @@
  * stops when the disk is full.  The other members can do without this one.  So
  * it must stop writing in time, and must not stop the others.
  *
- * A member whose disks have less free space than pg_quorum.disk_reserve hands
- * leadership over, and tells the other members.  It goes on replicating.  Only
- * if no majority of the voters has that much space, the leader lets all members
- * refuse commands that make the store grow.  This is no alarm: it ends as soon
- * as there is enough space.
+ * room_plan() gives the state, and this file acts on it.  A member whose disk
+ * is low hands leadership over, and tells the other members.  It goes on
+ * replicating.  Only if that is so for a majority of the voters, the leader lets
+ * all members refuse commands that make the store grow.  This is no alarm: it
+ * ends as soon as there is enough space.
  *
- * With less than half of the reserve the member is suspended.  It neither votes
- * nor appends entries, applies nothing, and refuses the requests of its
- * clients.  To the consensus core this is like a process that was stopped for a
- * while.  The connections to the other members remain.  The member frees what it
- * can, and continues by itself when the whole reserve is free again.
- *
- * If its own store fills the disk, it would never learn of the deletions that
- * make room.  So it also continues once the leader's store is small enough, and
- * may use another quarter of the reserve to catch up.
- *
- * The whole reserve is asked for only while the others can do without this
- * member.  If they have no majority, half of it is enough.  Else files that
- * fill all disks for a moment would stop the cluster for good.
- *
- * A cluster's only voter is not suspended, because nobody could serve its
- * clients in its place.  It refuses commands that make the store grow.
+ * A member whose disk is full is suspended.  It neither votes nor appends
+ * entries, applies nothing, and refuses the requests of its clients.  To the
+ * consensus core this is like a process that was stopped for a while.  The
+ * connections to the other members remain.  The member frees what it can, and
+ * continues by itself; src/room/README.md says when.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -43,6 +32,7 @@
 #include "member/requests/requests.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/suspend.h"
+#include "member/volume/sizes.h"
 
 #define MB						((uint64) 1024 * 1024)
 
@@ -59,8 +49,8 @@ typedef struct Suspension
 	ClockTime	looked;
 	ClockTime	logged;
 	uint64		leader_size;	/* bytes of its store; 0: not known */
-	bool		catches_up;		/* it has continued without the reserve, */
-	ClockTime	tried_at;		/* and when it last did */
+	RoomState	state;			/* at the last look */
+	ClockTime	tried_at;		/* it has continued to catch up */
 	ClockTime	helped_at;		/* it has continued to make a majority */
 	char		reason[MEMBER_REASON_LEN];
 } Suspension;
@@ -77,18 +67,6 @@ suspend_reason(void)
 	return worker->suspension->reason;
 }
 
-static uint64
-free_space(void)
-{
-	return gauge_get(&member_shared->disk_free);
-}
-
-static uint64
-reserve(void)
-{
-	return gauge_get(&member_shared->disk_reserve);
-}
-
 /* Is this member the only voter? */
 static bool
 is_alone(void)
@@ -98,27 +76,6 @@ is_alone(void)
 	raft_current_conf(worker->raft, &conf);
 	return conf.n_voters == 1 && conf.n_outgoing == 0 &&
 		conf.voters[0] == worker->meta.member_id;
-}
-
-static bool
-must_suspend(void)
-{
-	return free_space() < reserve() / (worker->suspension->catches_up ? 4 : 2) &&
-		!is_alone();
-}
-
-/* Does the leader's store fit beside ours, and leave the reserve afterwards? */
-static bool
-catching_up_helps(void)
-{
-	uint64		theirs = worker->suspension->leader_size;
-	TreeStat	stat;
-
-	if (theirs == 0 || free_space() < reserve() / 4 + theirs)
-		return false;
-	tree_stat(worker->tree_rel, &stat);
-	return free_space() + (uint64) (stat.pages - stat.free_pages) * BLCKSZ >=
-		reserve() + theirs;
 }
 
 /* Is this member a voter, and are the others that take part no majority? */
@@ -143,20 +100,12 @@ vote_is_needed(void)
 	return votes && others <= conf.n_voters / 2;
 }
 
-static bool
-can_make_majority(ClockTime now)
-{
-	return free_space() >= reserve() / 2 && peers_any_connected() &&
-		clock_exceeds(worker->suspension->helped_at, now, HELP_EVERY_MS) &&
-		vote_is_needed();
-}
-
 static void
-describe(void)
+describe(const Room *room)
 {
 	snprintf(worker->suspension->reason, MEMBER_REASON_LEN,
 			 "The disk is almost full: %llu MB are free.  The member takes part again when %d MB are free (pg_quorum.disk_reserve).",
-			 (unsigned long long) (free_space() / MB), (int) (reserve() / MB));
+			 (unsigned long long) (room->free / MB), (int) (room->reserve / MB));
 }
 
 /*
@@ -213,62 +162,87 @@ judge_disks(void)
 
 /* ---------- every member ---------- */
 
-/*
- * Is the reserve free, or will it be when the log's file has shrunk?  A burst
- * of writes can outrun that shrink, and must not be refused for it.  The file
- * may stay locked, so it makes up for at most a third of the reserve.
- *
- * A member whose disk is low already needs the whole reserve again.
- */
-static bool
-has_reserve(void)
+static uint64
+log_unused(void)
 {
-	uint64		lacking;
 	uint64		file_bytes;
 	uint64		used;
 
-	if (free_space() >= reserve())
-		return true;
-	lacking = reserve() - free_space();
-	if (worker->disk != DISK_FINE || lacking > reserve() / 3 ||
-		damage_is_noted())
-		return false;
 	logring_sizes(worker->log_rel, &file_bytes, &used);
-	return used + lacking <= file_bytes;
+	return file_bytes - Min(used, file_bytes);
 }
 
-/*
- * Compare the free space with the reserve.
- */
-static void
+/* Measure the log and the store, and publish them with the other facts */
+static Room
+plan(MemberSizes member)
+{
+	Sizes		sizes = sizes_get();
+	TreeStat	stat;
+
+	tree_stat(worker->tree_rel, &stat);
+	member.store_used = (uint64) (stat.pages - stat.free_pages) * BLCKSZ;
+	member.store_unused = (uint64) stat.free_pages * BLCKSZ;
+	member.log_file = logring_file_bytes(worker->ring);
+	member.is_alone = is_alone();
+
+	/* this reads pages of the log, so it is left out where it cannot matter */
+	if (room_plan(&sizes).state != ROOM_AMPLE && worker->disk == DISK_FINE &&
+		!damage_is_noted())
+		member.log_unused = log_unused();
+	sizes_set_member(&member);
+	sizes.member = member;
+	return room_plan(&sizes);
+}
+
+/* Returns whether the state is news to the others, which are told then */
+static bool
+enter_state(RoomState state, ClockTime now)
+{
+	static const DiskRoom told[] = {
+		[ROOM_AMPLE] = DISK_FINE,
+		[ROOM_SHORT] = DISK_FINE,
+		[ROOM_LOW] = DISK_LOW,
+		[ROOM_CATCHING_UP] = DISK_LOW,
+		[ROOM_FULL] = DISK_FULL
+	};
+
+	worker->suspension->state = state;
+	if (worker->disk == told[state])
+		return false;
+	worker->disk = told[state];
+	tell_all(now);
+	return true;
+}
+
+/* For a member that takes part */
+static Room
 look_at_disk(ClockTime now)
 {
-	DiskRoom	room = has_reserve() ? DISK_FINE :
-		must_suspend() ? DISK_FULL : DISK_LOW;
+	RoomState	state = worker->suspension->state;
 
-	if (room != DISK_LOW)
-		worker->suspension->catches_up = false;
-	if (room == worker->disk)
-		return;
-	worker->disk = room;
-	tell_all(now);
-	if (room == DISK_LOW && worker_may_log(&worker->suspension->logged))
+	/* until it is suspended, less than the whole reserve lets it stay */
+	MemberSizes member = {.was = state == ROOM_FULL ? ROOM_LOW : state};
+	Room		room = plan(member);
+
+	if (enter_state(room.state, now) && worker->disk == DISK_LOW &&
+		worker_may_log(&worker->suspension->logged))
 		ereport(LOG,
 				(errmsg("disk of this member is almost full"),
 				 errdetail("%llu MB are free, the reserve is %d MB (pg_quorum.disk_reserve).",
-						   (unsigned long long) (free_space() / MB),
-						   (int) (reserve() / MB)),
+						   (unsigned long long) (room.free / MB),
+						   (int) (room.reserve / MB)),
 				 errhint("Make room on the disk.")));
+	return room;
 }
 
 static void
-suspend(ClockTime now, bool again)
+suspend(const Room *room, ClockTime now, bool again)
 {
 	phase_enter(PHASE_SUSPENDED);
-	worker->disk = DISK_FULL;
 	worker->suspension->leaving_since = 0;
-	describe();
-	tell_all(now);
+	describe(room);
+	if (!enter_state(ROOM_FULL, now))
+		tell_all(now);
 	requests_suspended();
 
 	/*
@@ -294,29 +268,41 @@ suspend(ClockTime now, bool again)
  * entries in the memory of this turn.
  */
 static void
-leave(ClockTime now)
+leave(const Room *room, ClockTime now)
 {
 	if (worker->suspension->leaving_since == 0)
 	{
 		worker->suspension->leaving_since = now;
-		describe();
+		describe(room);
 	}
 	if (raft_has_ready(worker->raft))
 		return;
 	if (clock_exceeds(worker->suspension->leaving_since, now,
 					  ELECTION_OVER_MS) ||
 		(worker->role != MEMBER_LEADER && !requests_under_way()))
-		suspend(now, false);
+		suspend(room, now, false);
 }
 
 static void
-resume(ClockTime now, DiskRoom room)
+resume(RoomState state, ClockTime now)
 {
 	phase_enter(worker->last_phase);
 	worker->suspension->reason[0] = '\0';
-	worker->suspension->catches_up = false;
-	worker->disk = room;
-	tell_all(now);
+	(void) enter_state(state, now);
+	if (state == ROOM_CATCHING_UP)
+	{
+		worker->suspension->tried_at = now;
+		ereport(LOG,
+				(errmsg("member takes part again to get the leader's smaller store")));
+	}
+	else if (state == ROOM_LOW)
+	{
+		worker->suspension->helped_at = now;
+		ereport(LOG,
+				(errmsg("member takes part again because the others have no majority")));
+	}
+	else
+		ereport(LOG, (errmsg("disk has room again: member takes part")));
 }
 
 /* Let a suspended member continue if there is a reason to */
@@ -324,27 +310,21 @@ static void
 try_to_resume(ClockTime now)
 {
 	Suspension *suspension = worker->suspension;
+	MemberSizes member = {.was = ROOM_FULL};
+	Room		room;
 
-	if (free_space() >= reserve())
+	if (clock_exceeds(suspension->tried_at, now, TRY_EVERY_MS))
+		member.leader_store = suspension->leader_size;
+	member.is_needed = peers_any_connected() &&
+		clock_exceeds(suspension->helped_at, now, HELP_EVERY_MS) &&
+		vote_is_needed();
+	room = plan(member);
+	if (room.state != ROOM_FULL)
+		resume(room.state, now);
+	else if (clock_exceeds(suspension->told_at, now, RETRY_MS))
 	{
-		resume(now, DISK_FINE);
-		ereport(LOG, (errmsg("disk has room again: member takes part")));
-	}
-	else if (clock_exceeds(suspension->tried_at, now, TRY_EVERY_MS) &&
-			 catching_up_helps())
-	{
-		resume(now, DISK_LOW);
-		suspension->catches_up = true;
-		suspension->tried_at = now;
-		ereport(LOG,
-				(errmsg("member takes part again to get the leader's smaller store")));
-	}
-	else if (can_make_majority(now))
-	{
-		resume(now, DISK_LOW);
-		suspension->helped_at = now;
-		ereport(LOG,
-				(errmsg("member takes part again because the others have no majority")));
+		describe(&room);
+		tell_all(now);
 	}
 }
 
@@ -358,9 +338,11 @@ void
 suspend_start(void)
 {
 	bool		again = member_shared->status.cause == CAUSE_DISK_FULL;
+	MemberSizes member = {.was = again ? ROOM_FULL : ROOM_LOW};
+	Room		room = plan(member);
 
-	if (must_suspend() || (again && free_space() < reserve() && !is_alone()))
-		suspend(clock_now(), again);
+	if (room.state == ROOM_FULL)
+		suspend(&room, clock_now(), again);
 }
 
 /*
@@ -371,6 +353,7 @@ void
 suspend_turn(void)
 {
 	ClockTime	now = clock_now();
+	Room		room;
 
 	if (!clock_exceeds(worker->suspension->looked, now, UPKEEP_MS))
 		return;
@@ -379,20 +362,14 @@ suspend_turn(void)
 	if (worker->phase == PHASE_SUSPENDED)
 	{
 		try_to_resume(now);
-		if (worker->phase == PHASE_SUSPENDED &&
-			clock_exceeds(worker->suspension->told_at, now, RETRY_MS))
-		{
-			describe();
-			tell_all(now);
-		}
 		return;
 	}
 
-	look_at_disk(now);
+	room = look_at_disk(now);
 	if (worker->role == MEMBER_LEADER)
 		judge_disks();
 	if (worker->disk == DISK_FULL)
-		leave(now);
+		leave(&room, now);
 	else if (worker->suspension->leaving_since != 0)
 	{
 		worker->suspension->leaving_since = 0;

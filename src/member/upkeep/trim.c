@@ -22,21 +22,13 @@
 #include "member/membership/catchup.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/trim.h"
+#include "member/volume/sizes.h"
 
 #define MB						((uint64) 1024 * 1024)
 
 /* What each member keeps, if pg_quorum.catchup_entries has its default */
 #define DEFAULT_ENTRIES			5000
 #define DEFAULT_BYTES			(16 * MB)
-
-/*
- * The log may take this part of the room on its volume, within limits.  With
- * MAX_UNAPPLIED_BYTES (boot.c) in addition, it stays below the 32 GB that it
- * can hold.
- */
-#define SHARE_PART				3
-#define SHARE_MIN				(2 * MB)
-#define SHARE_MAX				(8192 * MB)
 
 /* A file is left alone up to this size, and for a while after it has grown */
 #define RESTING_BYTES			(2 * DEFAULT_BYTES)
@@ -62,22 +54,6 @@ Trim *
 trim_create(void)
 {
 	return palloc0(sizeof(Trim));
-}
-
-static uint64
-share_of_volume(void)
-{
-	uint64		free_bytes = gauge_get(&member_shared->disk_free);
-	uint64		reserve = gauge_get(&member_shared->disk_reserve);
-	uint64		share;
-
-	if (reserve == 0)
-		return SHARE_MAX;
-	if (free_bytes < reserve)
-		return SHARE_MIN;
-	share = (free_bytes - reserve + logring_file_bytes(worker->ring)) /
-		SHARE_PART;
-	return Max(SHARE_MIN, Min(share, SHARE_MAX));
 }
 
 /* The last entry to remove, if those that stay must be within both limits */
@@ -175,8 +151,8 @@ void
 trim_entries(void)
 {
 	uint64		entries = setting_catchup_entries;
-	uint64		share = share_of_volume();
-	uint64		bytes = share / 2;
+	Room		room = sizes_room();
+	uint64		bytes = room.log / 2;
 	struct raft_status status;
 	raft_index	upto;
 
@@ -188,11 +164,10 @@ trim_entries(void)
 	upto = all_but(entries, bytes);
 	if (status.role == RAFT_LEADER)
 	{
-		/* where the disks are low, a snapshot would fit even less */
-		uint64		room = Max(share, DEFAULT_BYTES);
-		raft_index	spared = spared_by_followers(status.first, room);
+		raft_index	spared = spared_by_followers(status.first,
+												 room.log_for_followers);
 
-		catchup_keep_within(status.first, room);
+		catchup_keep_within(status.first, room.log_for_followers);
 		upto = Min(upto, spared);
 	}
 	else
@@ -227,7 +202,7 @@ trim_file(bool at_once)
 {
 	Trim	   *trim = worker->trim;
 	bool		has_grown = logring_file_bytes(worker->ring) > trim->file_bytes;
-	uint64		share = share_of_volume();
+	uint64		share = sizes_room().log;
 	uint64		bytes = 0;
 	ShrinkStep	step = SHRINK_STEP_DONE;
 

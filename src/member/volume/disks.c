@@ -23,20 +23,13 @@
 
 #include "member/shmem/shared.h"
 #include "member/volume/disks.h"
+#include "member/volume/sizes.h"
 #include "member/volume/wal_files.h"
 #include "settings/audit.h"
 #include "settings/settings.h"
 #include "settings/tool.h"
 
 #define MB						((uint64) 1024 * 1024)
-
-/*
- * Unless the reserve is set, it is this part of a small volume.  Half of it
- * must hold a new file of the WAL, and the writes that are under way.
- */
-#define RESERVE_PART			8
-#define RESERVE_MIN				(48 * MB)
-#define RESERVE_MAX				(256 * MB)
 
 /* For the small files of a checkpoint and of a worker's start */
 #define SPARE_INODES			8
@@ -67,59 +60,84 @@ has_free_inode(const char *folder)
 }
 
 /* cli/PgQuorum/Volume.pm reads the answer of a file system in the same way */
-Disk
+Volume
 disk_measure(const char *path)
 {
-	Disk		disk = {PG_UINT64_MAX, 0};
+	Volume		volume = {0, 0};
 	struct statvfs fs;
-	uint64		part;
 	uint64		inodes;
 
 	if (statvfs(path, &fs) != 0 || fs.f_blocks == 0 || fs.f_frsize == 0 ||
 		bytes_of(fs.f_bavail, fs.f_frsize) == BOUNDLESS)
-		return disk;
-	part = bytes_of(fs.f_blocks, fs.f_frsize) / RESERVE_PART;
-	disk.free = bytes_of(fs.f_bavail, fs.f_frsize);
+		return volume;
+	volume.size = bytes_of(fs.f_blocks, fs.f_frsize);
+	volume.free = bytes_of(fs.f_bavail, fs.f_frsize);
 
 	/* space is of no use without inodes for the files of the WAL */
 	inodes = fs.f_favail - Min(fs.f_favail, SPARE_INODES);
-	if (fs.f_files > 0 && inodes < disk.free / wal_segment_size &&
+	if (fs.f_files > 0 && inodes < volume.free / wal_segment_size &&
 		(fs.f_favail > 0 || !has_free_inode(path)))
-		disk.free = inodes * wal_segment_size;
-
-	disk.reserve = settings_reserve_is_set() ? setting_disk_reserve * MB :
-		Max(RESERVE_MIN, Min(part, RESERVE_MAX));
-	return disk;
+		volume.free = inodes * wal_segment_size;
+	return volume;
 }
 
-static double
-reserves_free(Disk disk)
+static int64
+configured_reserve(void)
 {
-	return (double) disk.free / (double) Max(disk.reserve, 1);
+	return settings_reserve_is_set() ?
+		(int64) (setting_disk_reserve * MB) : ROOM_DEFAULT_RESERVE;
+}
+
+Sizes
+disk_sizes(Volume volume)
+{
+	Sizes		sizes = {0};
+
+	sizes.disks.volumes[VOLUME_DATA] = volume;
+	sizes.disks.reserve = configured_reserve();
+	return sizes;
+}
+
+Room
+disk_room(Volume volume)
+{
+	Sizes		sizes = disk_sizes(volume);
+
+	return room_plan(&sizes);
+}
+
+static void
+measure_volumes(DiskSizes *disks, const char *store)
+{
+	disks->volumes[VOLUME_DATA] = disk_measure(".");
+	disks->volumes[VOLUME_WAL] = disk_measure(XLOGDIR);
+	disks->volumes[VOLUME_STORE] = disk_measure(store);
 }
 
 void
 disks_measure(const char *store)
 {
-	const char *paths[] = {".", XLOGDIR, store};
-	Disk		wal = disk_measure(XLOGDIR);
-	Disk		tightest = {PG_UINT64_MAX, 0};
+	Sizes		sizes = sizes_get();
+	DiskSizes  *disks = &sizes.disks;
+	WalFiles	files;
+	Room		room;
 
-	/* beside other tables, a large reserve is there for their WAL to use */
-	if (wal.reserve > RESERVE_MAX && !tool_owns_instance())
-		wal.reserve = RESERVE_MAX;
+	disks->reserve = configured_reserve();
+	disks->has_other_tables = !tool_owns_instance();
+	disks->wal_segment = wal_segment_size;
+	disks->min_wal = min_wal_size_mb * MB;
+	disks->max_wal = max_wal_size_mb * MB;
+	measure_volumes(disks, store);
+	files = wal_files_list();
+	disks->wal_files = files.bytes;
+	room = room_plan(&sizes);
+	gauge_set(&member_shared->wal_limit, wal_files_fit(&files, room.wal));
 
-	/* first, since it may free space */
-	gauge_set(&member_shared->wal_limit, wal.reserve == 0 ? PG_UINT64_MAX :
-			  wal_files_fit(wal.free, wal.reserve));
-
-	for (size_t i = 0; i < lengthof(paths); i++)
+	/* the others must not act on a lack that this has just mended */
+	if (files.bytes < disks->wal_files)
 	{
-		Disk		disk = disk_measure(paths[i]);
-
-		if (reserves_free(disk) < reserves_free(tightest))
-			tightest = disk;
+		disks->wal_files = files.bytes;
+		measure_volumes(disks, store);
 	}
-	gauge_set(&member_shared->disk_reserve, tightest.reserve);
-	gauge_set(&member_shared->disk_free, tightest.free);
+	sizes_set_disks(disks);
 }

@@ -13,15 +13,16 @@
 #ifndef PGQ_MEMBER_DISKS_H
 #define PGQ_MEMBER_DISKS_H
 
-/* In bytes */
-typedef struct Disk
-{
-	uint64		free;
-	uint64		reserve;
-} Disk;
+#include "room/room.h"
 
-/* The volume of a folder.  If it cannot be measured, nothing is required. */
-extern Disk disk_measure(const char *path);
+/* The volume of a folder */
+extern Volume disk_measure(const char *path);
+
+/* The sizes of an empty member on this volume, with this process's settings */
+extern Sizes disk_sizes(Volume volume);
+
+/* What room_plan() makes of them */
+extern Room disk_room(Volume volume);
 
 /* For the flusher; store is the folder of the store's file, or empty */
 extern void disks_measure(const char *store);

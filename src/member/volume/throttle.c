@@ -20,22 +20,19 @@
 #include "member/shmem/wakeup.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
+#include "member/volume/sizes.h"
 #include "member/volume/throttle.h"
 #include "member/world/world.h"
 
-#define MB						((uint64) 1024 * 1024)
-
 /* What was taken can usually still be applied, so that reads need not wait */
-#define TAKE_MARGIN				(8 * MB)
-#define WRITE_MARGIN			(4 * MB)
-
-/* The window is this part of the free space */
-#define WINDOW_PART				32
+#define TAKE_MARGIN				ROOM_WAL_MARGIN
+#define WRITE_MARGIN			(ROOM_WAL_MARGIN / 2)
 
 typedef struct Throttle
 {
 	XLogRecPtr	expected_end;	/* of the WAL, with all that this turn took */
 	XLogRecPtr	measured_at;	/* its end when the flusher was last asked */
+	uint64		window;			/* as of the start of the turn */
 	ClockTime	since;			/* nothing may be taken; else 0 */
 	Timer		retry;
 } Throttle;
@@ -43,15 +40,16 @@ typedef struct Throttle
 Throttle *
 throttle_create(void)
 {
-	return palloc0(sizeof(Throttle));
+	Throttle   *throttle = palloc0(sizeof(Throttle));
+
+	throttle->window = sizes_room().window;
+	return throttle;
 }
 
 uint64
 throttle_window(void)
 {
-	uint64		disk_free = gauge_get(&member_shared->disk_free);
-
-	return Max(disk_free / WINDOW_PART, MB);
+	return worker->throttle->window;
 }
 
 static void
@@ -84,6 +82,7 @@ throttle_turn(void)
 {
 	Throttle   *throttle = worker->throttle;
 
+	throttle->window = sizes_room().window;
 	throttle->expected_end = world_wal_end();
 	if (throttle->expected_end - throttle->measured_at >= throttle_window())
 		ask_flusher(throttle);

@@ -161,11 +161,11 @@ is_needed(XLogSegNo number)
 static bool
 has_room_for(XLogSegNo number)
 {
-	Disk		disk = disk_measure(XLOGDIR);
+	Room		room = disk_room(disk_measure(XLOGDIR));
 	uint64		size = wal_segment_size;
 
 	return (number + 1) * size <= gauge_get(&member_shared->wal_limit) &&
-		disk.free >= disk.reserve + 3 * size;
+		room.spare >= (int64) (3 * size);
 }
 
 /*

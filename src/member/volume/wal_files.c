@@ -37,25 +37,8 @@
 #define CHECKPOINT_FAST			CHECKPOINT_IMMEDIATE
 #endif
 
-#define MB						((uint64) 1024 * 1024)
-
-/* The least share, if it has two files */
-#define SHARE_MIN				(32 * MB)
-
-/* A checkpoint writes small files, and stops the server if it cannot */
-#define CHECKPOINT_NEEDS		MB
-
-/* The files from the last checkpoint on, including the spare ones */
-typedef struct WalFiles
-{
-	TimeLineID	timeline;
-	XLogSegNo	first;
-	XLogSegNo	last;
-	uint64		bytes;
-} WalFiles;
-
-static WalFiles
-list_files(void)
+WalFiles
+wal_files_list(void)
 {
 	WalFiles	files = {.timeline = GetWALInsertionTimeLine()};
 	DIR		   *dir;
@@ -128,32 +111,21 @@ request_checkpoint(XLogSegNo first)
 }
 
 XLogRecPtr
-wal_files_fit(uint64 free_bytes, uint64 reserve)
+wal_files_fit(WalFiles *files, WalRoom room)
 {
-	WalFiles	files = list_files();
 	uint64		file = wal_segment_size;
-	uint64		least = Max(SHARE_MIN, 2 * file);
-	XLogRecPtr	start = files.first * file;
-	uint64		possible = files.bytes + free_bytes;
-	uint64		room = possible - Min(reserve, possible);
-	uint64		granted = max_wal_size_mb * MB;
-	uint64		share;
-	uint64		kept;
+	XLogRecPtr	start = files->first * file;
 
-	/* max_wal_size if that fits, and half of the remaining room */
-	if (granted + 2 * least > room)
-		granted = 0;
-	share = Max((granted + room) / 2, least);
-	share = Min(share, possible) / file * file;
-
-	kept = Max(share, min_wal_size_mb * MB) / file;
-	for (XLogSegNo number = files.last;
-		 number >= files.first + kept && is_spare(number); number--)
-		remove_spare(files.timeline, number);
-
-	/* a checkpoint frees only whole files */
-	if (free_bytes >= CHECKPOINT_NEEDS &&
-		GetXLogInsertRecPtr() - start >= Max((granted + share) / 2, file))
-		request_checkpoint(files.first);
-	return start + share;
+	if (room.allowance == ROOM_UNLIMITED)
+		return PG_UINT64_MAX;
+	while (files->last >= files->first + room.kept / file &&
+		   is_spare(files->last))
+	{
+		remove_spare(files->timeline, files->last);
+		files->last--;
+		files->bytes -= Min(file, files->bytes);
+	}
+	if (GetXLogInsertRecPtr() - start >= room.checkpoint_at)
+		request_checkpoint(files->first);
+	return start + room.allowance;
 }

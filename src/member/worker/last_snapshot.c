@@ -76,7 +76,7 @@ obstacle(Relation tree)
 {
 	TreeStat	stat;
 	uint64		size;
-	Disk		disk = disk_measure(".");
+	Room		room = disk_room(disk_measure("."));
 
 	if (!is_current(tree))
 		return "the member is not up to date";
@@ -87,7 +87,7 @@ obstacle(Relation tree)
 	if (size > (uint64) MAX_MB * 1024 * 1024)
 		return psprintf("the store has more than %d MB", MAX_MB);
 	/* the store is sorted in temporary files */
-	if (disk.free < disk.reserve + 2 * size)
+	if (room.spare < (int64) (2 * size))
 		return "the disk has too little space";
 	return NULL;
 }
