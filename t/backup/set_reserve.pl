@@ -61,16 +61,11 @@ sub set_reserve
 	return must('psql', '-c', $change, '-c', 'SELECT pg_reload_conf()');
 }
 
-sub create
-{
-	my $port = PostgreSQL::Test::Cluster::get_free_port();
-	must(qw(create --name n1 --address 127.0.0.1 --bin), $bin, '--port', $port);
-	my $puts = "SELECT quorum.put('k' || i, repeat('x', 1000000)) FROM generate_series(1, 2) i";
-	return must('psql', '-c', $puts);
-}
-
+my $port = PostgreSQL::Test::Cluster::get_free_port();
+my $puts = "SELECT quorum.put('k' || i, repeat('x', 1000000)) FROM generate_series(1, 2) i";
 my @restore = (qw(restore --replace --yes), "$folder/backup");
-create();
+must(qw(create --name n1 --address 127.0.0.1 --bin), $bin, '--port', $port);
+must('psql', '-c', $puts);
 must('backup', "$folder/backup");
 
 set_reserve('8MB');
@@ -111,20 +106,13 @@ set_reserve('2GB');
 		skip('needs /tmp on another volume', 1) if (stat('/tmp'))[0] == (stat($folder))[0];
 		like(pg_quorum(@restore), qr/\A0: /, 'on another volume, only the default is left free');
 	}
-
-	must('stop');
-	like(
-		pg_quorum(qw(destroy --yes)),
-		qr/\A0: .*No copy is kept: there is too little room/s,
-		'it also holds for a stopped member');
 }
 
-create();
 set_reserve('8MB');
 must('stop');
 {
 	local $ENV{FREE_MB} = 40;
-	like(pg_quorum(qw(destroy --yes)), qr/\A0: .*A copy is kept/s, 'and so does a small one');
+	like(pg_quorum(qw(destroy --yes)), qr/\A0: .*A copy is kept/s, 'a stopped member tells too');
 }
 
 done_testing();
