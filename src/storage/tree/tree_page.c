@@ -75,7 +75,9 @@ compare_tuple(const TreeKey *key, const TreeTuple *tuple)
 		memcpy(&minor, p, sizeof(uint64));
 		p += sizeof(uint64);
 	}
-	result = memcmp(key->data, p, Min(key->len, tuple->key_len));
+	/* the keys of values have no bytes, and the call would be most of the work */
+	result = key->len == 0 ? 0 :
+		memcmp(key->data, p, Min(key->len, tuple->key_len));
 	if (result != 0)
 		return result;
 	if (key->len != tuple->key_len)
@@ -146,7 +148,11 @@ tree_find_child(Page page, const TreeKey *key)
 	while (low < high)
 	{
 		int			middle = (low + high) / 2;
+		int			right = Min((middle + 1 + high) / 2, high - 1);
 
+		/* as in tree_find(); a large tree has many pages above its leaves */
+		__builtin_prefetch(tree_tuple(page, (low + middle) / 2));
+		__builtin_prefetch(tree_tuple(page, right));
 		if (compare_tuple(key, tree_tuple(page, middle)) >= 0)
 			low = middle + 1;
 		else
