@@ -10,7 +10,6 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib", "$FindBin::RealBin/../t/lib";
-use Bench::Common qw(file_content);
 use Bench::OnHosts::Etcd;
 use Bench::OnHosts::Quorum;
 use Bench::Report;
@@ -96,18 +95,6 @@ INI
 	return $job;
 }
 
-# The etcds or the postmasters, as this process sees them
-sub servers
-{
-	my ($cluster) = @_;
-	return map { $_->pid } @{ $cluster->{servers} } if $cluster->{servers};
-	my %ours = map { (readlink($_->path('/proc/1/ns/pid')) => 1) } $cluster->hosts;
-	return grep {
-		$ours{ readlink("/proc/$_/ns/pid") // '' }
-		  && file_content("/proc/$_/cmdline") =~ m{^[^\0]*/postgres\0}
-	} Hosts::System::processes();
-}
-
 # Run a row on a new cluster, and print a line for each figure.
 sub measure
 {
@@ -118,7 +105,7 @@ sub measure
 	my $pooler =
 	  $row eq 'pooled' && $side eq 'pg_quorum' && start_pooler($host, $size, $cluster->hosts);
 	$cluster->settle;
-	my $usage = Bench::Usage->new(map { ($_ => 'member') } servers($cluster));
+	my $usage = Bench::Usage->new(map { ($_ => 'member') } $cluster->servers);
 	my $job = $host->start(
 		[
 			$option{clients},

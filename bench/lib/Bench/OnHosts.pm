@@ -2,7 +2,7 @@
 # (t/lib/Hosts.pm), and their clients, which use etcd's API only.
 #
 # Bench::OnHosts::Quorum and Bench::OnHosts::Etcd add what differs: PEER_PORT, start(),
-# stop_member(), start_member(), crash_member(), serve_tls() and snapshots_sent().
+# servers(), stop_member(), start_member(), crash_member(), serve_tls() and snapshots_sent().
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -44,6 +44,13 @@ sub start
 	return $self;
 }
 
+# The processes of the members, as this one sees them
+sub servers
+{
+	my ($self) = @_;
+	return map { $_->pid } values %{ $self->{servers} };
+}
+
 sub stop_member
 {
 	my ($self, $host) = @_;

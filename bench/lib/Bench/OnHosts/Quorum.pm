@@ -10,6 +10,8 @@ package Bench::OnHosts::Quorum;
 use strict;
 use warnings;
 use parent 'Bench::OnHosts';
+use Bench::Common 'file_content';
+use Hosts::System;
 use List::Util 'sum';
 
 use constant PEER_PORT => 5440;
@@ -29,6 +31,17 @@ sub timeouts
 		(   '--' . tr/_/-/r,
 			($self->hosts)[0]->sql("SELECT setting FROM pg_settings WHERE name = 'pg_quorum.$_'"))
 	} qw(heartbeat_interval election_timeout);
+}
+
+# The postmasters, as this process sees them
+sub servers
+{
+	my ($self) = @_;
+	my %ours = map { (readlink($_->path('/proc/1/ns/pid')) => 1) } $self->hosts;
+	return grep {
+		$ours{ readlink("/proc/$_/ns/pid") // '' }
+		  && file_content("/proc/$_/cmdline") =~ m{^[^\0]*/postgres\0}
+	} Hosts::System::processes();
 }
 
 sub stop_member
