@@ -68,7 +68,7 @@ sub finish
 sub fill
 {
 	my ($self, $keys, $bytes) = @_;
-	my @command = (tool('grpcload'), qw(--workload fill_scattered --clients 4));
+	my @command = (tool('grpcload'), qw(--workload fill_scattered --clients 16));
 	push @command, '--port', Bench::OnHosts::PORT, '--keys', $keys, '--size', $bytes;
 	$self->finish(start_beside($self->leader, @command));
 
