@@ -174,6 +174,8 @@ propose(Call *call, Quorum__Command *command, ReplyToResult reply)
 	request_of(call)->pending =
 		member_call_execute(gateway_requests, call_connection(call), command,
 							-1, executed, call);
+	if (call->deadline != 0)
+		member_call_note_deadline(request_of(call)->pending, call->deadline);
 }
 
 void

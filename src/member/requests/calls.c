@@ -10,6 +10,9 @@
  * the reads of others, nor the renewals of their leases, some slots are
  * reserved for these, and they do not wait behind other calls.
  *
+ * Under overload, commands that have waited long are refused; see "Overload" in
+ * README.md.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -49,6 +52,8 @@ struct MemberCall
 	MemberCalls *calls;
 	SlotRequest request;		/* with a copy of its bytes while it waits */
 	FairItem	item;			/* while it waits */
+	ClockTime	late_at;		/* when half of its time is over */
+	bool		got_slot_late;
 	CallSlot   *slot;			/* NULL if it has none */
 	dlist_node	node;			/* among the users of the slot */
 	MemberCallOutcome refusal;	/* MEMBER_CALL_DONE: none */
@@ -64,6 +69,7 @@ struct MemberCalls
 	FairQueue  *waiting;
 	MemberCallCounts counts;
 	bool		wake;			/* is the worker to be woken? */
+	bool		overloaded;		/* are late commands refused? */
 	int			work;			/* of all commands on slots */
 	CallSlot   *read_slot;		/* the one that was last given to a read */
 	int			nfree;
@@ -261,11 +267,37 @@ begin_waiting(MemberCall *call, const void *client)
 	fair_queue_add(waiting, &call->item, client, request->len, is_urgent(call));
 }
 
+/* Give the waiting calls slots in their turns, as long as there are any */
+static void
+place_waiting(MemberCalls *calls)
+{
+	MemberCall *call;
+
+	while ((call = call_of(fair_queue_next(calls->waiting))) != NULL)
+	{
+		bool		is_late = clock_now() >= call->late_at;
+
+		if (is_late && calls->overloaded)
+		{
+			refuse(call, MEMBER_CALL_OVERLOADED);
+			stop_waiting(call, 0);
+			continue;
+		}
+		if (!place(call))
+			return;
+		call->got_slot_late = is_late;
+		stop_waiting(call, Max(call->request.head.cost.work, STORE_WRITE_COST));
+	}
+	calls->overloaded = false;
+}
+
 /* Take a call from wherever it is.  Returns whether it may have been sent */
 static bool
 withdraw(MemberCall *call)
 {
 	CallSlot   *slot = call->slot;
+	bool		was_too_late;
+	bool		sent;
 
 	if (member_call_waits(call))
 		stop_waiting(call, 0);
@@ -273,10 +305,24 @@ withdraw(MemberCall *call)
 		return false;
 	call->slot = NULL;
 	dlist_delete(&call->node);
-	return !dlist_is_empty(&slot->users) || release(slot);
+	if (!dlist_is_empty(&slot->users))
+		return true;
+	was_too_late = call->got_slot_late && !owner_has_answer(slot->shared);
+	sent = release(slot);
+
+	/* the cluster works for nobody, and would do so for the next in line too */
+	if (was_too_late && sent)
+		call->calls->overloaded = true;
+	return sent;
 }
 
 /* ---------- beginning ---------- */
+
+static ClockTime
+halfway(ClockTime from, ClockTime to)
+{
+	return from + (to - from) / 2;
+}
 
 static MemberCall *
 call_begin(MemberCalls *calls, const void *client, SlotRequest request,
@@ -284,14 +330,16 @@ call_begin(MemberCalls *calls, const void *client, SlotRequest request,
 {
 	MemberCall *call = MemoryContextAlloc(calls->context, sizeof(MemberCall));
 	MemberCallOutcome outcome = owner_check(&request);
+	ClockTime	now = clock_now();
+	ClockTime	deadline = clock_plus_ms(now, timeout_ms < 0 ?
+										 setting_request_timeout : timeout_ms);
 
 	*call = (MemberCall) {.calls = calls, .request = request, .done = done,
-		.arg = arg};
+		.arg = arg, .late_at = CLOCK_NEVER};
+	if (client != NULL && request.head.kind == SLOT_COMMAND)
+		call->late_at = halfway(now, deadline);
 	calls->counts.under_way++;
-	timers_add(calls->timers, &call->timer,
-			   clock_plus_ms(clock_now(), timeout_ms < 0 ?
-							 setting_request_timeout : timeout_ms),
-			   call_expires);
+	timers_add(calls->timers, &call->timer, deadline, call_expires);
 	if (outcome != MEMBER_CALL_DONE)
 		refuse(call, outcome);
 	else if ((!is_urgent(call) && fair_queue_next(calls->waiting) != NULL) ||
@@ -329,14 +377,21 @@ member_call_ask_leader(MemberCalls *calls, const void *client,
 	return call_begin(calls, client, request, timeout_ms, done, arg);
 }
 
+void
+member_call_note_deadline(MemberCall *call, ClockTime deadline)
+{
+	ClockTime	late_at;
+
+	if (!member_call_waits(call))
+		return;
+	late_at = halfway(clock_now(), deadline);
+	call->late_at = Min(call->late_at, late_at);
+}
+
 bool
 member_calls_send(MemberCalls *calls)
 {
-	MemberCall *call;
-
-	while ((call = call_of(fair_queue_next(calls->waiting))) != NULL &&
-		   place(call))
-		stop_waiting(call, Max(call->request.head.cost.work, STORE_WRITE_COST));
+	place_waiting(calls);
 	if (calls->wake)
 		wake_worker();
 	calls->wake = false;

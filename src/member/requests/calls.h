@@ -75,6 +75,12 @@ extern MemberCall *member_call_ask_leader(MemberCalls *calls,
 										  int timeout_ms, MemberCallDone done,
 										  void *arg);
 
+/*
+ * The client of a command that has just begun will give it up at this time.
+ * That does not end the call, but under overload it is refused sooner.
+ */
+extern void member_call_note_deadline(MemberCall *call, ClockTime deadline);
+
 /* Does the call wait for a slot?  Then nothing of it has been carried out. */
 extern bool member_call_waits(const MemberCall *call);
 
