@@ -348,6 +348,7 @@ static void
 apply_settings(void)
 {
 	settings_audit(false);
+	member_calls_limit_waiting(gateway_requests, budget_of_writes());
 	if (listen_wants_tls())
 		(void) tls_load();
 	listen_open();

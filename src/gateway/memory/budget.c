@@ -74,6 +74,12 @@ budget_of_events(void)
 }
 
 size_t
+budget_of_writes(void)
+{
+	return sixteenths(8);
+}
+
+size_t
 budget_of_requests(void)
 {
 	return Min(sixteenths(2), REQUESTS_MAX_BYTES);

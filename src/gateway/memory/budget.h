@@ -48,6 +48,9 @@ extern size_t budget_of_connection(SizeClass size_class);
 /* The most that is kept of events which further watches may want */
 extern size_t budget_of_events(void);
 
+/* The most that writes may hold while they wait for the raft worker */
+extern size_t budget_of_writes(void);
+
 /* The most that the large requests of one connection may hold */
 extern size_t budget_of_requests(void);
 

@@ -136,6 +136,12 @@ member_calls_create(Timers *timers)
 	return calls;
 }
 
+void
+member_calls_limit_waiting(MemberCalls *calls, Size bytes)
+{
+	fair_queue_limit(calls->waiting, bytes);
+}
+
 /* A slot that the worker is just using is left to the next gateway */
 void
 member_calls_detach(void)

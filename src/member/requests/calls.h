@@ -81,6 +81,9 @@ extern MemberCall *member_call_ask_leader(MemberCalls *calls,
  */
 extern void member_call_note_deadline(MemberCall *call, ClockTime deadline);
 
+/* Refuse calls when those that wait for a slot hold so many bytes */
+extern void member_calls_limit_waiting(MemberCalls *calls, Size bytes);
+
 /* Does the call wait for a slot?  Then nothing of it has been carried out. */
 extern bool member_call_waits(const MemberCall *call);
 

@@ -49,6 +49,7 @@ struct FairQueue
 	HTAB	   *lanes;
 	pairingheap by_room;		/* all lanes, the largest first */
 	dlist_head	turns;			/* NULL's is never charged, and stays first */
+	Size		room;
 	Size		used_room;
 };
 
@@ -78,13 +79,21 @@ fair_queue_create(void)
 							   HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 	queue->by_room.ph_compare = compare_room;
 	dlist_init(&queue->turns);
+	queue->room = QUEUE_ROOM;
 	return queue;
+}
+
+void
+fair_queue_limit(FairQueue *queue, Size room)
+{
+	queue->room = Min(room, QUEUE_ROOM);
 }
 
 bool
 fair_queue_has_room(FairQueue *queue, Size len)
 {
-	return queue->used_room + room_for(len) <= QUEUE_ROOM;
+	return queue->used_room == 0 ||
+		queue->used_room + room_for(len) <= queue->room;
 }
 
 FairItem *

@@ -28,6 +28,9 @@ typedef struct FairItem
 /* In the current memory context */
 extern FairQueue *fair_queue_create(void);
 
+/* Give the queue fewer bytes than the most that it has at first */
+extern void fair_queue_limit(FairQueue *queue, Size room);
+
 /* Is there room for a request of len bytes? */
 extern bool fair_queue_has_room(FairQueue *queue, Size len);
 
