@@ -20,6 +20,9 @@
 /* Initial size of a response's buffer */
 #define BODY_MIN_BYTES			4096
 
+/* What a body does not need of a spare block is freed at once; so no more */
+#define SPARE_MAX_BYTES			((size_t) 64 * 1024 * 1024)
+
 /* Bytes that kv_body_open() leaves for the length of a message */
 #define OPEN_LENGTH_BYTES		5
 
@@ -88,6 +91,34 @@ claim(KvBody *body, size_t room)
 	return result == CLAIM_GRANTED;
 }
 
+/*
+ * New pages from the kernel cost as much as all the other work for a large
+ * answer.  So a body that has just become large moves into the block of an
+ * answer that was sent, if there is one.  Returns whether it did.
+ */
+static bool
+move_to_spare(KvBody *body, size_t room)
+{
+	size_t		len = shared_bytes_spare_len();
+	SharedBytes *spare;
+
+	if (body->start_over == NULL || room <= MEDIUM_BYTES ||
+		body->used > MEDIUM_BYTES)
+		return false;
+	if (len < room || len > SPARE_MAX_BYTES ||
+		!budget_allows(LEVEL_SHORT, len + body->beside) || !claim(body, len))
+		return false;
+	spare = shared_bytes_take_spare();
+	if (body->bytes != NULL)
+	{
+		memcpy(spare->data, body->bytes->data, body->used);
+		shared_bytes_release(body->bytes);
+	}
+	body->bytes = spare;
+	call_hold_shared(body->call, len);
+	return true;
+}
+
 static bool
 grow(KvBody *body, size_t room)
 {
@@ -95,6 +126,8 @@ grow(KvBody *body, size_t room)
 
 	if (!claim(body, room))
 		return false;
+	if (move_to_spare(body, room))
+		return true;
 	bytes = body->bytes == NULL ? shared_bytes_new(room) :
 		shared_bytes_resize(body->bytes, room);
 	if (bytes == NULL)

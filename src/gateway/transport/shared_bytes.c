@@ -78,6 +78,23 @@ shared_bytes_release(SharedBytes *bytes)
 	to_free = bytes;
 }
 
+size_t
+shared_bytes_spare_len(void)
+{
+	return to_free == NULL ? 0 : to_free->len;
+}
+
+SharedBytes *
+shared_bytes_take_spare(void)
+{
+	SharedBytes *bytes = to_free;
+
+	to_free = bytes->next;
+	bytes->references = 1;
+	transport_stats.buffered += space_of(bytes->len);
+	return bytes;
+}
+
 bool
 shared_bytes_free_some(void)
 {

@@ -42,4 +42,11 @@ extern void shared_bytes_release(SharedBytes *bytes);
  */
 extern bool shared_bytes_free_some(void);
 
+/*
+ * The length of a block that is being freed in that way, or 0; and that block,
+ * to be used again.
+ */
+extern size_t shared_bytes_spare_len(void);
+extern SharedBytes *shared_bytes_take_spare(void);
+
 #endif							/* PGQ_GATEWAY_SHARED_BYTES_H */
