@@ -24,7 +24,7 @@ use List::Util qw(max min pairs uniq);
 # A row has:
 #   prepare   gets a side ready, once
 #   measure   gets the sides in their order, and returns the figures of each, as pairs
-#   limits    of each member's control group
+#   group     the options of each member's control group
 #   fresh     whether each round needs new clusters
 my %rows = (
 	Bench::Pressure::Lists::rows(),
@@ -50,7 +50,7 @@ sub measure
 	my ($name, @rounds) = @_;
 	my $row = $rows{$name};
 	my $bed = Hosts->new(disks => $option{disks}, logs => "$option{logs}/$name-$rounds[0]");
-	my @sides = map { Bench::Pressure::Side->start($bed, $_, $row->{limits}, %option) } @products;
+	my @sides = map { Bench::Pressure::Side->start($bed, $_, $row->{group}, %option) } @products;
 	$row->{prepare}->($_) for @sides;
 	for my $round (@rounds)
 	{

@@ -51,17 +51,15 @@ sub parent_for
 	return $folder;
 }
 
-# A limit is either "bytes" of memory or a share of "cores".  Only without the latter does the
-# group count memory.
+# The group has one "controller", by default "memory", and may be limited to so many "bytes".
 sub new
 {
-	my ($class, $name, %limit) = @_;
-	my $folder = parent_for($limit{cores} ? 'cpu' : 'memory') . "/pg_quorum-bench-$$-$name";
+	my ($class, $name, %args) = @_;
+	my $folder = parent_for($args{controller} // 'memory') . "/pg_quorum-bench-$$-$name";
 	mkdir($folder) or die "could not create $folder: $!\n";
 	my $self = bless { folder => $folder }, $class;
 	push @groups, $self;
-	$self->limit_memory($limit{bytes}) if $limit{bytes};
-	$self->limit_cores($limit{cores}) if $limit{cores};
+	$self->limit_memory($args{bytes}) if $args{bytes};
 	return $self;
 }
 
@@ -78,6 +76,7 @@ sub limit_memory
 	return;
 }
 
+# This needs the controller "cpu".
 sub limit_cores
 {
 	my ($self, $cores) = @_;

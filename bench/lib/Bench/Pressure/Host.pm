@@ -16,7 +16,7 @@ sub new
 {
 	my ($class, $bed, $name, %args) = @_;
 	my $self = $class->SUPER::new($bed, $name, %args);
-	$self->{group} = Bench::Pressure::Group->new($name, %{ $args{limits} // {} });
+	$self->{group} = Bench::Pressure::Group->new($name, %{ $args{group} // {} });
 	return $self;
 }
 

@@ -26,7 +26,7 @@ sub rows
 	my %in_turn = (prepare => \&fill, measure => \&one_after_another);
 	return (
 		lists => {%in_turn},
-		limited => { %in_turn, limits => { bytes => 256 * 2**20 }, fresh => 1 },
+		limited => { %in_turn, group => { bytes => 256 * 2**20 }, fresh => 1 },
 		narrow => { prepare => \&prepare_narrow, measure => \&at_once });
 }
 

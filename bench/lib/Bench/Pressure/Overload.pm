@@ -21,13 +21,20 @@ sub rows
 	my %both = (measure => \&one_after_another, fresh => 1);
 	return (
 		overload => { %both, prepare => \&narrow_links },
-		throttled => { %both, prepare => sub { }, limits => { cores => CORES } });
+		throttled => { %both, prepare => \&throttle, group => { controller => 'cpu' } });
 }
 
 sub narrow_links
 {
 	my ($side) = @_;
 	$_->limit_bandwidth(MEGABITS) for $side->cluster->hosts;
+	return;
+}
+
+sub throttle
+{
+	my ($side) = @_;
+	$_->group->limit_cores(CORES) for $side->cluster->hosts;
 	return;
 }
 

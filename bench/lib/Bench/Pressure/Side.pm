@@ -19,14 +19,14 @@ use Hosts::Job;
 # Members are at rest if together they use less than this share of a core.
 use constant AT_REST => 0.1;
 
-# Each member is made and started in a control group with these limits.
+# Each member is made and started in a control group with these options.
 sub start
 {
-	my ($class, $bed, $product, $limits, %option) = @_;
+	my ($class, $bed, $product, $group, %option) = @_;
 	my $is_etcd = $product eq 'etcd';
 	for my $name ($is_etcd ? qw(e1 e2 e3) : qw(n1 n2 n3))
 	{
-		$bed->add($name, class => 'Bench::Pressure::Host', limits => $limits);
+		$bed->add($name, class => 'Bench::Pressure::Host', group => $group);
 	}
 	my $cluster =
 	  $is_etcd
