@@ -94,7 +94,6 @@ step_down(Descent *descent, PageRef ref, const TreeKey *key, int number)
 {
 	static const PageRef none = {InvalidBlockNumber, 0};
 	Page		page = lock_page(descent, ref);
-	PageRef		child;
 
 	if (page == NULL)
 		return none;
@@ -103,9 +102,23 @@ step_down(Descent *descent, PageRef ref, const TreeKey *key, int number)
 		search_leaf(descent, page, key, number);
 		return none;
 	}
-	child = tree_child(page, tree_find_child(page, key));
-	recent_prefetch(child.block);
-	return child;
+	return tree_child(page, tree_find_child(page, key));
+}
+
+/* Returns whether any of the links is valid */
+static bool
+prefetch_pages(const PageRef *refs, int nrefs)
+{
+	bool		any = false;
+
+	for (int i = 0; i < nrefs; i++)
+	{
+		if (refs[i].block == InvalidBlockNumber)
+			continue;
+		recent_prefetch(refs[i].block);
+		any = true;
+	}
+	return any;
 }
 
 /*
@@ -126,14 +139,13 @@ tree_lookup_batch(Relation rel, TreeId tree, const TreeKey *keys, int nkeys,
 
 	for (int level = 0; more && level < MAX_LEVELS; level++)
 	{
-		more = false;
 		for (int i = 0; i < nkeys; i++)
 		{
 			if (refs[i].block == InvalidBlockNumber)
 				continue;
 			refs[i] = step_down(&descent, refs[i], &keys[i], i);
-			more |= refs[i].block != InvalidBlockNumber;
 		}
+		more = prefetch_pages(refs, nkeys);
 	}
 	unlock_page(&descent);
 }
