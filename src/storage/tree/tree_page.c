@@ -148,11 +148,7 @@ tree_find_child(Page page, const TreeKey *key)
 	while (low < high)
 	{
 		int			middle = (low + high) / 2;
-		int			right = Min((middle + 1 + high) / 2, high - 1);
 
-		/* as in tree_find(); a large tree has many pages above its leaves */
-		__builtin_prefetch(tree_tuple(page, (low + middle) / 2));
-		__builtin_prefetch(tree_tuple(page, right));
 		if (compare_tuple(key, tree_tuple(page, middle)) >= 0)
 			low = middle + 1;
 		else
