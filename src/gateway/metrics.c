@@ -34,6 +34,7 @@
 #include "gateway/call/stats.h"
 #include "gateway/certificate_metrics.h"
 #include "gateway/services/watch/watch_hub.h"
+#include "gateway/memory/claim.h"
 #include "gateway/metrics.h"
 #include "gateway/refusing.h"
 #include "gateway/services/version.h"
@@ -593,6 +594,8 @@ client_metrics(StringInfo text)
 	gauge(text, "pg_quorum_gateway_memory_limit_bytes",
 		  "Most memory that is held for clients.",
 		  setting_client_memory * 1024.0);
+	gauge(text, "pg_quorum_gateway_waiting_answers",
+		  "Answers that wait for memory.", claims_waiting());
 	counter(text, "pg_quorum_gateway_shed_connections_total",
 			"Busy connections closed, and calls cancelled, for want of memory.",
 			transport_stats.shed);

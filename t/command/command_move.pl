@@ -1,7 +1,7 @@
 # "pg_quorum renew --address" moves a member to another address, and the doctor notices one
 # that has not moved yet.
 #
-# Tier: ci
+# Tier: all
 # Needs: hosts
 #
 # Copyright (c) 2026, pg_quorum developers

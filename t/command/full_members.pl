@@ -35,6 +35,7 @@ $n3->set_size(24);
 $bed->cluster(2);
 is(sizes($n1), '120|1024', 'a container with little memory gets a small member');
 is(sizes($n2), '125|1050', 'and so does one with few processes');
+is($n1->sql('SHOW pg_quorum.client_memory'), '208MB', "etcd's clients cannot fill that memory");
 
 my @crowds = map { Fleet::Crowd->new($_) } $n1, $n2;
 is($crowds[0]->fill, 94,

@@ -1,7 +1,7 @@
 # Writes that have waited for half of their time: they are refused while such writes come too late
 # for their callers, and carried out otherwise.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -23,7 +23,10 @@ use Test::More;
 use constant MB => 1024 * 1024;
 
 my $first_seed = $ENV{PGQ_READERS_SEED} // 1;
-my $rounds = $ENV{PGQ_READERS_ROUNDS} // 6;
+my $rounds = $ENV{PGQ_READERS_ROUNDS} // 3;
+
+# With these, streams of large values meet the end of the least memory.
+my @hard_seeds = $ENV{PGQ_READERS_SEED} ? () : (123, 125, 139);
 
 my $cluster = QuorumCluster->new(
 	'readers',
@@ -95,12 +98,12 @@ sub round
 		qr/^(?:(?:cancelled|right) x \d+(?:, |$))+$/,
 		"seed $seed: those who read get all ($outcomes)");
 
-	# The gateway answers within a turn, which may have added a message beyond the limit.
-	cmp_ok($most, '<', ($megabytes + 3) * MB, "seed $seed: within $megabytes MB");
+	# A message of a stream may pass the limit.
+	cmp_ok($most, '<', ($megabytes + 4) * MB, "seed $seed: within $megabytes MB");
 	return;
 }
 
-for my $seed ($first_seed .. $first_seed + $rounds - 1)
+for my $seed (@hard_seeds, $first_seed .. $first_seed + $rounds - 1)
 {
 	round($seed);
 	ok($cluster->wait_until('free memory', sub { held() < 100_000 }),

@@ -14,6 +14,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use List::Util qw(max);
+use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Reader;
 use Reads;
@@ -30,6 +31,7 @@ my $endpoint = $cluster->endpoint(1);
 my $reads = Reads->new($cluster);
 $reads->fill('small/', 2, 10_000);
 $reads->fill('medium/', 5, 100_000);
+$reads->fill('wide/', 1, 1_200_000);
 $reads->fill('large/', 45, 100_000);
 $reads->fill('most/', 110, 100_000);
 
@@ -103,6 +105,23 @@ for my $kind (grep { $_ ne 'get' } Reads::KINDS)
 }
 
 {
+	my $slow = reader('range', 'most/', 1, bytes_a_step => 0);
+	wait_until_held(10_000_000);
+	my $other = reader('get', 'wide/', 1);
+	Reader::run($cluster, $other);
+	is($other->outcomes, 'right x 1', 'one answer of more than half the memory holds up no other');
+
+	$slow->{bytes_a_step} = 1 << 20;
+	my $burst = 0;
+	$cluster->wait_until('a burst', sub { ($burst += $slow->step) > 5_000_000 });
+	$other = reader('range', 'large/', 1);
+	$cluster->wait_until('a waiting answer', sub { metric('waiting_answers') == 1 });
+	Reader::pass_time($cluster, 12);
+	Reader::run($cluster, $slow, $other);
+	is(Reader::outcomes($slow, $other), 'right x 2', 'a client may pause after a burst');
+}
+
+{
 	my @deaf = map { reader('range', 'large/', 2, bytes_a_step => 0, from => '127.0.0.2') } 1 .. 12;
 	wait_until_held(8_000_000);
 	my $shed = metric('shed_connections_total');
@@ -131,6 +150,10 @@ wait_until_free();
 	$reader->ask($reads->make('range', 'large/'));
 	Reader::run($cluster, $reader);
 	is($reader->outcomes, 'right x 1, status 8 x 1', 'an answer that can never fit is refused');
+	like(
+		slurp_file($cluster->node(1)->logfile),
+		qr/refuses a response.*\n.*client_memory/,
+		'and the log names the setting');
 }
 ok(wait_until_free(), 'all memory is given back');
 

@@ -1,7 +1,7 @@
 # One client sends more writes than the memory for clients holds, while nothing is applied.  Its
 # connection stays: large writes wait with the client, and the surplus of small ones is refused.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -90,3 +90,9 @@ budget_is_much(size_t bytes)
 {
 	return bytes > sixteenths(2);
 }
+
+bool
+budget_is_little(size_t bytes)
+{
+	return bytes <= sixteenths(1) / 2;
+}

@@ -27,12 +27,18 @@ typedef enum SizeClass
 #define SMALL_BYTES			((size_t) 32 * 1024)
 #define MEDIUM_BYTES		((size_t) 1024 * 1024)
 
+/*
+ * What a stream adds between two checks for congestion, with the default size
+ * of requests: a megabyte of keys, one more key, and room to build that.
+ */
+#define MESSAGE_BYTES		((size_t) 4 * 1024 * 1024)
+
 /* Levels of the memory that all clients hold together, in ascending order */
 typedef enum MemoryLevel
 {
 	LEVEL_SHORT,				/* beyond it, memory is taken back */
-	LEVEL_LARGE_ANSWERS,		/* no large answer grows beyond it */
-	LEVEL_ANSWERS,				/* beyond it, other answers and events wait */
+	LEVEL_LARGE_ANSWERS,		/* beyond it, a large answer waits */
+	LEVEL_ANSWERS,				/* and so do others */
 	LEVEL_LIMIT					/* the setting */
 } MemoryLevel;
 
@@ -60,5 +66,8 @@ extern size_t budget_of_requests(void);
  * that memory is short.
  */
 extern bool budget_is_much(size_t bytes);
+
+/* Is it a part that hardly keeps others from theirs? */
+extern bool budget_is_little(size_t bytes);
 
 #endif							/* PGQ_GATEWAY_BUDGET_H */

@@ -28,6 +28,7 @@
 typedef struct ClassClaims
 {
 	size_t		held;
+	int			answers;		/* that hold it */
 	pairingheap line;			/* of ConnClaims whose queue may go on */
 	uint64		serving;		/* the ticket that was served last */
 } ClassClaims;
@@ -134,10 +135,12 @@ has_line(SizeClass size_class)
 	return !pairingheap_is_empty(&classes[size_class].line);
 }
 
+/* One answer does not use up its class, however large and slow it is */
 static bool
 is_used_up(SizeClass size_class)
 {
-	return classes[size_class].held >= budget_of_class(size_class);
+	return classes[size_class].answers > 1 &&
+		classes[size_class].held >= budget_of_class(size_class);
 }
 
 /* May another answer of a class begin? */
@@ -149,8 +152,11 @@ has_room(SizeClass size_class)
 	if (size_class == SIZE_LARGE)
 		return builder == NULL;
 	/* one always may, since the memory could be taken for good, by watches */
-	return classes[size_class].held == 0 ||
-		budget_allows(LEVEL_ANSWERS, promised + first_size(size_class));
+	if (classes[size_class].held == 0)
+		return true;
+	if (size_class == SIZE_MEDIUM && claims_need_all())
+		return false;
+	return budget_allows(LEVEL_ANSWERS, promised + first_size(size_class));
 }
 
 /* ---------- the states of a claim ---------- */
@@ -161,6 +167,7 @@ resize(Stream *stream, size_t size)
 	Claim	   *claim = &stream->claim;
 	ssize_t		more = (ssize_t) size - (ssize_t) claim->size;
 
+	classes[claim->size_class].answers += (size > 0) - (claim->size > 0);
 	claim->size = size;
 	classes[claim->size_class].held += more;
 	stream->conn->claims[claim->size_class].held += more;
@@ -225,21 +232,38 @@ much_is_in_transit(void)
 						  classes[SIZE_SMALL].held + classes[SIZE_MEDIUM].held);
 }
 
+/* The client gets only etcd's words, so the log names the setting */
+static ClaimResult
+refuse(size_t size)
+{
+	static ClockTime logged = 0;
+
+	if (logged != 0 && !clock_exceeds(logged, gateway_now, LOG_MS))
+		return CLAIM_NEVER;
+	ereport(LOG,
+			(errmsg("gateway refuses a response that needs at least %zu bytes of memory",
+					size),
+			 errhint("Read the range in pages, or increase \"pg_quorum.client_memory\".")));
+	logged = gateway_now;
+	return CLAIM_NEVER;
+}
+
 static ClaimResult
 grow_large(Stream *stream, size_t size)
 {
 	Claim	   *claim = &stream->claim;
+	MemoryLevel level = claim->last_try ? LEVEL_LIMIT : LEVEL_LARGE_ANSWERS;
 
 	Assert(stream == builder);
-	if (budget_allows(LEVEL_LARGE_ANSWERS, size - claim->size))
+	if (size > budget_level(LEVEL_LARGE_ANSWERS))
+		return refuse(size);
+	if (budget_allows(level, size - claim->size))
 	{
 		resize(stream, size);
 		return CLAIM_GRANTED;
 	}
-	if (claim->last_try || size > budget_level(LEVEL_LARGE_ANSWERS))
-		return CLAIM_NEVER;
-	if (!other_large_answers_exist() && !much_is_in_transit())
-		return CLAIM_NEVER;
+	if (claim->last_try)
+		return refuse(size);
 	resize(stream, 0);
 	claim->state = CLAIM_OUTGROWN;
 	crowded_at = gateway_now;
@@ -396,10 +420,10 @@ claims_held(void)
 	return held;
 }
 
-bool
-claims_wait(void)
+int
+claims_waiting(void)
 {
-	return queued > 0 || builder_is_outgrown();
+	return queued + (builder_is_outgrown() ? 1 : 0);
 }
 
 bool
@@ -425,7 +449,16 @@ claims_hold_up_others(const Conn *conn)
 }
 
 bool
+claims_need_all(void)
+{
+	if (builder_is_outgrown())
+		return !other_large_answers_exist();
+	return builder != NULL && builder->claim.last_try;
+}
+
+bool
 memory_is_short(void)
 {
-	return !budget_allows(LEVEL_SHORT, promised) || builder_is_outgrown();
+	return !budget_allows(LEVEL_SHORT, promised) || builder_is_outgrown() ||
+		claims_need_all();
 }

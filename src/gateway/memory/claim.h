@@ -80,12 +80,15 @@ extern void claims_grant(void);
 extern size_t claims_held_by(const Conn *conn);
 extern size_t claims_held(void);
 
-/* Does any claim wait?  Does one of this connection? */
-extern bool claims_wait(void);
+/* How many claims wait?  Does one of this connection? */
+extern int	claims_waiting(void);
 extern bool claims_wait_on(Conn *conn);
 
 /* Does a class, of which the connection holds a part, keep others waiting? */
 extern bool claims_hold_up_others(const Conn *conn);
+
+/* Does a large answer need the memory that smaller ones and messages take? */
+extern bool claims_need_all(void);
 
 /* Is the memory beyond LEVEL_SHORT, or does an answer need more than is free? */
 extern bool memory_is_short(void);

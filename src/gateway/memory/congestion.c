@@ -32,11 +32,9 @@ static dlist_head starved = DLIST_STATIC_INIT(starved);
 static bool
 messages_lack_memory(void)
 {
-	size_t		last_part = budget_level(LEVEL_LIMIT) -
-		budget_level(LEVEL_ANSWERS);
-
-	return !budget_allows(LEVEL_ANSWERS, 0) &&
-		transport_stats.unread > last_part / 2;
+	if (budget_is_little(transport_stats.unread))
+		return false;
+	return !budget_allows(LEVEL_ANSWERS, MESSAGE_BYTES) || claims_need_all();
 }
 
 bool

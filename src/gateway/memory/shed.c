@@ -27,11 +27,15 @@
 /* How long unfinished requests may hold memory that is short */
 #define UNFINISHED_MS		1000
 
+/*
+ * A client that limits its rate, such as curl, reads megabytes and then pauses.
+ * It may do so for as long as they would have taken at this rate, up to a limit.
+ */
+#define BURST_BYTES_PER_MS	256
+#define BURST_PAUSE_MS		25000
+
 /* Time between two searches for stalled clients that find none */
 #define SEARCH_MS			250
-
-/* Time between two messages about slow clients */
-#define LOG_MS				60000
 
 /* What a connection costs the others; 0 if it is not to be closed */
 typedef double (*ConnCost) (const Conn *conn);
@@ -48,6 +52,11 @@ reading_begin(Reading *reading)
 void
 reading_advance(Reading *reading, size_t bytes)
 {
+	ClockTime	from = Max(reading->may_pause_until, gateway_now);
+
+	reading->may_pause_until =
+		Min(clock_plus_ms(from, bytes / BURST_BYTES_PER_MS),
+			clock_plus_ms(gateway_now, BURST_PAUSE_MS));
 	reading->bytes += bytes;
 	if (reading->bytes >= STALL_BYTES)
 		reading_begin(reading);
@@ -56,20 +65,25 @@ reading_advance(Reading *reading, size_t bytes)
 static bool
 has_stalled(const Reading *reading)
 {
-	return clock_exceeds(reading->since, gateway_now, STALL_MS);
+	ClockTime	since = Max(reading->since, reading->may_pause_until);
+
+	return gateway_now >= clock_plus_ms(since, STALL_MS);
 }
 
 /* ---------- closing ---------- */
 
-/* Claims alone pass the limit only after it was lowered, and will end */
+/*
+ * Claims may take all of the memory, and will end.  Streams still send a
+ * message at a time then, for which nobody is closed.
+ */
 static bool
 is_over_limit(void)
 {
-	size_t		last_part = budget_level(LEVEL_LIMIT) -
-		budget_level(LEVEL_ANSWERS);
+	size_t		tolerated = claims_held() + MESSAGE_BYTES;
 
-	return !budget_allows(LEVEL_LIMIT, 0) &&
-		transport_stats.buffered > claims_held() + last_part;
+	if (budget_allows(LEVEL_LIMIT, 0) || transport_stats.buffered <= tolerated)
+		return false;
+	return !budget_is_little(transport_stats.buffered - tolerated);
 }
 
 /* What is left of some bytes of a connection without its claims */
@@ -123,7 +137,8 @@ close_slowest(ConnCost cost_of)
 
 	if (conn == NULL)
 		return false;
-	report_slow_client(conn->unfinished + conn->queued);
+	report_slow_client(conn->unfinished +
+					   Max(conn->queued, claims_held_by(conn)));
 	conn_abort(conn);
 	return true;
 }
@@ -233,7 +248,7 @@ shed_stalled(void)
 {
 	static ClockTime searched = 0;
 
-	if (!memory_is_short() && !claims_wait())
+	if (!memory_is_short() && claims_waiting() == 0)
 		return false;
 	if (!clock_exceeds(searched, gateway_now, SEARCH_MS))
 		return false;

@@ -25,11 +25,15 @@
 /* The client is not closed for fewer unread or unfinished bytes than this */
 #define FEW_BYTES			(16 * 1024)
 
+/* Time between two messages of the same kind about memory */
+#define LOG_MS				60000
+
 /* How a client gets on with the answers of a connection, or of a stream */
 typedef struct Reading
 {
 	ClockTime	since;			/* when "bytes" was 0 */
 	size_t		bytes;			/* read since; fewer than STALL_BYTES */
+	ClockTime	may_pause_until;	/* earned by a burst */
 } Reading;
 
 /* The client has got something to read, after it had nothing */

@@ -61,6 +61,7 @@ typedef struct RangeCall
 
 	int64		chunk_keys;		/* number of keys that make a full chunk */
 	int64		keys;			/* number of keys in the current chunk */
+	int64		all_keys;		/* and in all chunks so far */
 } RangeCall;
 
 /* ----------------------------------------------------------------
@@ -105,8 +106,6 @@ send_chunk(RangeCall *range, bool last)
 static bool
 chunk_is_full(const RangeCall *range)
 {
-	if (range->body.used >= SMALL_BYTES && memory_is_short())
-		return true;
 	return range->keys >= range->chunk_keys ||
 		range->body.used >= (size_t) setting_max_request_bytes;
 }
@@ -119,13 +118,25 @@ static void
 turn_chunk(RangeCall *range)
 {
 	size_t		bytes = range->body.used;
-	bool		has_all_keys = range->keys >= range->chunk_keys;
 
 	send_chunk(range, false);
 	if (bytes > (size_t) setting_max_request_bytes)
 		range->chunk_keys = Max(range->chunk_keys / 2, 1);
-	else if (has_all_keys && bytes < (size_t) setting_max_request_bytes / 2)
+	else if (bytes < (size_t) setting_max_request_bytes / 2)
 		range->chunk_keys *= 2;
+}
+
+/*
+ * While memory is short, a chunk does not wait until it is full.  So a stream
+ * that pauses holds only what its client can take away.
+ */
+static void
+send_chunk_early(RangeCall *range)
+{
+	bool		has_last_key = range->all_keys == range->request.limit;
+
+	if (range->body.used >= SMALL_BYTES && !has_last_key && memory_is_short())
+		send_chunk(range, false);
 }
 
 static void
@@ -168,8 +179,12 @@ visit_kv(const Mvccpb__KeyValue *kv, void *arg)
 		turn_chunk(range);
 	if (!kv_body_add_kv(&range->body, kv))
 		return false;
+	if (!range->streams)
+		return true;
 	range->keys++;
-	return !range->streams || !call_is_congested(range->call);
+	range->all_keys++;
+	send_chunk_early(range);
+	return !call_is_congested(range->call);
 }
 
 /*
@@ -183,9 +198,11 @@ read_slice(Call *call, void *arg)
 	StoreRangeState state;
 	StoreError	error = STORE_OK;
 
-	/* range_stream_drained() continues */
 	if (range->streams && call_is_congested(call))
-		return;
+	{
+		send_chunk_early(range);
+		return;					/* range_stream_drained() continues */
+	}
 	if (range->read == NULL)
 	{
 		StoreCaller caller;
