@@ -1,7 +1,7 @@
 # Answers wait for their memory.  Clients that read get all of them, clients that do not are closed
 # only for the sake of others, and small calls pass large ones.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -35,7 +35,11 @@ $reads->fill('wide/', 1, 1_200_000);
 $reads->fill('large/', 45, 100_000);
 $reads->fill('most/', 110, 100_000);
 
-sub metric { return Reader::metric($cluster, @_) }
+sub metric
+{
+	my ($name) = @_;
+	return Reader::metric($cluster, $name);
+}
 
 # A new client that has asked for a read so many times
 sub reader

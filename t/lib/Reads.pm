@@ -27,9 +27,17 @@ sub inner
 	return map { @{ fields_of($_)->{$number} // [] } } @messages;
 }
 
-sub range_of { return field(1, $_[0]) . field(2, "$_[0]~") }
+sub range_of
+{
+	my ($prefix) = @_;
+	return field(1, $prefix) . field(2, "$prefix~");
+}
 
-sub keys_of_txn { return inner(2, inner(1, inner(3, @_))) }
+sub keys_of_txn
+{
+	my ($response) = @_;
+	return inner(2, inner(1, inner(3, $response)));
+}
 
 # For each kind: the method, its request for a prefix, and the keys within its responses
 my %kinds = (
