@@ -13,7 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
-use FaultSeed;
+use FaultSeed 'fault_seed';
 use QuorumCluster;
 use Test::More;
 
@@ -22,8 +22,7 @@ my $cluster = QuorumCluster->new('scattered', members => 1)->start;
 
 # Most changes go to 600 keys, and some to five, whose old versions are archived.  All values of one
 # kind have the same length, so only their contents can tell them apart.
-$cluster->sql(
-	1, <<"SQL");
+$cluster->sql(1, <<"SQL");
 SELECT setseed(1.0 / (1 + $seed));
 CREATE TABLE changes (key text COLLATE "C", revision bigint, value text);
 DO \$\$
@@ -51,8 +50,7 @@ SELECT 'k' || 1000 + floor(random() * 300) AS start, 'k' || 1300 + floor(random(
 FROM generate_series(1, 150) i;
 SQL
 
-my ($wrong, $keys) = split /\|/, $cluster->sql(
-	1, <<'SQL');
+my ($wrong, $keys) = split /\|/, $cluster->sql(1, <<'SQL');
 SELECT count(*) FILTER (WHERE got IS DISTINCT FROM wanted), sum(cardinality(wanted))
 FROM reads r,
 LATERAL (SELECT ARRAY(
