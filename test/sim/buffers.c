@@ -285,6 +285,12 @@ recent_read_used(Relation relation, BlockNumber block, StorageEnd end)
 	return storage_read_used(relation, block, end, NULL);
 }
 
+/* A hint to the processor, with no effect that a simulation could see */
+void
+recent_prefetch(BlockNumber block)
+{
+}
+
 BufferAccessStrategy
 GetAccessStrategy(BufferAccessStrategyType type)
 {
