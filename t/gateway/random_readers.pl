@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use Dice 'pick';
 use Gateway 'reload_gateway';
 use List::Util qw(max);
 use QuorumCluster;
@@ -47,12 +48,6 @@ my %shapes = (
 	'g/' => [ 10, 500_000 ]);
 my @prefixes = sort keys %shapes;
 $reads->fill($_, @{ $shapes{$_} }) for @prefixes;
-
-sub pick
-{
-	my (@choices) = @_;
-	return $choices[ rand @choices ];
-}
 
 sub held { return Reader::metric($cluster, 'buffered_bytes') }
 

@@ -53,6 +53,7 @@ my %KIT = (
 			't/gateway/gateway_hostile.pl' => 'pauses between crowds of clients',
 			't/lib/Fleet/Gauge.pm' => 'measures at a fixed pace',
 			't/lib/Operator/Doctor.pm' => 'plays an operator who follows advice',
+			't/lib/Reader.pm' => 'plays clients that read at their own pace',
 			't/links/connections.pl' => 'plays a client that takes all connections',
 			't/machines/dead_clients.pl' => 'lets a fixed time pass',
 			't/members/random_changes.pl' => 'pauses between changes',
