@@ -56,6 +56,12 @@ sub wait_until_held
 	return $cluster->wait_until('unread answers', sub { metric('buffered_bytes') > $bytes });
 }
 
+sub read_at_least
+{
+	my ($reader, $bytes) = @_;
+	return $cluster->wait_until('a part of an answer', sub { ($bytes -= $reader->step) <= 0 });
+}
+
 sub wait_until_free
 {
 	return $cluster->wait_until('free memory', sub { metric('buffered_bytes') < 100_000 });
@@ -116,8 +122,7 @@ for my $kind (grep { $_ ne 'get' } Reads::KINDS)
 	is($other->outcomes, 'right x 1', 'one answer of more than half the memory holds up no other');
 
 	$slow->{bytes_a_step} = 1 << 20;
-	my $burst = 0;
-	$cluster->wait_until('a burst', sub { ($burst += $slow->step) > 5_000_000 });
+	read_at_least($slow, 4_000_000);
 	$other = reader('range', 'large/', 1);
 	$cluster->wait_until('a waiting answer', sub { metric('waiting_answers') == 1 });
 	Reader::pass_time($cluster, 12);
@@ -147,6 +152,15 @@ wait_until_free();
 	Reader::run($cluster, $proxy);
 	is($proxy->outcomes, 'reset x 1, right x 1', 'a call that is not read ends alone');
 }
+
+{
+	my @stuck = map { reader('stream', 'wide/', 1, window => 1_190_000) } 1 .. 6;
+	read_at_least($_, 1_190_000) for @stuck;
+	my $other = reader('range', 'most/', 1);
+	Reader::run_until($cluster, sub { !$other->is_busy }, $other, @stuck);
+	is($other->outcomes, 'right x 1', 'an answer waits for the memory of nearly sent messages');
+}
+wait_until_free();
 
 {
 	$reads->fill('most/more/', 60, 100_000);

@@ -21,12 +21,16 @@ use warnings;
 use List::Util qw(any sum0);
 use RawClient;
 use Reads;
+use Socket qw(SOL_SOCKET SO_RCVBUF);
 use Time::HiRes qw(sleep time);
 use Timeout 'timed_out';
 
 use constant WIDE_OPEN => 0x7fff0000;
 use constant FRAME_HEAD => 9;
 use constant MESSAGE_HEAD => 5;
+
+# The kernel would let the buffer grow until it takes the rest of an answer for a client that pauses.
+use constant RECEIVE_BUFFER => 200_000;
 
 # Seconds without a byte for any reader, after which the member's clock is advanced by one
 use constant LULL => 0.05;
@@ -38,11 +42,14 @@ sub new
 	if ($self->{json})
 	{
 		$self->{raw} = RawClient->new($endpoint, from => $self->{from});
-		return $self;
 	}
-	$self->{raw} =
-	  RawClient->http2($endpoint, from => $self->{from}, 4 => $self->{window} // WIDE_OPEN);
-	$self->open_window(0);
+	else
+	{
+		$self->{raw} =
+		  RawClient->http2($endpoint, from => $self->{from}, 4 => $self->{window} // WIDE_OPEN);
+		$self->open_window(0);
+	}
+	$self->{raw}->socket->setsockopt(SOL_SOCKET, SO_RCVBUF, RECEIVE_BUFFER);
 	return $self;
 }
 

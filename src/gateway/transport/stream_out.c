@@ -61,20 +61,25 @@ hold_output(Stream *stream, ssize_t n)
 	conn_queue(stream->conn, n, stream->claim.state == CLAIM_BUILT);
 }
 
+/* A segment keeps all of its memory until its last byte is taken */
+static void
+remove_first_segment(Stream *stream)
+{
+	Segment    *segment = stream->out_head;
+
+	stream->out_head = segment->next;
+	if (stream->out_head == NULL)
+		stream->out_tail = NULL;
+	stream->out_offset = 0;
+	hold_output(stream, -(SEGMENT_BYTES + (ssize_t) segment_len(segment)));
+	free_segment(segment);
+}
+
 void
 stream_free_output(Stream *stream)
 {
-	Segment    *segment;
-
-	hold_output(stream, -(ssize_t) stream->out_bytes);
-	while ((segment = stream->out_head) != NULL)
-	{
-		stream->out_head = segment->next;
-		free_segment(segment);
-		hold_output(stream, -SEGMENT_BYTES);
-	}
-	stream->out_tail = NULL;
-	stream->out_offset = 0;
+	while (stream->out_head != NULL)
+		remove_first_segment(stream);
 	stream->out_bytes = 0;
 }
 
@@ -153,7 +158,6 @@ stream_take(Stream *stream, uint8 *to, size_t size)
 {
 	Assert(size <= stream->out_bytes);
 	stream->out_bytes -= size;
-	hold_output(stream, -(ssize_t) size);
 	reading_advance(&stream->reading, size);
 	reading_advance(&stream->conn->reading, size);
 	while (size > 0)
@@ -177,14 +181,7 @@ stream_take(Stream *stream, uint8 *to, size_t size)
 		size -= n;
 		stream->out_offset += n;
 		if (stream->out_offset == segment_len(segment))
-		{
-			stream->out_head = segment->next;
-			if (stream->out_head == NULL)
-				stream->out_tail = NULL;
-			stream->out_offset = 0;
-			free_segment(segment);
-			hold_output(stream, -SEGMENT_BYTES);
-		}
+			remove_first_segment(stream);
 	}
 	if (stream->out_bytes < stream->low_water)
 	{
