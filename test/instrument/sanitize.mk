@@ -17,6 +17,10 @@ PG_CPPFLAGS += -DREPORTS='"$(abspath $(INSTRUMENT)/../../build/sanitizers)"'
 PG_CFLAGS += -Og -g1 -fsanitize=address,undefined -fno-sanitize=nonnull-attribute \
 	-fno-wrapv -Wp,-U_FORTIFY_SOURCE
 
+# With these flags gcc warns of the variable of PG_TRY() that is set only after
+# the jump.  The ordinary build still checks our own variables.
+PG_CFLAGS += -Wno-clobbered
+
 # If it shares symbols with the runtime of AddressSanitizer, it ignores log_path.
 SHLIB_LINK += -static-libubsan -Wl,-Bsymbolic
 
