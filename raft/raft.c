@@ -365,6 +365,23 @@ raft_tick(struct raft *r)
 }
 
 enum raft_rc
+raft_change_timeouts(struct raft *r, uint32_t election_tick,
+					 uint32_t snapshot_tick)
+{
+	struct raft_config cfg = r->cfg;
+
+	if (r->fault_line != 0)
+		return RAFT_FATAL;
+	cfg.election_tick = election_tick;
+	cfg.snapshot_tick = snapshot_tick;
+	if (cfg.lease_reads || raft_config_check(&cfg) != RAFT_OK)
+		return RAFT_INVALID;
+	r->cfg = cfg;
+	raft_draw_election_timeout(r);
+	return raft_finish(r, RAFT_OK);
+}
+
+enum raft_rc
 raft_campaign(struct raft *r)
 {
 	if (r->fault_line != 0)

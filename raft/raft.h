@@ -764,6 +764,14 @@ extern void raft_free(struct raft *r);
 extern enum raft_rc raft_tick(struct raft *r);
 
 /*
+ * Change election_tick and snapshot_tick of the configuration.  The role and
+ * the term stay.  RAFT_INVALID if raft_config_check() would refuse the result,
+ * and with lease_reads, whose safety rests on the earlier timeout.
+ */
+extern enum raft_rc raft_change_timeouts(struct raft *r, uint32_t election_tick,
+										 uint32_t snapshot_tick);
+
+/*
  * Process one message from a peer.  "entries" are the msg->n_entries entries
  * of a RAFT_MSG_APP or RAFT_MSG_PROP, otherwise NULL; msg->entries is not
  * read.  In a RAFT_MSG_PROP, entries of type RAFT_ENTRY_CONF need "change" in

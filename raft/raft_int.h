@@ -472,6 +472,7 @@ extern void raft_become_pre_candidate(struct raft *r);
 extern void raft_become_candidate(struct raft *r);
 extern void raft_become_leader(struct raft *r);
 extern void raft_set_leader(struct raft *r, raft_id leader);
+extern void raft_draw_election_timeout(struct raft *r);
 extern bool raft_promotable(const struct raft *r);
 extern bool raft_unapplied_conf(const struct raft *r);
 

@@ -30,6 +30,13 @@ raft_set_leader(struct raft *r, raft_id leader)
 	raft_reads_fail_forwarded(r);
 }
 
+void
+raft_draw_election_timeout(struct raft *r)
+{
+	r->election_timeout = r->cfg.election_tick +
+		raft_random_below(&r->rng, r->cfg.election_tick);
+}
+
 /*
  * Reset the state that belongs to a role.  The vote is cleared only if the
  * term changes.
@@ -50,8 +57,7 @@ reset(struct raft *r, raft_term term)
 	r->election_elapsed = 0;
 	r->vote_wait = 0;
 	r->heartbeat_elapsed = 0;
-	r->election_timeout = r->cfg.election_tick +
-		raft_random_below(&r->rng, r->cfg.election_tick);
+	raft_draw_election_timeout(r);
 	raft_transfer_abort(r);
 	raft_foreach_peer(r, i, p)
 	{

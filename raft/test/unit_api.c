@@ -570,7 +570,30 @@ every_value_has_a_name(void)
 	CHECK(strcmp(raft_peer_state_name(RAFT_SNAPSHOT), "snapshot") == 0);
 }
 
+static void
+timeouts_change_in_place(void)
+{
+	struct host *leader = host_new(1, 3);
+	struct host *follower = host_new(2, 3);
+	raft_term	term;
+
+	host_elect(leader);
+	term = host_status(leader).term;
+	CHECK_EQ(raft_change_timeouts(leader->r, 1, 300), RAFT_INVALID);
+	CHECK_EQ(raft_change_timeouts(leader->r, 50, 500), RAFT_OK);
+	CHECK_EQ(host_status(leader).role, RAFT_LEADER);
+	CHECK_EQ(host_status(leader).term, term);
+
+	CHECK_EQ(raft_change_timeouts(follower->r, 50, 500), RAFT_OK);
+	host_tick(follower, 49);
+	CHECK_EQ(host_status(follower).role, RAFT_FOLLOWER);
+	CHECK_EQ(raft_change_timeouts(follower->r, 10, 300), RAFT_OK);
+	host_tick(follower, 1);
+	CHECK_EQ(host_status(follower).role, RAFT_CANDIDATE);
+}
+
 const struct unit_test unit_api[] = {
+	{"api/timeouts_change_in_place", timeouts_change_in_place},
 	{"api/configurations_are_checked", configurations_are_checked},
 	{"api/durable_state_is_checked", durable_state_is_checked},
 	{"api/boot_keeps_terms_sizes_and_conf_entries",

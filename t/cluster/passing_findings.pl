@@ -52,8 +52,9 @@ like(
 	'it names the member and its lag');
 $cluster->heal;
 
-# A member starts over as a follower when its timeout changes.
-$cluster->sql(1, "ALTER SYSTEM SET pg_quorum.election_timeout = '49s'; SELECT pg_reload_conf()");
+# Members that start together wait for their long timeout.
+$cluster->stop_immediately($_) for $cluster->members;
+$cluster->start_member($_) for $cluster->members;
 causes('election', diagnosis_of($cluster, 1));
 
 $cluster->stop('immediate');

@@ -92,6 +92,8 @@ for my $mode (qw(fast smart))
 # A rolling restart of all members, under load
 # ---------------------------------------------------------------------------
 
+my $office = q{SELECT quorum.read_barrier(); SELECT leader || ' in term ' || term FROM quorum.status};
+my $before_reload = $cluster->sql(1, $office) =~ s/.*\n//sr;
 for my $node (map { $cluster->node($_) } $cluster->members)
 {
 	$node->append_conf('postgresql.conf', "pg_quorum.election_timeout = '2s'");
@@ -99,7 +101,7 @@ for my $node (map { $cluster->node($_) } $cluster->members)
 	$node->reload;
 	$node->wait_for_log(qr/new timeouts/, $logged);
 }
-$cluster->leader;
+is($cluster->sql(1, $office) =~ s/.*\n//sr, $before_reload, 'a new election timeout deposes no leader');
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'); SELECT quorum.user_grant_role('root', 'root'); SELECT quorum.auth_enable()");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;
 $cluster->await_gateways;

@@ -35,18 +35,14 @@ sub set_timeout
 	return;
 }
 
-# Returns the leader, which the caller may choose.  A member starts over as a follower when its
-# timeout changes, so that one gets the long timeout first, and the leadership afterwards.
+# Returns the leader, which the caller may choose.
 sub prevent_elections
 {
 	my ($cluster, %args) = @_;
 	$cluster->agreed or croak 'the members do not agree on a leader';
 	my $leader = $args{leader} // ($cluster->followers)[0];
-	for my $i ($leader, grep { $_ != $leader } $cluster->running)
-	{
-		set_timeout($cluster, $i, $args{timeout} // '20s');
-		make_leader($cluster, $leader);
-	}
+	set_timeout($cluster, $_, $args{timeout} // '20s') for $cluster->running;
+	make_leader($cluster, $leader);
 	return $leader;
 }
 

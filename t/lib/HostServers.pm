@@ -17,7 +17,6 @@ use strict;
 use warnings;
 use Carp;
 use Exporter 'import';
-use List::Util 'first';
 
 our @EXPORT_OK = qw(allow_elections be_patient make_leader pg_ctl prevent_elections);
 
@@ -79,17 +78,13 @@ sub set_timeouts
 }
 
 # This member leads until it hands over.  The default timeout is short enough for the commands that wait
-# for an election.  A member starts over when its timeout changes, so it must not lead at that time.
+# for an election.
 sub prevent_elections
 {
 	my ($bed, $leader, $timeout) = @_;
 	$timeout //= '10s';
-	my @others = grep { $_ != $leader } $bed->members;
-	for my $host (grep { $_->sql('SHOW pg_quorum.election_timeout') ne $timeout } $leader, @others)
-	{
-		make_leader($bed, first { $_ != $host } $leader, @others) if $bed->leader == $host;
-		set_timeouts($bed, $host, $timeout, '300ms');
-	}
+	set_timeouts($bed, $_, $timeout, '300ms')
+	  for grep { $_->sql('SHOW pg_quorum.election_timeout') ne $timeout } $bed->members;
 	return make_leader($bed, $leader);
 }
 

@@ -214,7 +214,7 @@ lock_relations(SimServer *server)
 	server->locked_until = sim.now + choose_duration();
 }
 
-/* All members start over */
+/* All members get another election timeout */
 static void
 change_timeouts(SimServer *server)
 {

@@ -81,18 +81,30 @@ boot_visit(const LogEntry *entry, void *arg)
 	return true;
 }
 
+/* A tick of the core is one heartbeat interval */
+static uint32
+election_ticks(void)
+{
+	return setting_election_timeout / setting_heartbeat_interval;
+}
+
+static uint32
+snapshot_ticks(void)
+{
+	uint32		follower_wait = FOLLOWER_WAIT_MS / setting_heartbeat_interval;
+
+	return Max(follower_wait, 10 * election_ticks());
+}
+
 static void
 configure(struct raft_config *cfg)
 {
-	int			tick_ms = setting_heartbeat_interval;
-
 	raft_config_default(cfg);
 	cfg->id = worker->meta.member_id;
 	cfg->seed = worker->nonce;
 	cfg->heartbeat_tick = 1;
-	cfg->election_tick = setting_election_timeout / tick_ms;
-	cfg->snapshot_tick = Max(FOLLOWER_WAIT_MS / tick_ms,
-							 10 * (int) cfg->election_tick);
+	cfg->election_tick = election_ticks();
+	cfg->snapshot_tick = snapshot_ticks();
 	cfg->forward_proposals = false;
 	cfg->snapshot_at_applied = true;
 	cfg->apply_unstable = true; /* the log comes first in the same WAL */
@@ -104,6 +116,18 @@ configure(struct raft_config *cfg)
 	 * leader must accept what that member's settings allow.
 	 */
 	cfg->max_entry_bytes = COMMAND_BYTES_OVERHEAD + SETTING_REQUEST_BYTES_MAX;
+}
+
+/*
+ * boot_change_timeouts() -- give the consensus core the present settings of
+ * the timeouts.  A leader stays in office.
+ */
+void
+boot_change_timeouts(void)
+{
+	if (raft_change_timeouts(worker->raft, election_ticks(),
+							 snapshot_ticks()) != RAFT_OK)
+		elog(ERROR, "could not change the timeouts of the consensus core");
 }
 
 /* A StorageReader.  The tree is formatted first, the log before any entry. */

@@ -16,5 +16,6 @@
 extern void boot_examine(void);
 extern bool boot_core(void);
 extern void boot_empty_core(void);
+extern void boot_change_timeouts(void);
 
 #endif							/* PGQ_MEMBER_BOOT_H */

@@ -321,6 +321,13 @@ leave(WayOut way_out)
 	return true;
 }
 
+static void
+adopt_timeouts(void)
+{
+	worker->heartbeat_interval = setting_heartbeat_interval;
+	worker->election_timeout = setting_election_timeout;
+}
+
 /*
  * The first turn: start the member from what is in its relations.
  */
@@ -329,8 +336,7 @@ start(void)
 {
 	worker->tree_oid = RelationGetRelid(worker->tree_rel);
 	worker->log_oid = RelationGetRelid(worker->log_rel);
-	worker->heartbeat_interval = setting_heartbeat_interval;
-	worker->election_timeout = setting_election_timeout;
+	adopt_timeouts();
 	worker->next_tick = clock_plus_ms(clock_now(), setting_heartbeat_interval);
 	worker_again();
 	boot_examine();
@@ -641,8 +647,10 @@ machine_reload(void)
 		(setting_heartbeat_interval != worker->heartbeat_interval ||
 		 setting_election_timeout != worker->election_timeout))
 	{
-		ereport(LOG, (errmsg("member starts over to use its new timeouts")));
-		phase_enter_later(PHASE_STARTING_OVER);
+		adopt_timeouts();
+		boot_change_timeouts();
+		worker->next_tick = clock_now();
+		ereport(LOG, (errmsg("member uses its new timeouts")));
 	}
 
 	/* start_member() then decides whether the member may take part */
