@@ -290,6 +290,7 @@ takes_part(void)
 								   " WHERE leader IS NOT NULL AND quarantined IS NULL");
 	bool		part = PQntuples(result) > 0;
 
+	proxy_connection.leaderless = result != NULL && !part;
 	PQclear(result);
 	return part;
 }

@@ -122,6 +122,7 @@ typedef struct ProxyConnection
 	int			own_timeout;	/* the member's pg_quorum.request_timeout */
 	int			timeout;		/* the one that was set there; -1: unknown */
 	bool		in_doubt;		/* the member may be unable to serve anybody */
+	bool		leaderless;		/* it has said so at the login */
 } ProxyConnection;
 
 extern ProxyConnection proxy_connection;
@@ -320,6 +321,9 @@ extern bool proxy_is_fatal(const PGresult *result);
 
 /* Did the member refuse the statement because it cannot serve anybody now? */
 extern bool proxy_is_unable(const PGresult *result);
+
+/* Did it do so after waiting in vain for a leader with a quorum? */
+extern bool proxy_has_waited_for_leader(const PGresult *result);
 
 /* PQnoticeReceiver: pass it on to the client of this session */
 extern void proxy_pass_notice(void *arg, const PGresult *result);

@@ -60,6 +60,16 @@ proxy_is_unable(const PGresult *result)
 	return sqlstate_of(result) == ERRCODE_CANNOT_CONNECT_NOW;
 }
 
+bool
+proxy_has_waited_for_leader(const PGresult *result)
+{
+	const char *reason = PQresultErrorField(result, PG_DIAG_CONSTRAINT_NAME);
+
+	if (reason == NULL)
+		return false;
+	return strcmp(reason, "no_leader") == 0 || strcmp(reason, "no_quorum") == 0;
+}
+
 static const char *
 copy_field(const PGresult *result, int field)
 {

@@ -38,6 +38,9 @@ typedef enum Outcome
 	UNKNOWN						/* the connection failed */
 } Outcome;
 
+/* The error of a member that has waited for a leader in this call; or NULL */
+static PGresult *vain_wait = NULL;
+
 static bool
 succeeds(const char *sql)
 {
@@ -175,6 +178,34 @@ stays_after_refusal(void)
 	return true;
 }
 
+/* Takes the error of a member that the session is about to leave, or NULL */
+static void
+note_refusal(PGresult *error)
+{
+	PQclear(vain_wait);
+	vain_wait = NULL;
+	if (error != NULL && proxy_has_waited_for_leader(error))
+		vain_wait = error;
+	else
+		PQclear(error);
+}
+
+/*
+ * After a new connection.  It goes to a member without a leader only if no
+ * member has one.  A call that has waited for a leader already must not wait
+ * again on each of them.
+ */
+static void
+refuse_second_wait(void)
+{
+	PGresult   *error = vain_wait;
+
+	if (error == NULL || !proxy_connection.leaderless)
+		return;
+	vain_wait = NULL;
+	proxy_raise(error);
+}
+
 /* Returns false if a doubt about the member turns out to be right */
 static bool
 clear_doubt(void)
@@ -289,7 +320,7 @@ read_results(ProxyLimit limit, bool last_try, ProxyResultVisit visit, void *arg)
 		return DONE;
 	if (!proxy_is_unable(error) || last_try || stays_after_refusal())
 		proxy_raise(error);
-	PQclear(error);
+	note_refusal(error);
 	return NOT_DONE;
 }
 
@@ -467,6 +498,7 @@ proxy_run(const ProxyRequest *request)
 
 	session_refuse_parallel_worker();
 	proxy_begin_waits(request->awaited);
+	note_refusal(NULL);
 	while (tries-- > 0)
 	{
 		Outcome		outcome;
@@ -478,6 +510,7 @@ proxy_run(const ProxyRequest *request)
 			proxy_leave_member();
 		proxy_connect();
 		proxy_report_lost_lease(about_locks);
+		refuse_second_wait();
 		outcome = try_request(request, tries == 0);
 		if (outcome == DONE)
 		{

@@ -109,6 +109,11 @@ $cluster->node($_)->stop('immediate') for $serving, $other;
 like(($proxy->psql('postgres', "SET pg_quorum.request_timeout = 123; SELECT quorum.get('a')"))[2], qr/within 123 ms/,
 	'the member uses the request_timeout of the session');
 
+$cluster->wait_until('the loss of the leader', sub { $cluster->sql($last, 'SELECT leader IS NULL FROM quorum.status') eq 't' });
+$proxy->psql('postgres', "SET pg_quorum.request_timeout = 123; SELECT quorum.get('asked once')");
+is(scalar(my @attempts = slurp_file($cluster->node($last)->logfile) =~ /parameters: .*'asked once'/gi), 1,
+	'without a quorum, a call waits for one request_timeout, and not for one on each member');
+
 $cluster->node($last)->poll_query_until('postgres', "SELECT count(*) > 0 FROM pg_stat_activity WHERE state = 'active' AND query ^@ 'SELECT quorum.pull' AND wait_event_type = 'Extension' AND query_start < now() - interval '1s'");
 my $log_end = -s $cluster->node($last)->logfile;
 $proxy->stop('fast');
