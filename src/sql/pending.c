@@ -60,11 +60,20 @@ typedef struct Savepoint
 {
 	SubTransactionId id;
 	StoreTrialMark mark;
+	int			nfences;
 } Savepoint;
+
+/* A token that the transaction has asserted, and the key of its holder */
+typedef struct Fence
+{
+	ProtobufCBinaryData key;
+	int64		token;
+} Fence;
 
 /* All of this lives in TopTransactionContext */
 static StoreTrial *trial = NULL;
 static List *savepoints = NIL;	/* the innermost first */
+static List *fences = NIL;
 
 /* The first subtransaction with a write, even one that has changed nothing */
 static SubTransactionId wrote_in = InvalidSubTransactionId;
@@ -92,6 +101,7 @@ enter_subtransaction(void)
 	savepoint = palloc(sizeof(Savepoint));
 	savepoint->id = id;
 	savepoint->mark = store_trial_mark(trial);
+	savepoint->nfences = list_length(fences);
 	savepoints = lcons(savepoint, savepoints);
 }
 
@@ -283,6 +293,24 @@ sql_try_write(Quorum__Command *command)
 		unless_refused(result);
 }
 
+/* The trial has the condition; this is for the error if that fails */
+static void
+note_fence(ProtobufCBinaryData key, int64 token)
+{
+	MemoryContext old;
+	Fence	   *fence;
+
+	/* a loop may assert its token for each row */
+	if (fences != NIL && ((Fence *) llast(fences))->token == token)
+		return;
+	old = MemoryContextSwitchTo(TopTransactionContext);
+	fence = palloc(sizeof(Fence));
+	fence->key = bytes_copy(key.data, key.len);
+	fence->token = token;
+	fences = lappend(fences, fence);
+	MemoryContextSwitchTo(old);
+}
+
 void
 pending_require(ProtobufCBinaryData key, int64 create_revision)
 {
@@ -294,6 +322,7 @@ pending_require(ProtobufCBinaryData key, int64 create_revision)
 	begin_change(store);
 	sql_end_read(store);
 	store_trial_require(trial, key, create_revision);
+	note_fence(key, create_revision);
 }
 
 /* ----------------------------------------------------------------
@@ -409,6 +438,55 @@ pending_get(Relation store, ProtobufCBinaryData key, int64 revision,
  * ----------------------------------------------------------------
  */
 
+/* An asserted token whose key is gone from this member's store, or 0 */
+static int64
+find_lost_token(void)
+{
+	Relation	store;
+	int64		lost = 0;
+	ListCell   *cell;
+
+	if (fences == NIL)
+		return 0;
+	store = sql_begin_read(true);
+	foreach(cell, fences)
+	{
+		Fence	   *fence = lfirst(cell);
+		Mvccpb__KeyValue *kv;
+		StoreRangeInfo info;
+
+		if (store_get(store, NULL, (const char *) fence->key.data,
+					  (uint32) fence->key.len, 0, &kv, &info) != STORE_OK)
+			continue;
+		if (kv == NULL || kv->create_revision != fence->token)
+			lost = fence->token;
+	}
+	sql_end_read(store);
+	return lost;
+}
+
+/* Programs rely on the reason "keys_changed" for a lost lock too */
+static void
+report_failed_conditions(void)
+{
+	int64		lost = find_lost_token();
+
+	if (lost != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errreason("keys_changed"),
+				 errmsg("could not commit, because keys that this transaction relied on have changed"),
+				 errdetail("The lock with token %lld was lost after the transaction had asserted it.",
+						   (long long) lost),
+				 errhint("Get the lock again, and run the transaction with its new token.")));
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("keys_changed"),
+			 errmsg("could not commit, because keys that this transaction relied on have changed"),
+			 errdetail("A key that it has read was changed."),
+			 errhint("Run the transaction again.")));
+}
+
 /* ERROR unless the etcd transaction was executed and its conditions held */
 static void
 require_success(const Quorum__Result *result)
@@ -417,12 +495,7 @@ require_success(const Quorum__Result *result)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);
 	if (!result->txn->succeeded)
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errreason("keys_changed"),
-				 errmsg("could not commit, because keys that this transaction relied on have changed"),
-				 errdetail("A key that it has read was changed, or a lock whose token it has asserted was lost."),
-				 errhint("Run the transaction again.  If a lock was lost, get it again first, and use its new token.")));
+		report_failed_conditions();
 }
 
 /*
@@ -518,6 +591,7 @@ pending_end_transaction(XactEvent event)
 			/* the memory goes with the transaction */
 			trial = NULL;
 			savepoints = NIL;
+			fences = NIL;
 			wrote_in = InvalidSubTransactionId;
 			break;
 		default:
@@ -539,6 +613,7 @@ pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
 	if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
 		store_trial_rewind(trial, savepoint->mark);
+		fences = list_truncate(fences, savepoint->nfences);
 		if (wrote_in >= id)
 			wrote_in = InvalidSubTransactionId;
 		savepoints = list_delete_first(savepoints);

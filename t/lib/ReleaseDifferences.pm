@@ -236,11 +236,6 @@ my @all = (
 # Only the later release has these statements
 my @second = (
 	{
-		reason => 'the hint says what to do about a lost token',
-		file => 'on_commit',
-		from => qr/ If a lock was lost, get it again .*/
-	},
-	{
 		reason => 'a topic without subscribers gives a warning',
 		file => 'acquire',
 		from => qr/^WARNING: topic has no subscribers\n.*\n.*\n/m
@@ -259,7 +254,12 @@ my @with_poll = (
 		from => qr/"code": "25006", \K"reason": "read_only", /
 	});
 
-my @with_constant_bump = (
+my @up_to_1_3_0 = (
+	{
+		reason => 'detail and hint tell a lost lock from a changed key',
+		file => 'on_commit',
+		from => qr/^ERROR: could not commit, because keys .*\n\KDETAIL: .*\nHINT: .*\n/m
+	},
 	{
 		reason => 'a constant bump gave two clusters the same tokens',
 		file => 'export',
@@ -268,13 +268,13 @@ my @with_constant_bump = (
 
 sub release_differences
 {
-	my @up_to_1_3_0 = qw(0836451 ca28a80 751f9a5 5af3427 605a9f9);
+	my @commits = qw(0836451 ca28a80 751f9a5 5af3427 605a9f9);
 	return (map { +{ %$_, releases => ['0836451'] } } @first),
 	  (map { +{ %$_, releases => [ '0836451', 'ca28a80' ] } } @both),
 	  (map { +{ %$_, releases => ['ca28a80'] } } @second),
 	  (map { +{ %$_, releases => [ '0836451', 'ca28a80', '751f9a5' ] } } @all),
 	  (map { +{ %$_, releases => ['5af3427'] } } @with_poll),
-	  (map { +{ %$_, releases => \@up_to_1_3_0 } } @with_constant_bump);
+	  (map { +{ %$_, releases => \@commits } } @up_to_1_3_0);
 }
 
 1;
