@@ -15,7 +15,7 @@ use lib "$FindBin::RealBin/../lib";
 use Hosts;
 use Hosts::System 'read_file';
 use IO::Socket::INET;
-use Manual qw(text_of examples);
+use Manual qw(text_of examples fits readme_session);
 use Test::More;
 
 my $top = "$FindBin::RealBin/../..";
@@ -106,15 +106,17 @@ is( ($host->run([ @console, qw(--mode read) ]))[1] =~ s/\n//r,
 	'http://127.0.0.1:22379/console/',
 	'which prints the address');
 
-my ($example) = read_file("$top/README.md") =~ /^```sql\n(.*?)^```/ms;
-like(
-	on_port(5441, $example),
-	qr/\A\d+\ngreen\n[\d:.]+\nt\z/,
-	'the example writes, reads, and renews and releases a lock');
+my ($psql) = text_of('README.md') =~ /^ {4}(psql .*)/m;
+my ($script, $printed) = readme_session();
+my $session = in_shell("$psql -X -v ON_ERROR_STOP=1 2>&1 <<'END'\n${script}END\n:");
+ok(fits($session, $printed), 'the examples of README.md print what it shows') or diag($session);
+like(in_shell('pg_isready'), qr/no response/, 'the first member is dead');
+quickstart('start');
+is(on_port(5441, "SELECT quorum.get('state/web1')"), 'draining', 'and comes back');
 
 quickstart('stop');
 like(quickstart('start'), qr/leader/, 'the cluster works again');
-is(on_port(5443, "SELECT quorum.get('app/color')"), 'green', 'with its keys');
+is(on_port(5443, "SELECT quorum.get('state/web1')"), 'draining', 'with its keys');
 like(quickstart('status'), qr/n3/, 'the status names the members');
 my ($postmaster) = split(/\n/, read_file($host->path("$folder/n1/data/postmaster.pid")));
 $host->run(

@@ -15,8 +15,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Containers::Compose;
 use Containers::Engine qw(docker image on_host);
-use Manual qw(section text_of);
-use PostgreSQL::Test::Utils;
+use Manual qw(section text_of fits readme_session);
 use Test::More;
 use Timeout 'eventually';
 
@@ -39,20 +38,17 @@ sub sql { my ($port, $sql) = @_; return type("$psql -Atw -p $port -c \"$sql\"") 
 sub all_read
 {
 	my ($value) = @_;
-	return !grep { sql($_, "SELECT quorum.get('app/color')") !~ /^0 $value$/m } @sql_ports;
+	return !grep { sql($_, "SELECT quorum.get('state/web1')") !~ /^0 $value$/m } @sql_ports;
 }
 
 sub follow_screen
 {
-	append_to_file(
-		Containers::Engine::work_folder() . '/readme.sql',
-		join('', $screen =~ /^```sql\n(.*?)^```$/msg));
-	like(
-		type("$psql -w -v ON_ERROR_STOP=1 </srv/test/readme.sql"),
-		qr/^0 .* green\n.*"type": "PUT", "key": "app\/color"/s,
-		'psql runs the examples');
-	ok(all_read('blue'), 'each port of SQL has the key');
-	like(type($etcdctl =~ s/2379/$_/r), qr/^0 app\/color\nblue$/m, "and so has port $_")
+	my ($script, $printed) = readme_session();
+	my $session = type("$psql -w -v ON_ERROR_STOP=1 <<'END'\n${script}END");
+	ok(fits($session, $printed), 'the examples print what is shown') or diag($session);
+	eventually('the killed member is back, and each port of SQL has the key',
+		sub { all_read('draining') });
+	like(type($etcdctl =~ s/22379/$_/r), qr/^0 state\/web1\ndraining$/m, "and so has port $_")
 	  for @etcd_ports;
 	like(type('etcdctl endpoint health --cluster'),
 		qr/^0 /, 'the members tell addresses that the host reaches');
@@ -78,10 +74,10 @@ follow_screen();
 
 my ($compose) = $up =~ /(.*) up/;
 like(type("$compose exec n1 pg_quorum doctor"), qr/^0 /, 'the doctor is content');
-like(type("$compose exec n1 etcdctl get app/color"), qr/^blue$/m, 'the host needs no etcdctl');
+like(type("$compose exec n1 etcdctl get state/web1"), qr/^draining$/m, 'the host needs no etcdctl');
 like(type("$compose stop n1"), qr/^0 /, 'a member stops');
 eventually('the others take a write',
-	sub { sql(5442, "SELECT quorum.put('app/color', 'red')") =~ /^0 / });
+	sub { sql(5442, "SELECT quorum.put('state/web1', 'red')") =~ /^0 / });
 like(type("$compose down && $up"), qr/^0 /, 'new containers start');
 ok(all_read('red'), 'with the data');
 like(type("$compose down --volumes"), qr/^0 /, 'it is removed');

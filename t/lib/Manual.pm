@@ -15,7 +15,7 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use Test::More;
 
-our @EXPORT_OK = qw(TOP text_of section rows quoted examples transcript fits shows agree);
+our @EXPORT_OK = qw(TOP text_of section rows quoted examples readme_session transcript fits shows agree);
 
 use constant TOP => abs_path(dirname(__FILE__) . '/../..');
 
@@ -65,6 +65,13 @@ sub examples
 		push @examples, [ $1, $2 ];
 	}
 	return @examples ? @examples : croak "there is no example in $language";
+}
+
+# The SQL of README.md as one script for psql, and the output that it shows, for fits()
+sub readme_session
+{
+	my @examples = examples(text_of('README.md'), 'sql');
+	return (join('', map { $_->[0] } @examples), join('', map { $_->[1] } @examples));
 }
 
 # The indented commands of a text, each with the "role" of its prompt (2 for "n2#", 0 for "#"),

@@ -1,7 +1,7 @@
-# The examples of README.md, of the tour, and at the top of the pages for applications, in psql.
+# The examples of the tour, and those at the top of the pages for applications, in psql.
 # Only addresses, and numbers that stand for an earlier result, are replaced.
 #
-# Other files run scripts/quickstart (t/command), the recipes (t/recipes) and the frameworks (t/clients).
+# Other files run README.md (t/command/quickstart.pl), the recipes (t/recipes) and the frameworks (t/clients).
 #
 # Tier: default
 # Needs: nothing
@@ -118,18 +118,6 @@ sub comparable
 		'and so is the notification');
 	my ($etcdctl) = grep { $_->[0] =~ /^etcdctl/ } examples($page, 'sh');
 	is(etcdctl($etcdctl->[0]) . "\n", $etcdctl->[1], 'and the output of etcdctl');
-}
-{
-	my $page = open_page('README.md');
-	my ($value) = $page =~ /quorum\.get\(.*-- '(.*?)'/;
-	my ($payload) = $page =~ /-- .*?(\{.*)\.\.\.\}/;
-	like(
-		type(join('', sql_blocks($page))),
-		qr/\A\d+\n\Q$value\E\n[\d:.]+\nt\nquorum_\w+\|\d+\nt\n\z/,
-		'the value is as printed; lock and transaction succeed');
-	like((notifications(2))[0], qr/\A\Q$payload\E./, 'the notification is as printed');
-	my ($etcdctl) = grep { /^etcdctl/ } indented($page);
-	is(etcdctl($etcdctl), "app/color\nblue", 'etcdctl sees the key');
 }
 {
 	my ($put, $get, $value) = quoted(open_page('docs/start/concepts.md'));
