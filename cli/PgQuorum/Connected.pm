@@ -1,7 +1,7 @@
 # PgQuorum::Connected - naming the clients that a step would shut out, before it is taken.
 #
 # Each member lists its clients in its diagnosis: those that are connected, or were in the last
-# minutes.  docs/operate/security.md describes the fields of a $client.  Below, $lists is a hash
+# minutes.  docs/reference/security.md describes the fields of a $client.  Below, $lists is a hash
 # with the field "clients" of each member's diagnosis, by the member's name.  The value is undef
 # if the member has not answered, or has an older release.
 #

@@ -1,7 +1,7 @@
 # PgQuorum::Judge - asking the server whether the cluster survives a step.
 #
 # A $step is a word such as "stop", "remove" or "replace".  quorum.assess() decides (src/judge), and
-# docs/operate/cluster.md lists the steps.  Its result is an "assessment", a hash with:
+# docs/reference/membership.md lists the steps.  Its result is an "assessment", a hash with:
 #
 #   safe       whether the step does no harm
 #   reason     a word such as "ok" or "costs_majority"; "unknown" if the server cannot tell

@@ -2,7 +2,7 @@
 # that machine.
 #
 # The limits come from /proc and from Linux's control groups (cgroups), so those of a container
-# count.  Amounts of memory and disk space are in bytes.  docs/operate/production.md gives the
+# count.  Amounts of memory and disk space are in bytes.  cli/README.md gives the
 # reasons for the settings.
 #
 # Copyright (c) 2026, pg_quorum developers

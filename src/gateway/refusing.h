@@ -15,7 +15,7 @@
 
 #include "member/shmem/status.h"
 
-/* docs/operate/monitoring.md explains them, and monitoring/ has their alerts */
+/* docs/reference/metrics.md explains them, and monitoring/ has their alerts */
 typedef enum Refusing
 {
 	/* the member itself */

@@ -357,6 +357,6 @@ evaluate(
 my @causes = sort map { /\Apg_quorum_refusing\{cause="(\w+)"/ } keys %$healthy;
 is_deeply([ sort keys %is_tested ], \@causes, 'each cause was tested');
 my @explained =
-  map { $_->[0] =~ /`(\w+)`/g } rows(slurp_file("$top/docs/operate/monitoring.md"), 'cause');
+  map { $_->[0] =~ /`(\w+)`/g } rows(slurp_file("$top/docs/reference/metrics.md"), 'cause');
 is_deeply([ sort @explained ], \@causes, 'and is in the manual');
 done_testing();

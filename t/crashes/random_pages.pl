@@ -83,7 +83,7 @@ sub episode
 	my @blocks = $where eq 'meta' ? () : blocks_with($file, $patterns{$where});
 	my $block = $blocks[ $place * @blocks ] // 0;
 
-	# a member that cannot read its identity waits for the disk, or for an operator (docs/operate/space.md#damaged-data)
+	# a member that cannot read its identity waits for the disk, or for an operator (docs/reference/reactions.md#damaged-data)
 	$how = 'garbage' if $how eq 'sector' && $relation eq 'raft_log' && $block == 0;
 	my $what =
 	  "episode $number: $how, block $block of $relation on n$i" . ($runs ? ', which runs' : '');

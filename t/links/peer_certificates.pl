@@ -53,7 +53,7 @@ my %hosts = (
 issue($_, 'middle', 'basicConstraints=CA:FALSE', "subjectAltName=$hosts{$_}") for sort keys %hosts;
 issue('bare', 'middle', 'basicConstraints=CA:FALSE');
 
-# As docs/operate/security.md says
+# As docs/reference/security.md says
 append_to_file("$tls/trusted.crt",
 		openssl(qw(x509 -addtrust serverAuth -addtrust clientAuth -in), "$tls/middle.crt")
 	  . slurp_file("$tls/middle.crt"));

@@ -268,7 +268,7 @@ sub episode
 		$way{ $numbers[$place] } = 'rejoin';
 	}
 
-	# A leader learns that its large packets are lost only when it sends one (docs/operate/trouble.md#when-a-member-is-in-trouble).
+	# A leader learns that its large packets are lost only when it sends one (docs/reference/reactions.md#when-a-member-is-in-trouble).
 	$_->try_sql(
 		"SET pg_quorum.request_timeout = '1s'; SELECT quorum.put('large', repeat('x', 5000))")
 	  for grep { $_->{member} && $_->is_running }

@@ -64,7 +64,7 @@ my @findings = (
 	(   map { text_of($_) =~ /(?:\b(?:finding_add|warn)\(d,|\bid =|\[TROUBLE_\w+\] =)\s*"(.*?)"/g }
 		  glob('src/health/*.c')),
 	(map { text_of($_) =~ /\bfinding\(\s*'(.*?)'/g } glob('cli/PgQuorum/*.pm')));
-agree([ map { quoted($_->[0]) } rows(text_of('docs/operate/trouble.md'), 'id') ],
+agree([ map { quoted($_->[0]) } rows(text_of('docs/reference/findings.md'), 'id') ],
 	\@findings, 'findings');
 
 my %is_caused =

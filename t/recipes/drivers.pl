@@ -28,7 +28,7 @@ my $sources = abs_path("$FindBin::RealBin/../../test/drivers");
 my $cluster = QuorumCluster->new('drivers', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 my $pooler  = Pooler->start($cluster->port(1));
 
-# An argument of another type needs the cast that docs/use/connecting.md names.
+# An argument of another type needs the cast that docs/reference/drivers.md names.
 for my $case (
 	[ 'SELECT quorum.session_lease(%s)',           '10',         'make_interval(secs => 10)' ],
 	[ 'SELECT quorum.lease_grant(%s)',             '1.5::float8', 'make_interval(secs => 1.5::float8)' ],

@@ -2,7 +2,7 @@
 
     interleavings.py SEED ROUNDS PROXY MEMBER...
 
-A round ends at its first difference, which must be one of those in docs/use/transactions.md.  Prints TAP, with a
+A round ends at its first difference, which must be one of those in docs/reference/isolation.md.  Prints TAP, with a
 test for each isolation level.
 
 Copyright (c) 2026, pg_quorum developers

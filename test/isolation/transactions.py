@@ -34,7 +34,7 @@ class Run:
     may_wait: bool = True  # for the row locks of others
 
     def conflicts(self) -> set[str]:
-        """The SQLSTATEs with which it may fail (docs/use/transactions.md#isolation)."""
+        """The SQLSTATEs with which it may fail (docs/reference/isolation.md#isolation-levels)."""
         states = {"23505"} if self.statements[len(self.results)].startswith("INSERT") else set()
         if len(self.statements) > 1:  # a statement by itself runs again
             states |= {"40001", "40P01"}

@@ -1,8 +1,8 @@
 # conf.py - the settings with which scripts/site runs Sphinx.
 #
-# The pages are plain Markdown, and have no markup for Sphinx.  The navigation is made from the
-# list in docs/README.md.  The other Markdown files of the source become pages too, so that links
-# to them work, but they are neither in the navigation nor in the search.
+# The pages are plain Markdown, and have no markup for Sphinx.  README.md is the home page, and the
+# navigation is made from the list in docs/README.md.  The other Markdown files of the source become
+# pages too, so that links to them work, but they are neither in the navigation nor in the search.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -42,7 +42,7 @@ sys.path.append(str(Path(__file__).parent))
 project = "pg_quorum"
 copyright = "2026, pg_quorum developers"
 extensions = ["myst_parser", "sections"]
-root_doc = INDEX.removesuffix(".md")
+root_doc = "README"
 
 include_patterns = [name for name in source_files() if name.endswith(".md")]
 exclude_patterns = [name for name in source_files() if (TOP / name).is_symlink()]
@@ -73,34 +73,43 @@ def entries(page: str, text: str) -> dict[str, str]:
     return {posixpath.normpath(f"{folder}/{path}"): title for title, path in ENTRY.findall(text)}
 
 
+def navigation_line(target: str, title: str) -> str:
+    """Return an entry of the navigation.  Sphinx calls the home page "self" there."""
+    return f"{title} <self>" if target == root_doc else f"{title} </{target}>"
+
+
 def navigation(page: str, text: str) -> str:
     """Return Sphinx's markup for the navigation below an index.  Its headings become captions."""
     markup = ""
     for part in re.split(r"^(?=## )", text, flags=re.MULTILINE):
         heading = re.match(r"## (.*)", part)
-        lines = [f"{title} </{target}>" for target, title in entries(page, part).items()]
+        lines = [navigation_line(target, title) for target, title in entries(page, part).items()]
         if lines:
             caption = [f":caption: {heading[1]}"] if heading else []
             markup += "\n".join(["", "```{toctree}", ":hidden:", *caption, "", *lines, "```", ""])
     return markup
 
 
+def with_navigation(text: str, markup: str) -> str:
+    """Put the navigation after the title, because it would otherwise belong to the last section."""
+    title, rest = text.split("\n", 1)
+    return f"{title}\n{markup}\n{rest}"
+
+
 def place_page(app: Sphinx, page: str, source: list[str]) -> None:
-    """Add the navigation to an index, or mark a page that is no part of the manual.
+    """Add the navigation to the home page or an index, or mark a page that is not in it.
 
     Sphinx warns of each unmarked page that the navigation lacks.
     """
-    listed = entries(root_doc, (TOP / INDEX).read_text())
-    if page.startswith("docs/") and page.endswith("/README"):
-        # The navigation follows the title, because it would otherwise belong to the last section.
-        title, rest = source[0].split("\n", 1)
-        source[0] = f"{title}\n{navigation(page, rest)}\n{rest}"
-    elif not page.startswith("docs/") and page not in listed:
-        app.env.metadata[page].update({"orphan": "", "no-search": ""})
-
-    # The index has a word of each page, and would be among the results of most searches.
+    contents = (TOP / INDEX).read_text()
+    is_extra = not page.startswith("docs/") and page not in entries(INDEX, contents)
     if page == root_doc:
-        app.env.metadata[page]["no-search"] = ""
+        source[0] = with_navigation(source[0], navigation(INDEX, contents))
+    elif is_extra or f"{page}.md" == INDEX:
+        # The index has a word of each page, and would be among the results of most searches.
+        app.env.metadata[page].update({"orphan": "", "no-search": ""})
+    elif page.startswith("docs/") and page.endswith("/README"):
+        source[0] = with_navigation(source[0], navigation(page, source[0]))
 
 
 def unlink_folders(app: Sphinx, page: str, source: list[str]) -> None:

@@ -28,7 +28,7 @@
 #include "member/leases/released.h"
 #include "member/shmem/shared.h"
 
-/* docs/use/locks.md names this number */
+/* docs/reference/leases.md names this number */
 #define REMEMBERED				50000
 
 typedef struct Released
