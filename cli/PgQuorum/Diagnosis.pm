@@ -1,6 +1,6 @@
 # PgQuorum::Diagnosis - the diagnosis of a member's server, and what only its machine knows.
 #
-# A diagnosis is the JSON of quorum.diagnose() as a hash; docs/operate/monitoring.md describes it.
+# A diagnosis is the JSON of quorum.diagnose() as a hash; docs/reference/findings.md describes it.
 # It says whether the cluster "works", lists its "members", and has a list of "findings", each of
 # which is one problem.  The extension makes it (src/health).  This module makes one of the same
 # form if the server cannot, and adds the checks that the server cannot make.
