@@ -5,8 +5,9 @@
  *
  * The notifier sends the signal of NOTIFY.  So PostgreSQL chooses the moment, as
  * for any notification: outside of a transaction it reads its queue, and then
- * flushes its output or sends ReadyForQuery.  This file wraps these two steps in
- * PqCommMethods.  Sessions without a watch never come here.
+ * flushes its output or sends ReadyForQuery.  This file is called before these two
+ * steps (member/process/client_output.h).  Sessions without a watch never come
+ * here.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -19,31 +20,19 @@
 
 #include "access/xact.h"
 #include "commands/async.h"
-#include "libpq/libpq.h"
 #include "miscadmin.h"
 #include "tcop/tcopprot.h"
 
 #include "bypass/forward.h"
 #include "bypass/inbox.h"
+#include "member/process/client_output.h"
 
 #include "util/compat.h"
 
-/* Types of messages to the client */
-#define NOTIFICATION_RESPONSE	'A'
-#define ERROR_RESPONSE			'E'
-#define NOTICE_RESPONSE			'N'
-#define READY_FOR_QUERY			'Z'
-
-/* The methods that forward_methods have replaced; NULL until they have */
-static const PQcommMethods *next_methods = NULL;
-static PQcommMethods forward_methods;
-
 static ChannelTest is_watched_channel;
+static bool is_started = false;
 static bool is_stopped = false;
 static bool is_forwarding = false;
-
-/* The next flush belongs to the last message, and must add nothing to that */
-static bool flush_is_plain = false;
 
 /* The batch after whose end this session has last asked to read the queue */
 static uint64 awaited_batch = 0;
@@ -98,54 +87,38 @@ try_to_reopen(void)
 static void
 forward_unless_in_transaction(void)
 {
-	if (IsTransactionOrTransactionBlock())
+	if (is_forwarding || IsTransactionOrTransactionBlock())
 		return;
 	forward_inbox();
 	try_to_reopen();
 }
 
-/* PQcommMethods.putmessage */
-static int
-forward_and_put(char type, const char *body, size_t len)
+/* What the inbox has is older than what comes from the queue */
+static void
+forward_before_notification(void)
 {
-	/* what the inbox has is older than what comes from the queue */
-	if (type == NOTIFICATION_RESPONSE && !is_forwarding)
+	if (!is_forwarding)
 		forward_inbox();
-	else if (type == READY_FOR_QUERY)
-		forward_unless_in_transaction();
-	flush_is_plain = type == READY_FOR_QUERY || type == ERROR_RESPONSE ||
-		type == NOTICE_RESPONSE;
-	return next_methods->putmessage(type, body, len);
-}
-
-/* PQcommMethods.flush */
-static int
-forward_and_flush(void)
-{
-	if (!flush_is_plain && !is_forwarding)
-		forward_unless_in_transaction();
-	flush_is_plain = false;
-	return next_methods->flush();
 }
 
 void
 forward_start(ChannelTest is_watched)
 {
-	if (next_methods != NULL || is_stopped || whereToSendOutput != DestRemote)
+	if (is_started || is_stopped || whereToSendOutput != DestRemote)
 		return;
 	inbox_enable();
 	is_watched_channel = is_watched;
-	next_methods = PqCommMethods;
-	forward_methods = *next_methods;
-	forward_methods.putmessage = forward_and_put;
-	forward_methods.flush = forward_and_flush;
-	PqCommMethods = &forward_methods;
+	is_started = true;
+	client_output_call_at(OUTPUT_BEFORE_NOTIFICATION,
+						  forward_before_notification);
+	client_output_call_at(OUTPUT_BEFORE_READY, forward_unless_in_transaction);
+	client_output_call_at(OUTPUT_BEFORE_FLUSH, forward_unless_in_transaction);
 }
 
 void
 forward_stop(void)
 {
 	is_stopped = true;
-	if (next_methods != NULL)
+	if (is_started)
 		inbox_disable(pgq_my_procno());
 }

@@ -123,6 +123,41 @@ is(heard_after_put(), '', 'nothing comes in a transaction');
 $session->sql('ROLLBACK');
 is(text_of($session->hear), 'v', 'but after it');
 
+my $watcher = IdleSession->new($cluster, 1);
+$watcher->sql("SELECT quorum.watch('watched')");
+
+# The notifier has finished the batch of this change when it begins the next one.
+sub put_watched
+{
+	my ($value) = @_;
+	for ($value, 'next')
+	{
+		$admin->sql("SELECT quorum.put('watched', '$_')");
+		$watcher->hear;
+	}
+	return;
+}
+
+for my $order ([qw(watch poll)], [qw(poll watch)])
+{
+	my $both = IdleSession->new($cluster, 1);
+	my %begin = (
+		watch => sub { $both->sql("SELECT quorum.watch('watched')") },
+		poll => sub { subscribe($both, watch_of('polled')) });
+	$begin{$_}->() for @$order;
+	my $name = join(', then ', @$order);
+
+	put_watched('idle');
+	like($both->hear . $both->hear, qr/idle.*next/, "$name: the watch tells an idle session");
+	$both->sql('BEGIN');
+	put_watched('busy');
+	$both->sql('COMMIT');
+	like($both->{heard}[0], qr/busy/, "$name: and one in a transaction before it is ready");
+	$both->hear for 1, 2;
+	$admin->sql("SELECT quorum.put('polled', 'after')");
+	is(text_of($both->hear), 'after', "$name: the poll tells it after that");
+}
+
 for my $end ('UNLISTEN quorum_poll',
 	'UNLISTEN *', 'DISCARD ALL', qq{SELECT quorum.poll('{"pid": $pid}')})
 {

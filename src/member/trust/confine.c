@@ -40,14 +40,12 @@
 
 #include "member/trust/confine.h"
 #include "member/network/connection.h"
+#include "member/process/client_output.h"
 #include "member/trust/peer_role.h"
 #include "util/compat.h"
 
 /* More than any of the members' statements has */
 #define CALL_BYTES_MAX			2048
-
-static const PQcommMethods *socket_methods;
-static PQcommMethods confined_methods;
 
 static void
 refuse(void)
@@ -197,18 +195,13 @@ execute_call(const char *text)
 	pgstat_report_activity(STATE_IDLE, NULL);
 }
 
-/*
- * PQcommMethods.putmessage.  Does not return for a message ReadyForQuery.
- */
-static int
-put_message(char type, const char *bytes, size_t len)
+/* Returns only by an error */
+static void
+serve_calls(void)
 {
-	if (type != 'Z')
-		return socket_methods->putmessage(type, bytes, len);
 	for (;;)
 	{
-		(void) socket_methods->putmessage('Z', "I", 1);
-		(void) pq_flush();
+		client_output_send_ready();
 		MemoryContextSwitchTo(MessageContext);
 		MemoryContextReset(MessageContext);
 		execute_call(read_call());
@@ -236,8 +229,5 @@ confine_login(Port *port)
 								   port->application_name : "");
 	MemoryContextSwitchTo(old);
 
-	socket_methods = PqCommMethods;
-	confined_methods = *PqCommMethods;
-	confined_methods.putmessage = put_message;
-	PqCommMethods = &confined_methods;
+	client_output_call_at(OUTPUT_IN_PLACE_OF_READY, serve_calls);
 }

@@ -31,14 +31,9 @@
 #include "utils/wait_event.h"
 
 #include "sql/notify/wake/idle.h"
+#include "member/process/client_output.h"
 
-/* The methods that idle_methods have replaced; NULL until they have */
-static const PQcommMethods *socket_methods = NULL;
-static PQcommMethods idle_methods;
 static IdleWork idle_work = NULL;
-
-/* The last message was ReadyForQuery, outside of a transaction block */
-static bool becomes_idle = false;
 
 /* Is there input that the socket no longer shows? */
 static bool
@@ -142,27 +137,11 @@ work_until_input(void)
 	ExitOnAnyError = exit_on_error;
 }
 
-/* PQcommMethods.putmessage */
-static int
-note_message(char type, const char *body, size_t len)
+static void
+work_unless_input(void)
 {
-	/* ReadyForQuery, with the transaction status "idle" */
-	becomes_idle = type == 'Z' && body[0] == 'I';
-	return socket_methods->putmessage(type, body, len);
-}
-
-/* PQcommMethods.flush */
-static int
-flush_and_work(void)
-{
-	bool		idle = becomes_idle;
-	int			result;
-
-	becomes_idle = false;
-	result = socket_methods->flush();
-	if (result == 0 && idle && idle_work != NULL && !has_buffered_input())
+	if (idle_work != NULL && !has_buffered_input())
 		work_until_input();
-	return result;
 }
 
 bool
@@ -182,11 +161,5 @@ void
 idle_set_work(IdleWork work)
 {
 	idle_work = work;
-	if (socket_methods != NULL)
-		return;
-	socket_methods = PqCommMethods;
-	idle_methods = *socket_methods;
-	idle_methods.putmessage = note_message;
-	idle_methods.flush = flush_and_work;
-	PqCommMethods = &idle_methods;
+	client_output_call_at(OUTPUT_IDLE, work_unless_input);
 }

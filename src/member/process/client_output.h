@@ -1,0 +1,49 @@
+/*-------------------------------------------------------------------------
+ *
+ * client_output.h
+ *	  Calls functions at certain moments of a backend's output to its client.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/process/client_output.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_CLIENT_OUTPUT_H
+#define PGQ_CLIENT_OUTPUT_H
+
+/*
+ * Each moment has one user.  The first three come in this order at the end of a
+ * statement: the second and the third may not return for long, and the client
+ * must have all of the statement's output by then.
+ */
+typedef enum OutputMoment
+{
+	/* ReadyForQuery is next; messages that are put here precede it */
+	OUTPUT_BEFORE_READY,
+
+	/* the function takes over the session, and returns only by an error */
+	OUTPUT_IN_PLACE_OF_READY,
+
+	/* ReadyForQuery is flushed, outside of a transaction block */
+	OUTPUT_IDLE,
+
+	/* a notification is next, also one that a user of this file puts */
+	OUTPUT_BEFORE_NOTIFICATION,
+
+	/* a flush is next, other than that of ReadyForQuery, an error or a notice */
+	OUTPUT_BEFORE_FLUSH,
+
+	OUTPUT_MOMENTS
+} OutputMoment;
+
+typedef void (*OutputCallback) (void);
+
+/* Have a function called at this moment, for the rest of the session */
+extern void client_output_call_at(OutputMoment moment, OutputCallback callback);
+
+/* For OUTPUT_IN_PLACE_OF_READY: send ReadyForQuery, and call nobody */
+extern void client_output_send_ready(void);
+
+#endif							/* PGQ_CLIENT_OUTPUT_H */
