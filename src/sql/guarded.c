@@ -211,7 +211,8 @@ execute_guarded(Quorum__Command *command, List *reads,
 Quorum__Result *
 guarded_commit(Quorum__Command *command)
 {
-	return execute_guarded(command, reads_current()->reads, member_execute);
+	return execute_guarded(command, reads_current()->reads,
+						   member_execute_permitted);
 }
 
 /* Does this comparison fail once its key is written, or made anew? */

@@ -19,7 +19,7 @@
 /* sql_try_execute(); STORE_GUARD_FAILED unless the reads hold when applied */
 extern Quorum__Result *guarded_write(Quorum__Command *command);
 
-/* The same for member_execute(), at the commit */
+/* The same for member_execute_permitted(), at the commit */
 extern Quorum__Result *guarded_commit(Quorum__Command *command);
 
 /* ERROR 40001 unless the reads hold now; linearizable */

@@ -453,7 +453,6 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	Quorum__Result *result;
-	bool		read_only = XactReadOnly;
 
 	command.txn = txn;
 	command.op_case = QUORUM__COMMAND__OP_TXN;
@@ -464,10 +463,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
 
 	local_commit_begin();
-	/* an ERROR ends the transaction, and the next one sets this again */
-	XactReadOnly = false;
 	result = guarded_commit(&command);
-	XactReadOnly = read_only;
 	if (result->error == STORE_AUTH_OLD_REVISION)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),

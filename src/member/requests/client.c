@@ -502,10 +502,6 @@ complete_result(RequestSlot *slot)
 Quorum__Result *
 member_execute(Quorum__Command *command)
 {
-	SlotRequest request = owner_command(command);
-	RequestSlot *slot;
-	Quorum__Result *result;
-
 	member_require_preload();
 	if (RecoveryInProgress())
 		ereport(ERROR,
@@ -516,9 +512,17 @@ member_execute(Quorum__Command *command)
 		ereport(ERROR,
 				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 				 errmsg("cannot write to the cluster in a read-only transaction")));
-	slot = exchange(&request, -1);
-	result = likely(slot->history == 0) ?
+	return member_execute_permitted(command);
+}
+
+Quorum__Result *
+member_execute_permitted(Quorum__Command *command)
+{
+	SlotRequest request = owner_command(command);
+	RequestSlot *slot = exchange(&request, -1);
+	Quorum__Result *result = likely(slot->history == 0) ?
 		owner_result(slot) : complete_result(slot);
+
 	(void) release(slot);
 	return result;
 }

@@ -34,6 +34,12 @@
 extern Quorum__Result *member_execute(Quorum__Command *command);
 
 /*
+ * The same for writes that the transaction made while it was allowed to.  It
+ * may have become read-only since.
+ */
+extern Quorum__Result *member_execute_permitted(Quorum__Command *command);
+
+/*
  * Hand a command to the worker without waiting for its result.  Raises no
  * error, so an error handler can call it to revert a command that has failed:
  * that is earlier in the log, or not in it at all.  The worker repeats the
