@@ -23,6 +23,7 @@
 #include "storage/lmgr.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
+#include "utils/guc.h"
 
 #include "local_commit.h"
 #include "transaction/open_commits.h"
@@ -55,18 +56,16 @@ local_commit_begin(void)
 void
 local_commit_await(void)
 {
-	int			lock_timeout = LockTimeout;
+	int			nest_level = 0;
 
-	PG_TRY();
+	if (LockTimeout != 0)
 	{
-		LockTimeout = 0;
-		WaitForLockers(commit_tag(), ShareLock, false);
+		nest_level = NewGUCNestLevel();
+		(void) set_config_option("lock_timeout", "0", PGC_USERSET,
+								 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
+								 false);
 	}
-	PG_CATCH();
-	{
-		LockTimeout = lock_timeout;
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
-	LockTimeout = lock_timeout;
+	WaitForLockers(commit_tag(), ShareLock, false);
+	if (nest_level != 0)
+		AtEOXact_GUC(true, nest_level);
 }
