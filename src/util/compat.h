@@ -165,6 +165,18 @@ typedef struct VacuumParams PgqVacuumParams;
 #endif
 
 /*
+ * Before PostgreSQL 16, the postmaster can overlook for up to a minute that a
+ * worker is due to be restarted, if the child dies between the postmaster's look
+ * at the time and its sleep.  This makes it look again; needs pmsignal.h.
+ */
+#if PG_VERSION_NUM >= 160000
+#define pgq_remind_postmaster()	((void) 0)
+#else
+#define pgq_remind_postmaster() \
+	SendPostmasterSignal(PMSIGNAL_BACKGROUND_WORKER_CHANGE)
+#endif
+
+/*
  * Since PostgreSQL 17 an extension can name its wait events in
  * pg_stat_activity.  "id" points to a variable that caches the event's number;
  * it must be 0 at first.

@@ -209,13 +209,8 @@ member_flusher_main(Datum arg)
 						 pgq_wait_event(&wait_event, "QuorumFlusher"));
 		ResetLatch(MyLatch);
 
-		/*
-		 * Before version 16 the postmaster can overlook for up to a minute that
-		 * a worker is due to be restarted, if the child dies between the
-		 * postmaster's look at the time and its sleep.
-		 */
 		for (int i = 0; i < MEMBER_WORKERS; i++)
 			if (member_shared->workers_due[i])
-				SendPostmasterSignal(PMSIGNAL_BACKGROUND_WORKER_CHANGE);
+				pgq_remind_postmaster();
 	}
 }

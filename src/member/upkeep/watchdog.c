@@ -125,9 +125,8 @@ look_at(int procno)
 
 	if (!stands_still(worker, pid))
 	{
-		/* before version 16 it can overlook the restart; see flusher.c */
 		if (worker->told_at != 0)
-			SendPostmasterSignal(PMSIGNAL_BACKGROUND_WORKER_CHANGE);
+			pgq_remind_postmaster();
 		worker->stalled_for = worker->told_at = 0;
 		worker->stays = false;
 		worker->seen_steps = worker->steps;
