@@ -3,7 +3,7 @@
 #
 # Tier: ci
 # Needs: nothing
-# Also in: quick
+# Also in: quick, main
 #
 # Copyright (c) 2026, pg_quorum developers
 #

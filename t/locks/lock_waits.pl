@@ -2,6 +2,7 @@
 #
 # Tier: ci
 # Needs: nothing
+# Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -72,6 +73,20 @@ ok($cluster->wait_until('four sleeping procedures', sub { $cluster->sql(1, "SELE
 	'a procedure that waits holds no snapshot');
 ok(build_index(), 'CREATE INDEX CONCURRENTLY does not wait for procedures');
 is($cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)"), 5, 'which are still in the queue');
+ok($cluster->wait_until('the end of their locks', sub { $cluster->sql(1, "SELECT count(*) FROM pg_locks JOIN pg_stat_activity USING (pid)
+		WHERE query LIKE '%CALL quorum.wait_%' AND pid <> pg_backend_pid()") eq '0' }),
+	'and have no lock on their virtual transactions');
+
+SKIP:
+{
+	skip 'needs PostgreSQL 17', 1 if $cluster->sql(1, 'SHOW server_version_num') < 170000;
+	my $timed = $cluster->session(1);
+	$cluster->send_to($timed, "SELECT quorum.session_lease();\nSET transaction_timeout = '3s';\nCALL quorum.wait_semaphore('deploy', 1) /* timed */;");
+	my $late = "FROM pg_stat_activity WHERE query LIKE 'CALL%timed%' AND now() - query_start > '4s'";
+	ok($cluster->wait_until('a long wait', sub { $cluster->sql(1, "SELECT pg_terminate_backend(pid) $late") }),
+		'transaction_timeout does not end the wait');
+	$cluster->wait_until('its key to go', sub { $cluster->sql(1, "SELECT quorum.count('deploy/', prefix => true)") == 5 });
+}
 
 my $canceled = start_waiting("CALL quorum.wait_lock('deploy');");
 $cluster->sql(1, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity

@@ -61,6 +61,42 @@ my @guaranteeing = grep { $guarantees =~ /\Q$_->{path}/ && !has_need('hosts', $_
 cmp_ok(scalar @guaranteeing, '>', 20, 'the guarantees name their tests');
 is(missing_in(\@default, @guaranteeing), '', 'the default has those that need no hosts');
 
+# Can it run on the packages of each version of PostgreSQL?
+sub is_portable
+{
+	my ($test) = @_;
+	return is_plain($test) && text_of($test->{path}) !~ /skip_all.*FAULT_POINTS/;
+}
+
+# Are these words in the test, or in a file of test/ that it names?
+sub says
+{
+	my ($test, $words) = @_;
+	my @parts = grep { -f } text_of($test->{path}) =~ m{\b(test/[\w/]+\.\w+)}g;
+	return any { index(text_of($_), $words) >= 0 } $test->{path}, @parts;
+}
+
+my $departures = text_of('src/DEPARTURES.md');
+my %is_called = map { ($_ => 1) } ($departures =~ m{^ +scripts/test (t/.*?)\n\n}ms)[0] =~ /\S+/g;
+my %test_named = map { ($_->{name} => $_) } @full;
+
+# What is wrong with one test in the last column of a departure
+sub flaws_of
+{
+	my ($citation) = @_;
+	my ($name) = $citation =~ /`(.*?)`/;
+	my $test = $test_named{ $name // '' } or return "\"$citation\" is no test";
+	my $is_main = any { $_ eq 'main' } @{ $test->{also_in} };
+	return "$name is not in main" if is_portable($test) && !$is_main;
+	return "no command runs $name" if !is_portable($test) && !$is_called{$name};
+	return map { "$name lacks \"$_\"" } grep { !says($test, $_) } $citation =~ /"(.*?)"/g;
+}
+
+my @departures = map { split(/\n/) } $departures =~ /^\| where .*\n.*\n((?:\|.*\n)+)/mg;
+cmp_ok(scalar @departures, '>', 20, "the departures from PostgreSQL's rules are listed");
+my @citations = map { split(/;/, (split(/\|/))[4] // ' ') } @departures;
+is(join("\n", map { flaws_of($_) } @citations), '', 'each names a test that runs on a new version');
+
 my @rest = grep { $_->{tier} eq 'all' } @catalog;
 my @slices = slices(@catalog);
 is(names(map { @$_ } @slices), names(@rest), 'each other test is in one slice');

@@ -3,6 +3,7 @@
 #
 # Tier: default
 # Needs: nothing
+# Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -298,6 +299,14 @@ sub repeated_statements
 		'x 40001');
 	check('a subquery without keys runs once',
 		"CREATE TEMP SEQUENCE s; $append || (SELECT nextval('s')) WHERE key = 'out'", 'x+1');
+	my $seen = "SELECT value FROM $keys WHERE key = 'out'";
+	my %inputs = (
+		'a subquery' => $seen,
+		'a CTE' => "WITH r AS MATERIALIZED ($seen) TABLE r",
+		'a function in FROM' => "SELECT * FROM quorum.get('out')");
+	check("what reads keys runs again: $_",
+		"UPDATE $keys SET value = 'saw_' || ($inputs{$_}) || $change WHERE key = 'out'", 'saw_x')
+	  for sort keys %inputs;
 	check(
 		'a new lease stays',
 		"UPDATE $keys SET value = 'new' || "

@@ -577,13 +577,19 @@ test_minimal()
 
 test_ddl()
 {
-	local space=$base/space statement parallel
+	local space=$base/space statement parallel file
 	fresh_primary >"$base/out" 2>&1 &&
 		sql "$port" "SELECT quorum.tree_model(3, 100, 'mixed')" "SELECT quorum.log_model(3, 100)" >>"$base/out" 2>&1 ||
 		{ fail "ddl: cannot start"; return; }
 	contents "$port" >"$base/contents"
 	rm -rf "$space"
 	mkdir -p "$space"
+
+	file=$base/primary/$(sql "$port" "CHECKPOINT" "SELECT pg_relation_filepath('quorum.mvcc')")
+	cp "$file" "$base/pages"
+	expect "maintenance of all tables" sql "$port" "VACUUM (FREEZE, ANALYZE, DISABLE_PAGE_SKIPPING)" \
+		"SELECT count(*) FROM quorum.mvcc" "CHECKPOINT"
+	expect "PostgreSQL changes no byte of our pages" cmp "$base/pages" "$file"
 
 	while read -r statement; do
 		expect "$statement" sql "$port" "$statement"
