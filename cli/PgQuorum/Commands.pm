@@ -205,6 +205,8 @@ my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonym
 #                "new"         it makes the member
 #                "none"        it needs none, or chooses it itself
 #                "to change"   it needs none if it only looks
+#   acts_here  unless it only looks, it acts on the member of this machine.  A word beyond its
+#              arguments could be meant for another member, so it must name this one.
 #   clears     it also goes on if parts of the member are missing (Remains.pm)
 #   not_etcd   the command refuses a member of "pg_quorum etcd", with this hint.  Such a command
 #              changes the machine, so only root can run it for a member of root.
@@ -283,6 +285,7 @@ our @COMMANDS = (
 		  . 'until --mode switches it on, for this member.',
 		options => [qw(mode if-needed)],
 		looks => \&only_shows_console,
+		acts_here => 1,
 		run => 'Console::show',
 	},
 	{
@@ -301,6 +304,7 @@ our @COMMANDS = (
 		not_etcd => $hint_to_run_as_etcd,
 		options => [qw(foreground if-needed)],
 		ignores => [$foreground_has_no_end],
+		acts_here => 1,
 		run => 'Actions::start',
 	},
 	{
@@ -309,6 +313,7 @@ our @COMMANDS = (
 		options => [qw(yes if-needed)],
 		not_etcd => $hint_to_run_as_etcd,
 		clears => 1,
+		acts_here => 1,
 		run => 'Actions::stop',
 	},
 	{
@@ -321,6 +326,7 @@ our @COMMANDS = (
 			  . 'or the configuration has an error'
 		},
 		not_etcd => $hint_to_run_as_etcd,
+		acts_here => 1,
 		run => 'Actions::restart',
 	},
 	{
@@ -387,6 +393,7 @@ our @COMMANDS = (
 		not_etcd =>
 		  'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
 		looks => \&has_no_arguments,
+		acts_here => 1,
 		run => 'Serve::serve',
 	},
 	{
@@ -453,6 +460,7 @@ our @COMMANDS = (
 		},
 		not_etcd =>
 		  'Replace its certificate files, or change its address with "etcdctl member update".',
+		acts_here => 1,
 		run => 'Authority::renew',
 	},
 	{
@@ -460,6 +468,7 @@ our @COMMANDS = (
 		summary => 'take the member out of the cluster, and stop it',
 		options => [qw(force if-needed)],
 		not_etcd => 'Remove it with "etcdctl member remove".',
+		acts_here => 1,
 		run => 'Membership::leave',
 	},
 	{
@@ -489,6 +498,7 @@ our @COMMANDS = (
 		options => [qw(yes force if-needed)],
 		not_etcd => 'If it is quarantined, run the command that "pg_quorum doctor" names. '
 		  . 'Otherwise remove it, empty its data directory, and add it again with "etcdctl member add".',
+		acts_here => 1,
 		run => 'Rejoin::rejoin',
 	},
 	{
@@ -503,6 +513,7 @@ our @COMMANDS = (
 			1 => 'it has refused or failed, or a survivor has not joined'
 		},
 		not_etcd => 'Start the survivor with the newest data with --force-new-cluster.',
+		acts_here => 1,
 		run => 'Recover::recover',
 	},
 	{
@@ -516,6 +527,7 @@ our @COMMANDS = (
 			yes => 'move even if that stops the cluster'
 		},
 		not_etcd => 'Change its address with "etcdctl member update".',
+		acts_here => 1,
 		run => 'Move::move',
 	},
 	{
@@ -539,6 +551,7 @@ our @COMMANDS = (
 		options => [qw(yes if-needed)],
 		not_etcd => 'Stop it, and remove its data directory.',
 		clears => 1,
+		acts_here => 1,
 		run => 'Actions::destroy',
 	},
 	{
@@ -578,6 +591,14 @@ sub named
 {
 	my ($name) = @_;
 	return first { $_->{name} eq $name } @COMMANDS;
+}
+
+# Does a row's command only look, with this hash of options and these arguments?
+sub only_looks
+{
+	my ($command, $option, @arguments) = @_;
+	my $looks = $command->{looks};
+	return ref $looks ? $looks->($option, @arguments) : $looks;
 }
 
 # Returns the names of the options that a row's command takes, in the order of the help.  All have

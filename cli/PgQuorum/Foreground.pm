@@ -78,7 +78,9 @@ sub new
 	my $self = bless { home => PgQuorum::Member::home(), waiting => {} }, $class;
 	if ($command eq 'start')
 	{
-		$self->{name} = member_to_start($option)->{name};
+		my $member = member_to_start($option);
+		PgQuorum::Choose::require_named($member, $option, $command);
+		$self->{name} = $member->{name};
 		$self->{is_wanted} = 1;
 	}
 	else

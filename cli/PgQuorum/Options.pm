@@ -219,6 +219,19 @@ sub warn_of_ignored_options
 	return;
 }
 
+# Remove the words that can only be meant as a member from an array of arguments, and return them.
+sub take_member_words
+{
+	my ($command, $option, $arguments) = @_;
+	my $count = @{ $command->{arguments} // [] };
+	return if !$command->{acts_here} || @$arguments <= $count;
+	return if PgQuorum::Commands::only_looks($command, $option, @$arguments);
+
+	my @further = splice(@$arguments, $count);
+	push(@$arguments, grep { $_ eq '' } @further);
+	return grep { $_ ne '' } @further;
+}
+
 # Returns those of @arguments that the command uses.  Warns of the others, and refuses too few.
 sub checked_arguments
 {
@@ -246,7 +259,7 @@ sub checked_arguments
 
 # Read the words that split_line() has returned after the command's name.  Returns a hash of the
 # options by their full names, and then the arguments.  If the hash has "help", nothing else has
-# been checked.
+# been checked.  Its entry "named" has the words for Choose::require_named(), if there are any.
 sub parse
 {
 	my ($command, @words) = @_;
@@ -259,8 +272,10 @@ sub parse
 
 	drop_unused_options($command, $option);
 	choose_values($option);
+	my @named = take_member_words($command, $option, \@arguments);
 	@arguments = checked_arguments($command, $hint, @arguments);
 	check_values($option);
+	$option->{named} = \@named if @named;
 	warn_of_ignored_options($command, $option, @arguments);
 	return ($option, @arguments);
 }

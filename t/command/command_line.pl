@@ -21,6 +21,7 @@ use PgQuorum::Help;
 use PgQuorum::Roles;
 use PgQuorum::Serve;
 use PgQuorum::Unpack;
+use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -238,7 +239,29 @@ is( command(
 		q{SELECT source FROM pg_settings WHERE name = 'max_logical_replication_workers'}),
 	"0: default\n",
 	'subscriptions get their workers');
-is(command('stop'), '0: ', 'the member stops');
+
+for my $words (
+	[qw(start n2)], [qw(start --foreground n2)],
+	[qw(restart n2)], [qw(stop n2)],
+	[ 'stop', $name, 'n2' ], [qw(stop 127.0.0.1:1)],
+	[qw(stop n2 --if-needed)], [qw(console n2 --mode read)],
+	[qw(serve off n2)], [qw(renew n2)],
+	[qw(move n2 --address 127.0.0.2)], [qw(rejoin 127.0.0.1:1 n2)],
+	[qw(recover n2)], [qw(leave n2)],
+	[qw(destroy n2 --yes)])
+{
+	like(
+		command(@$words),
+		qr/^1: pg_quorum: "$words->[0]" acts on member "$name" of this machine, not on "(?:n2|127\.0\.0\.1:1)"/,
+		"@$words is refused");
+}
+is(command(qw(psql -XAtc), 'SELECT role FROM quorum.status'), "0: leader\n", 'the member works on');
+is(command('start', $_), '0: ', "$_ means this member") for $name, '127.0.0.1', (POSIX::uname())[1];
+like(
+	command(qw(status n2)),
+	qr/^0: .*does not use the argument "n2"/,
+	'a command that only looks goes on');
+is(command('stop', $name), '0: ', 'the member stops');
 # PostgreSQL says that of its own launcher at each stop
 unlike(
 	slurp_file("$folder/home/$name/data/server.log") =~ s/^.*"logical replication launcher".*//mgr,

@@ -84,7 +84,7 @@ sub silent_losses
 	}
 	for my $argument (@arguments)
 	{
-		next if $argument ne '' && any { $_ eq $argument } @kept;
+		next if $argument ne '' && any { $_ eq $argument } @kept, @{ $option->{named} // [] };
 		push(@losses, "$line: \"$argument\"") if $said !~ /argument "$argument"/;
 	}
 	return @losses;
