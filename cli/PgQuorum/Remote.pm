@@ -28,6 +28,10 @@ use constant ANSWER_SECONDS => 60;
 # The exit status of the program "timeout" when the time is over
 use constant TIMED_OUT => 124;
 
+# In place of these files, libpq would take those in ~/.postgresql.  They are for other servers, and
+# it fails if that folder is closed to this user.  It goes on without a file that cannot exist.
+use constant NO_FILES_OF_HOME => 'sslcert=/dev/null/none sslcrl=/dev/null/none';
+
 # Returns the certificates in a PEM text, each in DER.
 sub certificates_in
 {
@@ -98,6 +102,7 @@ sub execute
 	my $conninfo = join(' ',
 		"host=$self->{host} hostaddr=$self->{ip} port=$self->{port}",
 		'dbname=postgres gssencmode=disable sslmode=verify-full',
+		NO_FILES_OF_HOME,
 		$login,
 		"sslrootcert=$ca_file",
 		'connect_timeout=' . CONNECT_SECONDS);
