@@ -39,6 +39,7 @@ use PgQuorum::Repeat;
 use PgQuorum::Restore;
 use PgQuorum::Serve;
 use PgQuorum::Trust;
+use PgQuorum::Tuning;
 
 # How long a member that has joined has to find the leader
 use constant LEADER_WAIT_SECONDS => 60;
@@ -355,9 +356,10 @@ sub make_joining_member
 }
 
 # Copy the settings of quorum.prefix from another member, before the extension lets clients in.
-sub copy_prefixes
+# Name its other settings that are missing here.
+sub compare_settings
 {
-	my ($member, $host, $port) = @_;
+	my ($member, $option, $host, $port) = @_;
 
 	# An attempt that has created the extension has done this, and the peers may have gone since.
 	return if $member->sql(q{SELECT true FROM pg_extension WHERE extname = 'pg_quorum'});
@@ -371,7 +373,8 @@ sub copy_prefixes
 		$named //= PgQuorum::Peers->at($member, { name => $host, conninfo => $conninfo });
 		@peers = ($named, grep { $_ != $named } @peers);
 	}
-	PgQuorum::Prefixes::copy_from_any(@peers);
+	my $peer = PgQuorum::Prefixes::copy_from_any(@peers);
+	PgQuorum::Tuning::warn_of_differences($peer, $option);
 	return;
 }
 
@@ -550,7 +553,7 @@ sub join_cluster
 	# The server must not inherit the token.
 	delete $ENV{PG_QUORUM_TOKEN};
 	$member->start;
-	copy_prefixes($member, $host, $port) if $member->stage;
+	compare_settings($member, $option, $host, $port) if $member->stage;
 	$member->set_up;
 	$member->set_stage('');
 	remove_file($member->file('admitted')) if -e $member->file('admitted');

@@ -221,18 +221,19 @@ sub warn_not_copied
 }
 
 # For a new member, before clients can log in: copy the prefixes of the first of @peers that
-# answers.  Only warns if that one denies the permission.  Ends the command if none answers.
+# answers, and return that peer.  Only warns if it denies the permission.  Ends the command if none
+# answers.
 sub copy_from_any
 {
 	my (@peers) = @_;
 	for my $peer (@peers)
 	{
 		my $is_copied = copy_from($peer);
-		return if $is_copied;
+		return $peer if $is_copied;
 		if ($peer->{reason} eq 'permission_denied')
 		{
 			warn_not_copied($peer);
-			return;
+			return $peer;
 		}
 	}
 	my @problems = map { "$_->{name}: $_->{problem}" } @peers;

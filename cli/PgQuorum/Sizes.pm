@@ -23,6 +23,10 @@ use constant MB => 1024 * 1024;
 # The connections that applications do not get; src/member/network/reserve.c has this number too.
 use constant OPERATOR_CONNECTIONS => 20;
 
+# The most that a new member gets, however large its machine is
+use constant { MOST_CONNECTIONS => 1000, WATCHES_PER_CONNECTION => 10, MOST_CLIENT_MB => 512 };
+use constant MOST_WATCHES => WATCHES_PER_CONNECTION * MOST_CONNECTIONS;
+
 # $bytes as the value of a setting, but at least $min_mb and at most $max_mb megabytes
 sub clamped_size
 {
@@ -136,7 +140,7 @@ sub client_memory
 {
 	my ($memory) = @_;
 	return () if !$memory || $memory >= 1024 * MB;
-	return ('pg_quorum.client_memory' => clamped_size(($memory - 96 * MB) / 2, 16, 512));
+	return ('pg_quorum.client_memory' => clamped_size(($memory - 96 * MB) / 2, 16, MOST_CLIENT_MB));
 }
 
 # Returns the settings for the buffers and the WAL of any member, as a hash.  Its instance must
@@ -159,10 +163,10 @@ sub for_clients
 {
 	my $by_memory = int(memory() / (32 * MB));
 	my @by_processes = map { int($_ / 2) } group_limits(qw(pids.max pids/pids.max));
-	my $connections = max(100, min($by_memory, @by_processes, 1000));
+	my $connections = max(100, min($by_memory, @by_processes, MOST_CONNECTIONS));
 	my %settings = (
 		max_connections => $connections + OPERATOR_CONNECTIONS,
-		'pg_quorum.max_watches' => max(1024, 10 * $connections),
+		'pg_quorum.max_watches' => max(1024, WATCHES_PER_CONNECTION * $connections),
 		client_memory(memory()));
 
 	# PostgreSQL multiplies these by the connections, and fills that memory at its start.

@@ -1,5 +1,6 @@
 # "join" and "rejoin" bring the prefixes of the cluster along, or name those that are missing.
-# The member that is joined runs this tree, or a release that shares no prefixes.
+# The member that is joined runs this tree, or a release that shares no prefixes.  "join" also names
+# the settings that the new member lacks, and does not depend on libpq's files in the caller's home.
 #
 # Tier: all
 # Needs: releases
@@ -16,6 +17,8 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use LocalMembers;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Releases;
 use Test::More;
@@ -47,6 +50,7 @@ SQL
 	$members->sql(n1 => q{SELECT quorum.put('name', 'same')});
 	my $said = $members->join_to(qw(n2 n1 --learner));
 	like($said, qr/\A0: /, 'another joins');
+	unlike($said, qr/settings|etcd's API/, 'without a word of settings, which are alike');
 	is($members->sql(n2 => q{SELECT quorum.get('name')}), 'same',
 		'a name means the same key there');
 	my @advice = $said =~ /warning: .* is missing here.*\n  (.*)/g;
@@ -85,10 +89,49 @@ like(
 like($said, qr{warning: .* has the prefix 'hand/' here}, 'and one that was reset');
 like($members->sql(n2 => $all_prefixes), qr{=all/}, 'it takes a new one');
 
-$members->sql(n1 => 'REVOKE SELECT ON pg_db_role_setting FROM PUBLIC');
+my @urls = map { 'http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+$members->sql(n1 => <<"SQL");
+REVOKE SELECT ON pg_db_role_setting FROM PUBLIC;
+ALTER SYSTEM SET pg_quorum.election_timeout = '2s';
+ALTER SYSTEM SET pg_quorum.quota_bytes = '8GB';
+ALTER SYSTEM SET pg_quorum.cors = 'http://a\$b';
+ALTER SYSTEM SET pg_quorum.max_txn_ops = 128;
+ALTER SYSTEM SET pg_quorum.max_watches = 2000;
+ALTER SYSTEM SET pg_quorum.queue_size = '32MB';
+ALTER SYSTEM SET pg_quorum.listen_metrics_urls = '$urls[0]';
+SQL
+like($members->command(qw(n1 serve), $urls[1]), qr/\A0: /, 'the first member is tuned, and serves');
+
+# The home of another user, as after "sudo -E"
+my $closed_home = PostgreSQL::Test::Utils::tempdir() . '/home';
+mkdir($closed_home, 0) or BAIL_OUT("could not create \"$closed_home\": $!");
+{
+	local $ENV{HOME} = $closed_home;
+	$said = $members->join_to(qw(n3 n1 --learner));
+}
+rmdir($closed_home);
+like($said, qr/\A0: .*has joined/s, '"join" needs nothing in the home folder');
 like(
-	$members->join_to(qw(n3 n1 --learner)),
-	qr/\A0: .*warning: prefixes may be missing.*permission denied/s,
-	'"join" says if it may not read them');
+	$said,
+	qr/warning: prefixes may be missing.*permission denied/s,
+	'it says if it may not read the prefixes');
+is( join(' ', $said =~ /ALTER SYSTEM SET pg_quorum\.(\w+)/g),
+	'cors election_timeout listen_metrics_urls queue_size quota_bytes',
+	'it names the settings that differ, except those that are a matter of each member');
+like(
+	$said,
+	qr{"n1" serves etcd's API.*\n  pg_quorum serve http://127\.0\.0\.1:PORT$}m,
+	"and that etcd's API is not served");
+
+my ($commands) = $said =~ /has settings that this one lacks.*\n((?:  .*\n)+)/;
+$commands = ($commands // '') =~ s/PORT/PostgreSQL::Test::Cluster::get_free_port()/er;
+{
+	local $ENV{PG_QUORUM_HOME} = $members->home('n3');
+	local $ENV{PATH} = "$FindBin::RealBin/../../cli:$ENV{PATH}";
+	command_ok([ qw(sh -e -c), $commands ], 'the commands that it prints run');
+}
+my $tuning =
+  join('', map { "SHOW pg_quorum.$_;" } qw(cors election_timeout queue_size quota_bytes));
+is($members->sql(n3 => $tuning), $members->sql(n1 => $tuning), 'and make the members alike');
 
 done_testing();
