@@ -92,6 +92,19 @@ sub load
 	return;
 }
 
+# After a restore.  Only the operator knows whether clients have seen later revisions than those of
+# the backup, and says so with an option.
+sub warn_of_reused_revisions
+{
+	my ($option) = @_;
+	return if defined $option->{revision} || wanted_revision($option) ne 'keep';
+	warning('revisions and fencing tokens that were given out after the backup '
+		  . "will be given out again\n"
+		  . 'Hint: If clients may have seen any, run "pg_quorum restore --replace" with this backup '
+		  . 'before they connect. --bump prevents this, and --revision keep accepts it.');
+	return;
+}
+
 # The JSON object that $sql selects, as a reference to a hash; empty if the query fails
 sub query_object
 {
@@ -271,6 +284,7 @@ sub restore
 	# The announcement goes to the standard error.
 	keep_stdout_for_data($announce);
 	load($member, $option, $file);
+	warn_of_reused_revisions($option);
 	PgQuorum::Access::verify_restore($member);
 	return;
 }
@@ -320,6 +334,7 @@ sub load_into_new_member
 		}
 		write_file($description_file, $description, oct(600));
 		load($member, $option, $file);
+		warn_of_reused_revisions($option);
 	}
 	elsif (wanted_revision($option) ne 'keep')
 	{

@@ -223,7 +223,7 @@ examine_missing_leader(Diagnosis *d)
 						  d->tool == TOOL_ETCD ?
 						  "stop all members, and start the survivor with the newest log once with its flags and this one, or with \"force-new-cluster: true\" if it has a configuration file" :
 						  "found a new cluster from the survivor with the newest log");
-	finding_mend(d, finding, "SELECT quorum.new_cluster()",
+	finding_mend(d, finding, "SELECT quorum.new_cluster(skip_revisions => -2)",
 				 "pg_quorum recover", "pg_quorum etcd --force-new-cluster");
 }
 

@@ -25,7 +25,7 @@ my %environments = (cron => [qw(PATH=/usr/bin:/bin HOME=/root LOGNAME=root)], em
 for my $name (sort keys %environments)
 {
 	my $file = "$name.snapshot";
-	my @restore = ('create', '--restore', $file, $host->own_options);
+	my @restore = ('create', '--restore', $file, qw(--revision keep), $host->own_options);
 	$host->sql("SELECT quorum.put('saved', '$name')");
 	for my $words (['status'], [ 'backup', $file ], ['restart'], [qw(destroy --yes)], \@restore)
 	{

@@ -576,7 +576,7 @@ refuse_if_others_answer(bool spares_clone)
 				 errreason("others_answer"),
 				 errmsg("a new cluster could run beside another one"),
 				 errdetail_internal("%s", ruling.cause),
-				 errhint("See quorum.diagnose().  To go on all the same, call quorum.new_cluster(0, force => true).")));
+				 errhint("See quorum.diagnose().  To go on all the same, call quorum.new_cluster(skip_revisions => -2, force => true).")));
 }
 
 static bool
@@ -628,6 +628,19 @@ revision_of_clock(void)
 	return revision_clock_jump(revision);
 }
 
+static bool
+may_lack_writes(void)
+{
+	Relation	store = member_open_store_if_any();
+	bool		has_all;
+
+	if (store == NULL)
+		return true;
+	has_all = health_has_all_writes(store);
+	relation_close(store, AccessShareLock);
+	return !has_all;
+}
+
 PG_FUNCTION_INFO_V1(quorum_new_cluster);
 Datum
 quorum_new_cluster(PG_FUNCTION_ARGS)
@@ -637,6 +650,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	int64		skip = PG_NARGS() > 0 && !to_clock ?
 		sql_arg_count(fcinfo, 0, "skip_revisions") : 0;
 	bool		force = PG_NARGS() > 1 && sql_arg_bool(fcinfo, 1);
+	bool		reuses_revisions;
 
 	if (skip > MAX_SKIP_REVISIONS)
 		ereport(ERROR,
@@ -650,7 +664,13 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	refuse_if_damaged();
 	if (!force)
 		refuse_if_others_answer(PG_NARGS() < 2);
+	reuses_revisions = !to_clock && skip == 0 && may_lack_writes();
 	member_new_cluster(to_clock ? revision_of_clock() : skip);
+	if (reuses_revisions)
+		ereport(WARNING,
+				(errmsg("the new cluster may give out revisions and fencing tokens again"),
+				 errdetail("This member may lack acknowledged writes, and no revisions were skipped."),
+				 errhint("If clients may have seen later revisions, export the store and import it with revision => 'bump' and replace => true before they connect.")));
 	PG_RETURN_BOOL(true);
 }
 
