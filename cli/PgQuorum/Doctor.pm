@@ -47,9 +47,12 @@ sub print_table
 
 sub row_of
 {
-	my ($member) = @_;
+	my ($member, $diagnosis) = @_;
 	my $state = $member->{is_self} ? 'this one' : !defined $member->{reachable} ? 'unknown' : $member->{reachable} ? 'connected' : 'unreachable';
 	$state = 'refuses' if $state eq 'unreachable' && ($member->{standing} // 'silent') ne 'silent';
+	# "reachable" is the leader's view, in which it always reaches itself
+	$state = 'unreachable'
+	  if $state eq 'connected' && $member->{role} eq 'leader' && PgQuorum::Diagnosis::has_finding($diagnosis, 'leader-unreachable');
 	return [
 		@$member{qw(name address role)}, $state, $member->{lag},
 		defined $member->{round_trip_ms} ? sprintf('%.1f ms', $member->{round_trip_ms}) : undef,
@@ -59,7 +62,7 @@ sub row_of
 sub print_cluster
 {
 	my ($diagnosis) = @_;
-	print_table([ 'name', 'address', 'role', 'state', 'behind', 'round trip', 'version', 'size', 'disk free' ], map { row_of($_) } @{ $diagnosis->{members} })
+	print_table([ 'name', 'address', 'role', 'state', 'behind', 'round trip', 'version', 'size', 'disk free' ], map { row_of($_, $diagnosis) } @{ $diagnosis->{members} })
 	  if @{ $diagnosis->{members} };
 	my $change = $diagnosis->{leader} && $diagnosis->{leader_changes}[-1];
 	print_table([ 'cluster', 'revision', 'keys', 'alarms', 'leader since' ],

@@ -12,11 +12,12 @@
 use strict;
 use warnings;
 use FindBin;
-use lib "$FindBin::RealBin/../lib";
+use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../cli";
 use Findings 'causes';
 use HTTP::Tiny;
 use JSON::XS;
 use List::Util 'all';
+use PgQuorum::Doctor;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
@@ -174,6 +175,13 @@ ok( $cluster->wait_until(
 		}),
 	'n2 hears a leader that it cannot reach') or diag($json->encode($diagnosis));
 causes('leader-unreachable', $diagnosis);
+{
+	my $table = '';
+	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
+	local *PgQuorum::Doctor::say_line = sub { $table .= "@_\n" };
+	PgQuorum::Doctor::print_cluster($diagnosis);
+	like($table, qr/\| leader +\| unreachable /, '"pg_quorum status" does not call it connected');
+}
 $cluster->heal;
 says(2, 'true 1', 'it reaches the leader again');
 
@@ -371,7 +379,7 @@ like(
 	qr/^The cluster does not work, or this member is cut off from it: it finds 1 of 3 voters working, and 2 are needed/,
 	'the sentence');
 is( finding($diagnosis, 'lost-majority')->{command},
-	'SELECT quorum.new_cluster()',
+	'SELECT quorum.new_cluster(skip_revisions => -2)',
 	'the way out is named');
 unlike($json->encode($diagnosis), qr/remove/, 'and no removal, which would need a quorum');
 is( by_gateway(1, $token{app})->{sentence},
