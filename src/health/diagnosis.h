@@ -118,6 +118,9 @@ extern bool examine_relatives(Diagnosis *d);
 /* slow.c */
 extern bool has_slow_disk(const Diagnosis *d, const Known *member);
 
+/* store.c; adds to a finding about this member's disk, if the setting causes it */
+extern void blame_reserve(Finding *finding);
+
 /* verdict.c */
 extern void verdict_reach(Diagnosis *d);
 

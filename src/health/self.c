@@ -87,6 +87,31 @@ examine_quarantine(Diagnosis *d)
 	}
 }
 
+static void
+advise_room(const Diagnosis *d, Finding *finding)
+{
+	if (d->status.leader_id == 0)
+		finding->text = psprintf("%s  Enlarge the volume or remove other files from it.  On a member that has a leader, you can also delete keys and compact the history.",
+								 finding->text);
+	else
+		finding->text = psprintf("%s  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
+								 finding->text);
+	blame_reserve(finding);
+}
+
+/* The status speaks of "most members" also where only one votes */
+static const char *
+reason_of(const Diagnosis *d)
+{
+	const char *reason = d->status.reason;
+	const char *most = "The disks of most members are almost full: the store must not grow.  This member's disk is one of them.";
+
+	if (d->voters != 1 || strncmp(reason, most, strlen(most)) != 0)
+		return reason;
+	return psprintf("The disk is almost full: the store must not grow.%s",
+					reason + strlen(most));
+}
+
 /* The reason in the status of a member that is not quarantined */
 static void
 examine_reason(Diagnosis *d, bool stalls)
@@ -119,16 +144,12 @@ examine_reason(Diagnosis *d, bool stalls)
 	finding = finding_add(d, id,
 						  status->impaired || member_most_disks_low() ?
 						  SEVERITY_CRITICAL : SEVERITY_WARNING,
-						  "%s", status->reason);
+						  "%s", reason_of(d));
 	if (strcmp(id, "worker-hangs") == 0 && stall_raft_worker_waits_for_disk())
 		finding->text = psprintf("%s  It waits for the disk.  Check the storage; a restart would wait too.",
 								 finding->text);
-	if (strcmp(id, "disk") == 0 && status->leader_id == 0)
-		finding->text = psprintf("%s  Enlarge the volume or remove other files from it.  On a member that has a leader, you can also delete keys and compact the history.",
-								 finding->text);
-	else if (strcmp(id, "disk") == 0)
-		finding->text = psprintf("%s  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
-								 finding->text);
+	if (strcmp(id, "disk") == 0)
+		advise_room(d, finding);
 	if (status->trouble == TROUBLE_CERTIFICATE)
 		finding_mend_here(d, finding, NULL, expiry_remedy(), NULL);
 	else if (status->trouble == TROUBLE_CONTENTS && d->meta != NULL &&

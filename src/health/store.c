@@ -122,19 +122,36 @@ examine_quota(Diagnosis *d)
 	}
 }
 
+void
+blame_reserve(Finding *finding)
+{
+	Sizes		sizes = sizes_get();
+	Room		room = room_plan(&sizes);
+
+	sizes.disks.reserve = ROOM_DEFAULT_RESERVE;
+	if (room.state == ROOM_AMPLE || room_plan(&sizes).state != ROOM_AMPLE)
+		return;
+	finding->text = psprintf("%s  Or lower pg_quorum.disk_reserve, which is the cause: it is set to %llu MB, and by default the %llu MB that are free would be enough.",
+							 finding->text,
+							 (unsigned long long) (room.reserve >> 20),
+							 (unsigned long long) (room.free >> 20));
+}
+
 /* Warn until the member's status says that its disk is low */
 static void
 examine_free_space(Diagnosis *d)
 {
 	Room		room = sizes_room();
+	Finding    *finding;
 
 	if (room.state == ROOM_AMPLE)
 		return;
 	if (room.state != ROOM_SHORT && d->status.trouble == TROUBLE_DISKS)
 		return;
-	finding_add(d, "disk-low", SEVERITY_WARNING,
-				"The disk of this member has %d MB left before its reserve, at which writes can be refused.  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
-				(int) (Max(room.spare, 0) >> 20));
+	finding = finding_add(d, "disk-low", SEVERITY_WARNING,
+						  "The disk of this member has %d MB left before its reserve, at which writes can be refused.  Enlarge the volume or remove other files from it, or delete keys and compact the history.",
+						  (int) (Max(room.spare, 0) >> 20));
+	blame_reserve(finding);
 }
 
 void

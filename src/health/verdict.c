@@ -67,6 +67,9 @@ judge_with_leader(Diagnosis *d)
 	else if (d->nospace)
 		say(d, ANSWER_NO,
 			"The cluster refuses writes: the store has reached its quota.");
+	else if (member_most_disks_low() && d->voters == 1)
+		say(d, ANSWER_NO,
+			"The cluster refuses writes: the disk of its only voter is almost full.");
 	else if (member_most_disks_low())
 		say(d, ANSWER_NO,
 			"The cluster refuses writes: most of its disks are almost full.");

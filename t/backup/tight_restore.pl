@@ -72,6 +72,11 @@ eventually('it still warns below the reserve', sub { leave_free(46) =~ /has 0 MB
 my $put = "SET pg_quorum.request_timeout = '2min'; SELECT pg_sleep(1), quorum.put('small', '')";
 is(($host->psql($put))[2], '', 'the free pages of the log make up for a part of the reserve');
 eventually('but not for more', sub { leave_free(28) && ($host->psql($put))[2] =~ /almost full/ });
+like(($host->psql($put))[2], qr/disk of the only voter/, 'the error speaks of no other members');
+unlike(
+	leave_free(28),
+	qr/most members|most of its disks|is the cause/,
+	'nor does the diagnosis, or of a setting');
 $reader->stop;
 
 done_testing();

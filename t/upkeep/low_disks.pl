@@ -1,4 +1,5 @@
-# What a member shows of a disk that is near its reserve: in the diagnosis, and beside a quota.
+# What a member shows of a disk that is near its reserve: in the diagnosis and the log, and
+# beside a quota.
 #
 # All members see a volume with 200 MB of free space (test/tools/statfs.c), so the reserve decides
 # their states.
@@ -18,6 +19,7 @@ use lib "$FindBin::RealBin/../lib";
 use Alerts 'scrape';
 use Cwd 'abs_path';
 use Findings 'causes';
+use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 use Timeout 'eventually';
@@ -57,6 +59,12 @@ sub set_reserve
 sub diagnosis { return $cluster->sql(1, 'SELECT quorum.diagnose()') }
 sub reason { return $cluster->sql(1, 'SELECT reason FROM quorum.status') }
 
+sub logs
+{
+	my ($i, $pattern, $name) = @_;
+	return eventually($name, sub { slurp_file($cluster->node($i)->logfile) =~ $pattern });
+}
+
 # The limit of the store on n1, and how far the store is from it
 sub limit
 {
@@ -85,6 +93,11 @@ is(limit()->{bytes}, 1024 * MB, 'and the limit of the store is its quota');
 set_reserve(160, 1);
 like(causes('disk-low', \&diagnosis)->{text}, qr/has 40 MB left/, 'the warning gives the room');
 cmp_ok(abs(limit()->{left} - 40 * MB), '<', MB, 'and so does the limit, in spite of the quota');
+like(
+	causes('disk-low', \&diagnosis)->{text},
+	qr/disk_reserve, which is the cause: it is set to 160 MB/,
+	'the setting is named as the cause');
+logs(1, qr/short of disk space\n.*200 MB are free, the reserve is 160 MB/, 'the log warns too');
 
 set_reserve(201, 1);
 set_reserve(300, 2, 3);
@@ -97,6 +110,12 @@ eventually('then it is low too', sub { reason() =~ /one of them/ });
 unlike(diagnosis(), qr/"disk-low"/, 'which replaces the warning');
 is(($cluster->sql_error(1, "SELECT quorum.put('a', 'b')"))[0], '53100', 'puts are refused');
 is(limit()->{left}, 0, 'and the store is at its limit, in spite of the quota');
+like(causes('disk', \&diagnosis)->{text}, qr/cause: it is set to 300 MB/, 'again for the setting');
+logs($_, qr/refusing writes/, "n$_ logs the refusal") for 1 .. 3;
 $cluster->close_session($reader);
+
+set_reserve(64, 1 .. 3);
+logs($_, qr/accepting writes again/, "n$_ logs its end") for 1 .. 3;
+logs(1, qr/has enough disk space again/, 'and that of the shortage');
 
 done_testing();

@@ -29,6 +29,7 @@
 #include "member/shmem/open_store.h"
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
+#include "member/volume/sizes.h"
 #include "settings/audit.h"
 #include "store/read/meta.h"
 #include "store/read/range.h"
@@ -243,6 +244,13 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 						   gauge_get(&member_shared->space_in_use),
 						   setting_quota_bytes),
 				 errhint("Delete keys and compact old revisions, or raise the limit; then call quorum.alarm_disarm().")));
+	if (outcome == MEMBER_CALL_DISKS_LOW && sizes_get().member.is_alone)
+		ereport(ERROR,
+				(errcode(errors[outcome].sqlstate),
+				 errreason(errors[outcome].reason),
+				 errmsg("disk of the only voter is almost full"),
+				 errdetail("It has less free space than pg_quorum.disk_reserve."),
+				 errhint("Make room on the disk.")));
 	Assert(errors[outcome].message != NULL);
 	ereport(ERROR,
 			(errcode(errors[outcome].sqlstate),

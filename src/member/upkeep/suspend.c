@@ -42,12 +42,21 @@
 /* The same while the cluster has no majority without this member */
 #define HELP_EVERY_MS			10000
 
+/* A condition whose beginning and end are logged */
+typedef struct Spell
+{
+	bool		is_logged;		/* its beginning is, and its end is not yet */
+	ClockTime	logged_at;
+} Spell;
+
 typedef struct Suspension
 {
 	ClockTime	leaving_since;	/* 0: the member is not about to be suspended */
 	ClockTime	told_at;
 	ClockTime	looked;
 	ClockTime	logged;
+	Spell		shortage;
+	Spell		refusal;		/* of commands that make the store grow */
 	uint64		leader_size;	/* bytes of its store; 0: not known */
 	RoomState	state;			/* at the last look */
 	ClockTime	tried_at;		/* it has continued to catch up */
@@ -160,6 +169,60 @@ judge_disks(void)
 	gauge_set(&member_shared->most_disks_low, low);
 }
 
+/* ---------- the server log ---------- */
+
+/* One that comes back soon is logged a little later, so that few lines result */
+static bool
+spell_begins(Spell *spell, bool holds)
+{
+	if (!holds || spell->is_logged || !worker_may_log(&spell->logged_at))
+		return false;
+	spell->is_logged = true;
+	return true;
+}
+
+static bool
+spell_ends(Spell *spell, bool holds)
+{
+	if (holds || !spell->is_logged)
+		return false;
+	spell->is_logged = false;
+	return true;
+}
+
+static void
+log_shortage(const Room *room)
+{
+	Spell	   *spell = &worker->suspension->shortage;
+	bool		is_short = room->state != ROOM_AMPLE;
+
+	if (spell_begins(spell, is_short))
+		ereport(LOG,
+				(errmsg("member is short of disk space"),
+				 errdetail("%llu MB are free, the reserve is %d MB (pg_quorum.disk_reserve).",
+						   (unsigned long long) (room->free / MB),
+						   (int) (room->reserve / MB)),
+				 errhint("Make room on the disk.  Below the reserve, writes can be refused.")));
+	else if (spell_ends(spell, is_short))
+		ereport(LOG, (errmsg("member has enough disk space again")));
+}
+
+static void
+log_refusal(void)
+{
+	Spell	   *spell = &worker->suspension->refusal;
+	bool		refuses = gauge_get(&member_shared->most_disks_low) != 0;
+
+	if (spell_begins(spell, refuses))
+		ereport(LOG,
+				(errmsg("refusing writes that make the store grow"),
+				 is_alone() ?
+				 errdetail("This member has less free disk space than its reserve.") :
+				 errdetail("No majority of the voters has as much free disk space as its reserve.")));
+	else if (spell_ends(spell, refuses))
+		ereport(LOG, (errmsg("accepting writes again: there is enough disk space")));
+}
+
 /* ---------- every member ---------- */
 
 static uint64
@@ -224,6 +287,7 @@ look_at_disk(ClockTime now)
 	MemberSizes member = {.was = state == ROOM_FULL ? ROOM_LOW : state};
 	Room		room = plan(member);
 
+	log_shortage(&room);
 	if (enter_state(room.state, now) && worker->disk == DISK_LOW &&
 		worker_may_log(&worker->suspension->logged))
 		ereport(LOG,
@@ -368,6 +432,7 @@ suspend_turn(void)
 	room = look_at_disk(now);
 	if (worker->role == MEMBER_LEADER)
 		judge_disks();
+	log_refusal();
 	if (worker->disk == DISK_FULL)
 		leave(&room, now);
 	else if (worker->suspension->leaving_since != 0)
