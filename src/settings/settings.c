@@ -392,6 +392,27 @@ settings_conflict(void)
 	return NULL;
 }
 
+/*
+ * settings_warn_of_timeouts() -- log if calls cannot outlast a failover.  For
+ * one process, when it has loaded all settings.
+ *
+ * This is no settings_conflict(), which the status shows as a trouble: somebody
+ * may want calls to fail early.
+ */
+void
+settings_warn_of_timeouts(void)
+{
+	int			failover_ms = 2 * setting_election_timeout;
+
+	if (setting_request_timeout >= failover_ms)
+		return;
+	ereport(WARNING,
+			(errmsg("\"pg_quorum.request_timeout\" is less than two election timeouts"),
+			 errdetail("Calls fail after %d ms, but a failover can take %d ms.",
+					   setting_request_timeout, failover_ms),
+			 errhint("Raise it, so that calls wait for the new leader.")));
+}
+
 static bool
 check_retention(char **newval, void **extra, GucSource source)
 {

@@ -194,5 +194,6 @@ extern const char *member_name_problem(const char *name);
 extern bool settings_want_gateway(void);
 extern bool settings_is_of_gateway(const char *name);
 extern const char *settings_conflict(void);
+extern void settings_warn_of_timeouts(void);
 
 #endif							/* PGQ_SETTINGS_H */

@@ -145,6 +145,19 @@ status_like(
 reload_with();
 status_like(1, $well, 'until it is removed');
 
+my $too_short = qr/WARNING: .*"pg_quorum.request_timeout" is less than two election timeouts/;
+unlike(slurp_file($node->logfile), $too_short, 'timeouts that fit get no warning');
+for my $load (\&reload_with, \&restart_with)
+{
+	$offset = -s $node->logfile;
+	$load->("pg_quorum.request_timeout = '100ms'");
+	ok( $cluster->wait_until(
+			'the warning', sub { slurp_file($node->logfile, $offset) =~ $too_short }),
+		'a request timeout that cannot outlast a failover is logged');
+	status_like(1, $well, 'but is no trouble of the member');
+}
+reload_with();
+
 # ---------------------------------------------------------------------------
 # Names, and the command line
 # ---------------------------------------------------------------------------

@@ -15,6 +15,7 @@
  * - makes the next file of the WAL (volume/wal_ahead.c);
  * - ensures that the postmaster restarts each worker after an error, and logs
  *   when the raft worker does not respond;
+ * - warns of timeouts that do not fit together (settings/settings.c);
  * - saves the note of damage (damage_file.c);
  * - watches the watchdog (watchdog.c);
  * - notices that the server is being shut down (shmem/shutdown.c);
@@ -56,6 +57,7 @@
 #include "member/volume/disks.h"
 #include "member/volume/wal_ahead.h"
 #include "member/world/world.h"
+#include "settings/settings.h"
 #include "util/progress.h"
 #include "util/compat.h"
 
@@ -141,6 +143,7 @@ member_flusher_main(Datum arg)
 	 */
 	BackgroundWorkerInitializeConnection(NULL, NULL, 0);
 	naming_note_server_prefix();
+	settings_warn_of_timeouts();
 	wal_ahead_init();
 
 	before_shmem_exit(flusher_leaves, (Datum) 0);
@@ -161,6 +164,7 @@ member_flusher_main(Datum arg)
 			ConfigReloadPending = false;
 			ProcessConfigFile(PGC_SIGHUP);
 			naming_note_server_prefix();
+			settings_warn_of_timeouts();
 			watch_disks();
 		}
 
