@@ -302,11 +302,15 @@ sub runuser
 	return has_name($user) ? ('runuser', @options, '-u', $user, '--') : ('setpriv', setpriv_options($user), '--');
 }
 
+# "su postgres" stays in root's home, which that user cannot enter.
+sub is_in_closed_folder { return !-x (POSIX::getcwd() // '') }
+
 # The command as another user and without the terminal, unless the user is this one or undef.
 # That user starts in "/", because PostgreSQL's programs warn of a folder that they cannot enter.
 sub as_user
 {
 	my ($user, @command) = @_;
+	return (qw(env -C /), @command) if !is_other($user) && is_in_closed_folder();
 	return is_other($user) ? PgQuorum::Terminal::detached(qw(env -C /), runuser($user), @command) : @command;
 }
 
@@ -416,7 +420,13 @@ sub remove_folder
 {
 	my ($name, %options) = @_;
 	require File::Path;
+	# remove_tree() dies if it cannot return to the present folder by its path
+	my $must_leave = $name =~ m{\A/} && is_in_closed_folder();
+	my $former;
+	my $can_return = $must_leave && -x '.' && opendir($former, '.');
+	chdir('/') or fail("could not enter \"/\": $!") if $must_leave;
 	File::Path::remove_tree($name, { %options, error => \my $errors });    # unchecked: the result is only a count
+	chdir($former) or fail("could not return to the present folder: $!") if $can_return;
 	my ($path, $cause) = %{ $errors->[0] // return };
 	return fail('could not remove "' . ($path || $name) . "\": $cause");
 }

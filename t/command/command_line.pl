@@ -271,10 +271,19 @@ like(
 	command('destroy'),
 	qr/^1: .*no terminal to ask at\nHint: Add --yes/,
 	'nothing is discarded without a question');
+
+# As after "su postgres" in root's home
+sub in_closed_folder
+{
+	my (@words) = @_;
+	my $script =
+	  'cd "$(mktemp -d -p "$0")" && chmod 0 . && "$@"; status=$?; rmdir "$PWD"; exit $status';
+	return outcome('sh', '-c', $script, $folder, $program, @words);
+}
 like(
-	command(qw(destroy --yes)),
+	in_closed_folder(qw(destroy --yes)),
 	qr/^0: .* will be removed\.\n.* is removed from this machine\.\n\z/,
-	'unless with --yes');
+	'unless with --yes, also in a folder that the user cannot enter');
 
 # Each finding is gone at the second look.
 for my $case (
