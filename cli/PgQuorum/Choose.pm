@@ -19,7 +19,6 @@ use warnings;
 use Cwd 'abs_path';
 use File::Spec;
 use List::Util 'any';
-use POSIX ();
 use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Launcher::Instance;
@@ -132,33 +131,6 @@ sub member
 {
 	my ($option) = @_;
 	return find_launched($option) // usable_member(remains($option), 'look');
-}
-
-# Is the word the member's name, its address, or the name of its machine?
-sub means_member
-{
-	my ($word, $member) = @_;
-	return 1 if any { $_ eq $word } $member->{name}, $member->{cluster} // ();
-
-	my ($host, $port) = PgQuorum::Address::parse($word);
-	return 0 if !defined $host || defined $port && $port != $member->{port};
-	my $machine = (POSIX::uname())[1];
-	my @hosts = ($member->{address} // (), $machine, $machine =~ s/\..*//r);
-	return any { PgQuorum::Address::is_same_host($host, $_) } @hosts;
-}
-
-# End the command if its line names something else than the member on which it would act.  The
-# cluster's list would not tell which words are harmless: it lacks the members that were removed.
-sub require_named
-{
-	my ($member, $option, $command_name) = @_;
-	for my $word (grep { !means_member($_, $member) } @{ $option->{named} // [] })
-	{
-		fail(
-			"\"$command_name\" acts on member \"$member->{name}\" of this machine, not on \"$word\"",
-			'For another member, run it on the machine of that one. Otherwise leave the word out.');
-	}
-	return;
 }
 
 # Take the lock for a member's name.  Its file is beside the member's folder, which may not exist.

@@ -206,7 +206,7 @@ my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonym
 #                "none"        it needs none, or chooses it itself
 #                "to change"   it needs none if it only looks
 #   acts_here  unless it only looks, it acts on the member of this machine.  A word beyond its
-#              arguments could be meant for another member, so it must name this one.
+#              arguments could be meant for another member (Named.pm).
 #   clears     it also goes on if parts of the member are missing (Remains.pm)
 #   not_etcd   the command refuses a member of "pg_quorum etcd", with this hint.  Such a command
 #              changes the machine, so only root can run it for a member of root.

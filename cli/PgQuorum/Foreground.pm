@@ -40,6 +40,7 @@ use PgQuorum::Launcher::Procfs;
 use PgQuorum::Launcher::Systemd;
 use PgQuorum::Making;
 use PgQuorum::Member;
+use PgQuorum::Named;
 use PgQuorum::ServerLog;
 use PgQuorum::Unit;
 
@@ -79,7 +80,7 @@ sub new
 	if ($command eq 'start')
 	{
 		my $member = member_to_start($option);
-		PgQuorum::Choose::require_named($member, $option, $command);
+		PgQuorum::Named::check($member, $option, $command);
 		$self->{name} = $member->{name};
 		$self->{is_wanted} = 1;
 	}

@@ -48,11 +48,15 @@ my %SETTINGS_AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.au
 my %SETTINGS_FOR_SUPERVISION =
   (restart_after_crash => 'off', 'pg_quorum.restart_after_stall' => 'on');
 
-my %HINT_FOR_EVENT =
-  (outsider =>
+my %HINT_FOR_EVENT = (
+	outsider =>
 	  'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, '
 	  . 'and start it with --initial-cluster-state existing.  '
-	  . 'Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.');
+	  . 'Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.',
+	refused =>
+	  'Do not start etcd again if another member has logged "etcd is taken over", since that one '
+	  . 'serves clients.  If none has, you can; then remove the folder pg_quorum from the data '
+	  . 'directory on all machines before the next attempt.');
 
 # Run "pg_quorum etcd" with these arguments.  Returns when the member was stopped by a signal or
 # removed from its cluster.  Any other end is that of the program, mostly by fail().

@@ -408,6 +408,7 @@ sub finish_move
 	if ($has_arrived)
 	{
 		say_line("Member \"$member->{name}\" has moved to $host_and_port.");
+		say_line('Give its new address to your clients, proxies and monitoring.');
 		return;
 	}
 	my $report =

@@ -219,7 +219,7 @@ sub warn_of_ignored_options
 	return;
 }
 
-# Remove the words that can only be meant as a member from an array of arguments, and return them.
+# Remove the words that may be meant as a member from an array of arguments, and return them.
 sub take_member_words
 {
 	my ($command, $option, $arguments) = @_;
@@ -259,7 +259,7 @@ sub checked_arguments
 
 # Read the words that split_line() has returned after the command's name.  Returns a hash of the
 # options by their full names, and then the arguments.  If the hash has "help", nothing else has
-# been checked.  Its entry "named" has the words for Choose::require_named(), if there are any.
+# been checked.  Its entry "named" has the words for Named::check(), if there are any.
 sub parse
 {
 	my ($command, @words) = @_;

@@ -389,6 +389,8 @@ sub create_or_change_role
 	# Show the password as soon as the cluster has it, because the later steps can fail.
 	store_login($member, $option, $name, $password);
 	say_line("Its password is shown only now:\n  $password") if $is_random;
+	say_line("Its open sessions go on; \"pg_quorum revoke $name\" ends them.")
+	  if $old && defined $password;
 	apply_logins($member, $name);
 
 	my %logins_after = logins($member);

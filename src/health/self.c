@@ -99,19 +99,6 @@ advise_room(const Diagnosis *d, Finding *finding)
 	blame_reserve(finding);
 }
 
-/* The status speaks of "most members" also where only one votes */
-static const char *
-reason_of(const Diagnosis *d)
-{
-	const char *reason = d->status.reason;
-	const char *most = "The disks of most members are almost full: the store must not grow.  This member's disk is one of them.";
-
-	if (d->voters != 1 || strncmp(reason, most, strlen(most)) != 0)
-		return reason;
-	return psprintf("The disk is almost full: the store must not grow.%s",
-					reason + strlen(most));
-}
-
 /* The reason in the status of a member that is not quarantined */
 static void
 examine_reason(Diagnosis *d, bool stalls)
@@ -144,7 +131,7 @@ examine_reason(Diagnosis *d, bool stalls)
 	finding = finding_add(d, id,
 						  status->impaired || member_most_disks_low() ?
 						  SEVERITY_CRITICAL : SEVERITY_WARNING,
-						  "%s", reason_of(d));
+						  "%s", status->reason);
 	if (strcmp(id, "worker-hangs") == 0 && stall_raft_worker_waits_for_disk())
 		finding->text = psprintf("%s  It waits for the disk.  Check the storage; a restart would wait too.",
 								 finding->text);

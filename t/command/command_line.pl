@@ -240,21 +240,34 @@ is( command(
 	"0: default\n",
 	'subscriptions get their workers');
 
-for my $words (
-	[qw(start n2)], [qw(start --foreground n2)],
-	[qw(restart n2)], [qw(stop n2)],
-	[ 'stop', $name, 'n2' ], [qw(stop 127.0.0.1:1)],
-	[qw(stop n2 --if-needed)], [qw(console n2 --mode read)],
-	[qw(serve off n2)], [qw(renew n2)],
-	[qw(move n2 --address 127.0.0.2)], [qw(rejoin 127.0.0.1:1 n2)],
-	[qw(recover n2)], [qw(leave n2)],
-	[qw(destroy n2 --yes)])
+my $other = $name =~ s/13/14/r;
+for my $line (
+	"start $other",
+	"start --foreground $other",
+	"restart $other",
+	"stop $other",
+	"stop $name $other",
+	'stop 127.0.0.1:1',
+	"stop $other --if-needed",
+	"console $other --mode read",
+	"serve off $other",
+	"renew $other",
+	"move $other --address 127.0.0.2",
+	"rejoin 127.0.0.1:1 $other",
+	"recover $other",
+	"leave $other",
+	"destroy $other --yes")
 {
+	my @words = split(' ', $line);
 	like(
-		command(@$words),
-		qr/^1: pg_quorum: "$words->[0]" acts on member "$name" of this machine, not on "(?:n2|127\.0\.0\.1:1)"/,
-		"@$words is refused");
+		command(@words),
+		qr/^1: pg_quorum: "$words[0]" acts on member "$name" of this machine, not on /,
+		"$line is refused");
 }
+like(
+	command(qw(start now)),
+	qr/^0: .*does not use the argument "now"/,
+	'a word that means no member gets a warning, as in the releases');
 is(command(qw(psql -XAtc), 'SELECT role FROM quorum.status'), "0: leader\n", 'the member works on');
 is(command('start', $_), '0: ', "$_ means this member") for $name, '127.0.0.1', (POSIX::uname())[1];
 like(

@@ -345,8 +345,8 @@ like(
 $etcd->stop;
 like(
 	refusal(@data, qw(--wal-dir /srv/root/none)),
-	qr/^1: .*^pg_quorum: [^\n]*cannot be taken over.*has no WAL/ms,
-	'a takeover that is refused ends the launcher');
+	qr/^1: .*^pg_quorum: [^\n]*cannot be taken over.*has no WAL.*Do not start etcd again if/ms,
+	'a takeover that is refused ends the launcher, which says when etcd may run');
 
 $etcd = run_etcd();
 $etcd->insist(qw(put a 3));

@@ -15,7 +15,8 @@ use Exporter 'import';
 use File::Basename 'dirname';
 use Test::More;
 
-our @EXPORT_OK = qw(TOP text_of section rows quoted examples readme_session transcript fits shows agree);
+our @EXPORT_OK =
+  qw(TOP text_of section rows quoted examples readme_session transcript fits shows agree);
 
 use constant TOP => abs_path(dirname(__FILE__) . '/../..');
 

@@ -22,7 +22,8 @@ const questions = {
     'network partition': 'operate/trouble.html#network-partitions',
     latency: 'operate/production.html#latency-and-throughput',
     troubleshooting: 'operate/trouble.html#troubleshooting',
-    'Why is the size on disk not reduced by a compaction?': 'operate/space.html#reduce-the-size-on-disk',
+    'Why is the size on disk not reduced by a compaction?':
+        'operate/space.html#reduce-the-size-on-disk',
     'how much RAM is needed': 'operate/production.html#how-much-ram-is-needed',
     'where are the log files': 'operate/trouble.html#where-are-the-log-files',
     'how to free a stuck lock': 'use/locks.html#free-a-stuck-lock',

@@ -32,6 +32,7 @@
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/suspend.h"
+#include "member/volume/sizes.h"
 #include "settings/audit.h"
 
 /*
@@ -280,7 +281,13 @@ flush_impairs(void)
 static void
 add_notice(MemberStatus *status)
 {
-	if (gauge_get(&member_shared->most_disks_low) != 0)
+	bool		refuses = gauge_get(&member_shared->most_disks_low) != 0;
+
+	if (refuses && sizes_get().member.is_alone)
+		strlcpy(status->reason,
+				"The disk is almost full: the store must not grow.",
+				sizeof(status->reason));
+	else if (refuses)
 		snprintf(status->reason, sizeof(status->reason),
 				 "The disks of most members are almost full: the store must not grow.%s",
 				 worker->disk == DISK_FINE ? "" :
