@@ -133,6 +133,15 @@ sub save_to_special_file
 	return $bytes;
 }
 
+# After a failed write.  A wrapper, such as that of the quickstart, may have changed the user.
+sub hint_for_write
+{
+	return if !$!{EACCES};
+	my $user = user_name($>);
+	return "The command runs as the user $user. Choose a folder in which that user may write, "
+	  . 'or "-" for the standard output.';
+}
+
 # Only the owner may read a first backup: it has all values, and the hashes of the passwords.
 sub save_to_regular_file
 {
@@ -149,7 +158,7 @@ sub save_to_regular_file
 		return 1;
 	};
 	replace_files({ name => $path, mode => oct(600), content => $write_content })
-	  or fail("could not write \"$path\": $!");
+	  or fail("could not write \"$path\": $!", hint_for_write());
 	sync_paths(dirname($path));
 	return $bytes;
 }

@@ -58,7 +58,7 @@ for my $role (@roles)
 	connects($_, string_for($role, $_), "$_, as $role") for DRIVERS;
 }
 
-my ($conversion) = text_of('docs/use/connecting.md') =~ /^ +(openssl pkcs8 .*)/m;
+my ($conversion) = text_of('docs/reference/drivers.md') =~ /^ +(openssl pkcs8 .*)/m;
 $first->must("cd $folder && " . $conversion =~ s/app\./$roles[1]./gr);
 my $converted = string_for($roles[1], 'jdbc') =~ s/\.key&pemKeyAlgorithm=EC/.pk8/r;
 like($converted, qr/\.pk8/, 'the key can be converted as the manual says');

@@ -89,6 +89,10 @@ ok( $bed->wait_until(
 		}),
 	'the status is as the tour shows it');
 is(in_shell($run), 'I have the lock', 'pg_quorum_run is at hand');
+like(
+	in_shell('cd / && pg_quorum backup store.snapshot'),
+	qr/runs as the user postgres/,
+	'a backup that fails names the user who writes it');
 like(in_shell('pg_quorum stop n2'), qr/--name/, 'a member is only stopped by --name');
 is(on_port(5441, 'SELECT 1'), 1, 'and no other one in its place');
 like(in_shell("sh $top/scripts/quickstart-env"), qr/type a dot/, 'the file says how to source it');

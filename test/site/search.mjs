@@ -27,6 +27,8 @@ const questions = {
     'how much RAM is needed': 'operate/production.html#how-much-ram-is-needed',
     'where are the log files': 'operate/trouble.html#where-are-the-log-files',
     'how to free a stuck lock': 'use/locks.html#free-a-stuck-lock',
+    'force unlock': 'use/locks.html#free-a-stuck-lock',
+    'key that expires automatically': 'use/leases.html#leases',
     Ubuntu: 'start/install.html#packages-for-debian-and-ubuntu',
     'writes per second': 'about/benchmarks.html#how-many-reads-and-writes-per-second',
     'can data be lost': 'about/guarantees.html#can-data-be-lost',
