@@ -337,6 +337,26 @@ sub stop_processes
 	return keys %parent;
 }
 
+# Undo stop_processes().  runuser and its like stop themselves when they see that their child has
+# stopped, which can be after their own SIGCONT.  So they get further ones until they wait again.
+sub continue_processes
+{
+	my ($self, @stopped) = @_;
+	my @all = (@stopped, @{ delete $self->{parents} });
+	kill('CONT', @all);
+	my @wrappers =
+	  grep { (Hosts::System::read_file("/proc/$_/comm") // '') =~ /^(?:runuser|su|nsenter)$/ } @all;
+	my $all_wait = sub {
+		my @unsettled =
+		  grep { ((Hosts::System::state_and_parent($_))[0] // '') =~ /[RT]/ } @wrappers;
+		kill('CONT', @unsettled);
+		return !@unsettled;
+	};
+	wait_until("the processes of $self->{name} go on", $all_wait, 60)
+	  or croak "processes on $self->{name} stay stopped";
+	return;
+}
+
 # All processes of a user crash at once.  The machine runs on, and closes their connections.
 sub kill_processes_of
 {
@@ -346,7 +366,7 @@ sub kill_processes_of
 	my @doomed =
 	  grep { (Hosts::System::read_file("/proc/$_/status") // '') =~ /^Uid:\s+$uid\s/m } @all;
 	kill('KILL', @doomed);
-	kill('CONT', @all, @{ delete $self->{parents} });
+	$self->continue_processes(@all);
 	wait_until("the end of the processes of $user", sub { !kill(0, @doomed) }, 60)
 	  or croak "processes on $self->{name} do not end";
 	return;
@@ -368,7 +388,7 @@ sub thaw
 	my ($self) = @_;
 	return unless delete $self->{frozen};
 	$self->plug;
-	kill('CONT', @{ delete $self->{stopped} }, @{ delete $self->{parents} });
+	$self->continue_processes(@{ delete $self->{stopped} });
 	return;
 }
 
