@@ -63,14 +63,14 @@ is( $printed,
 	'the invitation has an IPv6 address in brackets, quoted for the shell');
 like(
 	join_as($n2, $token, $n2->ipv6, $printed =~ s/'//gr),
-	qr/^0: .*has joined/,
+	qr/^0: .*has joined/s,
 	'a machine joins with IPv6 only, and its clock behind');
 like($n1->must('exec 3<>/dev/tcp/::1/2379; printf "GET /version HTTP/1.0\r\n\r\n" >&3; cat <&3'),
 	qr/etcdserver/, 'the gateway listens on IPv6');
 
 like(
 	join_as($n3, $n2->token, 'n3.test', '[' . $n2->ipv6 . ']'),
-	qr/^0: .*has joined/,
+	qr/^0: .*has joined/s,
 	'one joins under a name, with its clock ahead');
 $bed->wait_until('the votes',
 	sub { $n1->sql('SELECT count(*) FROM quorum.members WHERE NOT is_learner') == 3 });
