@@ -152,10 +152,15 @@ wait_until_free();
 	Reader::run($cluster, $proxy);
 	is($proxy->outcomes, 'reset x 1, right x 1', 'a call that is not read ends alone');
 }
+wait_until_free();
 
 {
+	# Streams that begin in one turn take most memory.
+	my $gateway = $cluster->worker_pid(1, 'pg_quorum gateway');
+	kill('STOP', $gateway);
 	my @stuck = map { reader('stream', 'wide/', 1, window => 1_190_000) } 1 .. 6;
-	read_at_least($_, 1_190_000) for @stuck;
+	kill('CONT', $gateway);
+	ok(read_at_least($_, 1_190_000), 'a stream does not wait for a client that stays') for @stuck;
 	my $other = reader('range', 'most/', 1);
 	Reader::run_until($cluster, sub { !$other->is_busy }, $other, @stuck);
 	is($other->outcomes, 'right x 1', 'an answer waits for the memory of nearly sent messages');

@@ -27,12 +27,13 @@ static dlist_head starved = DLIST_STATIC_INIT(starved);
 
 /*
  * Is the memory nearly used up, and partly by messages?  If it is all held by
- * something else, pausing could last for ever.
+ * something else, pausing could last for ever.  So it could while memory is not
+ * short, since only then are the clients closed that do not read.
  */
 static bool
 messages_lack_memory(void)
 {
-	if (budget_is_little(transport_stats.unread))
+	if (!memory_is_short() || budget_is_little(transport_stats.unread))
 		return false;
 	return !budget_allows(LEVEL_ANSWERS, MESSAGE_BYTES) || claims_need_all();
 }
