@@ -393,8 +393,8 @@ settings_conflict(void)
 }
 
 /*
- * settings_warn_of_timeouts() -- log if calls cannot outlast a failover.  For
- * one process, when it has loaded all settings.
+ * settings_warn_of_timeouts() -- log once that calls cannot outlast a
+ * failover.  For one process, when it has loaded all settings.
  *
  * This is no settings_conflict(), which the status shows as a trouble: somebody
  * may want calls to fail early.
@@ -402,9 +402,13 @@ settings_conflict(void)
 void
 settings_warn_of_timeouts(void)
 {
+	static bool was_too_short = false;
 	int			failover_ms = 2 * setting_election_timeout;
+	bool		is_too_short = setting_request_timeout < failover_ms;
+	bool		is_news = is_too_short && !was_too_short;
 
-	if (setting_request_timeout >= failover_ms)
+	was_too_short = is_too_short;
+	if (!is_news)
 		return;
 	ereport(WARNING,
 			(errmsg("\"pg_quorum.request_timeout\" is less than two election timeouts"),

@@ -195,7 +195,7 @@ $cluster->send_to(
 ok($cluster->hear($session, qr/asserted/), 'it is asserted again after a rollback');
 run("SELECT quorum.release('job', $token)");
 $cluster->send_to($session, 'COMMIT;');
-ok($cluster->hear($session, qr/could not commit.*get it again first/s),
+ok($cluster->hear($session, qr/could not commit.*The lock with token $token was lost/s),
 	'and the commit still checks it');
 $cluster->close_session($session);
 
