@@ -5,9 +5,9 @@
  *
  * The notifier sends the signal of NOTIFY.  So PostgreSQL chooses the moment, as
  * for any notification: outside of a transaction it reads its queue, and then
- * flushes its output or sends ReadyForQuery.  This file is called before these two
- * steps (member/process/client_output.h).  Sessions without a watch never come
- * here.
+ * flushes its output or sends ReadyForQuery.  This file is called before these
+ * two steps (member/process/client_output.h).  Sessions without a watch never
+ * come here.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

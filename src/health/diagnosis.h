@@ -118,7 +118,7 @@ extern bool examine_relatives(Diagnosis *d);
 /* slow.c */
 extern bool has_slow_disk(const Diagnosis *d, const Known *member);
 
-/* store.c; adds to a finding about this member's disk, if the setting causes it */
+/* store.c; names disk_reserve in a finding, if that setting causes it */
 extern void blame_reserve(Finding *finding);
 
 /* verdict.c */

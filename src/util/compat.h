@@ -166,8 +166,8 @@ typedef struct VacuumParams PgqVacuumParams;
 
 /*
  * Before PostgreSQL 16, the postmaster can overlook for up to a minute that a
- * worker is due to be restarted, if the child dies between the postmaster's look
- * at the time and its sleep.  This makes it look again; needs pmsignal.h.
+ * worker is due to be restarted, if the child dies between the postmaster's
+ * look at the time and its sleep.  This makes it look again; needs pmsignal.h.
  */
 #if PG_VERSION_NUM >= 160000
 #define pgq_remind_postmaster()	((void) 0)

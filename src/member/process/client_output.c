@@ -4,9 +4,9 @@
  *	  Calls functions at certain moments of a backend's output to its client.
  *
  * PostgreSQL has no hook between two statements.  But all output goes through
- * PqCommMethods, which this file alone replaces.  So the order of the calls does
- * not depend on what a session has used first.  A session that has asked for no
- * call never comes here.
+ * PqCommMethods, which this file alone replaces.  So the order of the calls
+ * does not depend on what a session has used first.  A session that has asked
+ * for no call never comes here.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -37,7 +37,7 @@ static PQcommMethods own_methods;
 
 static OutputCallback callbacks[OUTPUT_MOMENTS];
 
-/* The last message since the last flush, and whether the session idles after it */
+/* The last message since a flush, and whether the session idles after it */
 static char last_type = NO_MESSAGE;
 static bool becomes_idle = false;
 

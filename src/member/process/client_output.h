@@ -32,7 +32,7 @@ typedef enum OutputMoment
 	/* a notification is next, also one that a user of this file puts */
 	OUTPUT_BEFORE_NOTIFICATION,
 
-	/* a flush is next, other than that of ReadyForQuery, an error or a notice */
+	/* a flush is next, but not of ReadyForQuery, an error or a notice */
 	OUTPUT_BEFORE_FLUSH,
 
 	OUTPUT_MOMENTS

@@ -171,7 +171,7 @@ judge_disks(void)
 
 /* ---------- the server log ---------- */
 
-/* One that comes back soon is logged a little later, so that few lines result */
+/* A condition that returns soon is logged later, to keep the log short */
 static bool
 spell_begins(Spell *spell, bool holds)
 {
