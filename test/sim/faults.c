@@ -214,10 +214,11 @@ lock_relations(SimServer *server)
 	server->locked_until = sim.now + choose_duration();
 }
 
-/* All members get another election timeout */
+/* All members get another heartbeat interval and election timeout */
 static void
 change_timeouts(SimServer *server)
 {
+	setting_heartbeat_interval = sim_one_in(4) ? 50 : 100;
 	setting_election_timeout = setting_heartbeat_interval *
 		(int) sim_between(8, 12);
 	for (int i = 0; i < sim.nservers; i++)
