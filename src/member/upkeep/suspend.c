@@ -130,6 +130,16 @@ tell_all(ClockTime now)
 		peers_greet(&worker->peers[i]);
 }
 
+/* Commands that wait for their admission may have to be refused now */
+static void
+set_most_disks_low(bool low)
+{
+	if (low == member_most_disks_low())
+		return;
+	gauge_set(&member_shared->most_disks_low, low);
+	worker_again();
+}
+
 /* ---------- the leader ---------- */
 
 static DiskRoom
@@ -166,7 +176,7 @@ judge_disks(void)
 	raft_current_conf(worker->raft, &conf);
 	low = !majority_has_room(conf.voters, conf.n_voters) ||
 		!majority_has_room(conf.outgoing, conf.n_outgoing);
-	gauge_set(&member_shared->most_disks_low, low);
+	set_most_disks_low(low);
 }
 
 /* ---------- the server log ---------- */
@@ -466,5 +476,5 @@ suspend_receive(uint64 from, const Quorum__PeerBatch *batch)
 		return;
 	raft_status(worker->raft, &status);
 	if (status.leader == from)
-		gauge_set(&member_shared->most_disks_low, batch->most_disks_low);
+		set_most_disks_low(batch->most_disks_low);
 }
