@@ -601,12 +601,7 @@ takeover_applied(const Quorum__Command *command, StoreError error)
 {
 	Takeover   *takeover = worker->takeover;
 
-	if (likely(takeover == NULL))
-		return;
-
-	/* takeover_run() may be waiting for this entry */
-	worker_again();
-	if (takeover->error != STORE_OK)
+	if (likely(takeover == NULL) || takeover->error != STORE_OK)
 		return;
 	if (command != NULL && command->op_case == QUORUM__COMMAND__OP_IMPORT &&
 		command->import->copy == takeover->import_id)

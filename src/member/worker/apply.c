@@ -264,6 +264,9 @@ announce_batch(Apply *apply)
 	if ((apply->nanswers > 0 || term > worker->applied_term) &&
 		!queue_is_empty(QUEUE_TO_WORKER))
 		worker_again();
+	/* takeover_run() may have waited for these entries */
+	if (unlikely(worker->takeover != NULL))
+		worker_again();
 	if (term > worker->applied_term)
 	{
 		worker->applied_term = term;
