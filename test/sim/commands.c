@@ -220,7 +220,7 @@ put_modelled(void)
 		ledger_refuse_put(value);
 		return false;
 	}
-	sim_check(ledger_find_put(value) != 0, "an acknowledged write is not done");
+	sim_check(ledger_has_put(value), "an acknowledged write is not done");
 	faults_after_promise();
 	return true;
 }

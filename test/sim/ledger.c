@@ -30,7 +30,6 @@
 #include "util/pbmem.h"
 
 #define MAX_PUTS		20000
-#define REFUSED			PG_UINT64_MAX
 
 typedef struct Model
 {
@@ -62,8 +61,24 @@ typedef struct Cluster
 	uint64		id;
 	struct Cluster *parent;
 	List	   *entries;		/* by index */
+	uint64		term;			/* of the last of them */
 	Debt		debt;
 } Cluster;
+
+/* An entry that has carried out a put */
+typedef struct Execution
+{
+	Cluster    *cluster;
+	uint64		index;
+	uint64		term;
+	bool		inherited;		/* the founder had it before the recovery */
+} Execution;
+
+typedef struct Put
+{
+	List	   *executions;
+	bool		refused;
+} Put;
 
 /* What was last seen of a server */
 typedef struct Seen
@@ -76,7 +91,7 @@ typedef struct Seen
 
 static List *clusters;
 static Seen seen[SIM_MAX_SERVERS];
-static uint64 put_at[MAX_PUTS];
+static Put	puts_by_value[MAX_PUTS];
 
 /* ---------- the model ---------- */
 
@@ -108,19 +123,73 @@ model_read(Model *model, const Quorum__CopyChunk *chunk)
 		(void) model_put(model, chunk->keys[i]->key, chunk->keys[i]->value);
 }
 
-static void
-note_put(int value, uint64 index)
+static uint64
+length_of(const Cluster *cluster)
 {
-	sim_check(put_at[value] != REFUSED, "a write that was refused is done");
-	sim_check(value == 0 || put_at[value] == 0 || put_at[value] == index,
-			  "the write of entry " UINT64_FORMAT " was done again",
-			  put_at[value]);
-	put_at[value] = index;
+	return list_length(cluster->entries);
+}
+
+static bool
+has_discarded(const Cluster *cluster, uint64 index, uint64 term)
+{
+	if (cluster->term <= term)
+		return false;
+	return index >= length_of(cluster) ||
+		((Entry *) list_nth(cluster->entries, (int) index))->term != term;
+}
+
+/*
+ * A recovery keeps its founder's whole log, with entries that a later leader of
+ * the old cluster has discarded.  That cluster may refuse or repeat their puts.
+ */
+static bool
+is_revived(const Execution *execution)
+{
+	if (!execution->inherited)
+		return false;
+	for (Cluster *c = execution->cluster->parent; c != NULL; c = c->parent)
+		if (has_discarded(c, execution->index, execution->term))
+			return true;
+	return false;
+}
+
+static bool
+is_repetition(const Execution *a, const Execution *b)
+{
+	if (a->index == b->index)
+		return false;
+	return a->cluster == b->cluster || (!is_revived(a) && !is_revived(b));
+}
+
+static void
+note_put(int value, const Execution *execution)
+{
+	Put		   *put = &puts_by_value[value];
+	MemoryContext old;
+	ListCell   *cell;
+
+	if (value == 0)
+		return;
+	sim_check(!put->refused || is_revived(execution),
+			  "a write that was refused is done");
+	foreach(cell, put->executions)
+	{
+		const Execution *earlier = lfirst(cell);
+
+		sim_check(!is_repetition(earlier, execution),
+				  "the write of entry " UINT64_FORMAT " was done again",
+				  earlier->index);
+	}
+	old = MemoryContextSwitchTo(sim.memory);
+	put->executions = lappend(put->executions, palloc(sizeof(Execution)));
+	*(Execution *) llast(put->executions) = *execution;
+	MemoryContextSwitchTo(old);
 }
 
 /* A command has succeeded */
 static void
-model_apply(Entry *entry, uint64 index, const Quorum__Command *command)
+model_apply(Entry *entry, const Execution *execution,
+			const Quorum__Command *command)
 {
 	Model	   *model = &entry->model;
 
@@ -131,7 +200,7 @@ model_apply(Entry *entry, uint64 index, const Quorum__Command *command)
 	{
 		case QUORUM__COMMAND__OP_PUT:
 			note_put(model_put(model, command->put->key, command->put->value),
-					 index);
+					 execution);
 			break;
 		case QUORUM__COMMAND__OP_AUTH_USER_ADD:
 			model->users |= bit_of(command->auth_user_add->name);
@@ -158,27 +227,25 @@ model_apply(Entry *entry, uint64 index, const Quorum__Command *command)
 	}
 }
 
-uint64
-ledger_find_put(int value)
+bool
+ledger_has_put(int value)
 {
 	Assert(value < MAX_PUTS);
-	return put_at[value];
+	return puts_by_value[value].executions != NIL;
 }
 
 void
 ledger_refuse_put(int value)
 {
-	sim_check(ledger_find_put(value) == 0, "a write is said not to be done");
-	put_at[value] = REFUSED;
+	ListCell   *cell;
+
+	Assert(value < MAX_PUTS);
+	foreach(cell, puts_by_value[value].executions)
+		sim_check(is_revived(lfirst(cell)), "a write is said not to be done");
+	puts_by_value[value].refused = true;
 }
 
 /* ---------- clusters and their entries ---------- */
-
-static uint64
-length_of(const Cluster *cluster)
-{
-	return list_length(cluster->entries);
-}
 
 /* A new entry begins with the model of the one before */
 static Entry *
@@ -299,14 +366,18 @@ __wrap_store_apply(Store *store, uint64 index, uint64 term,
 	entry = entry_at(cluster, index);
 	if (entry->term == 0)
 	{
+		bool		inherited = index < worker->meta.skip_index;
+		Execution	execution = {cluster, index, term, inherited};
+
 		sim_trace("entry " UINT64_FORMAT ": kind %d, error %d", index,
 				  command != NULL ? command->op_case : 0, error);
 		check_debt(&cluster->debt, index, term,
 				   done ? store_meta(store)->revision : PG_INT64_MAX);
 		entry->term = term;
 		entry->error = error;
+		cluster->term = term;
 		if (done)
-			model_apply(entry, index, command);
+			model_apply(entry, &execution, command);
 	}
 	sim_check(entry->term == term && entry->error == error,
 			  "entry " UINT64_FORMAT " has had another outcome before", index);

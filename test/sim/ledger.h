@@ -24,8 +24,8 @@
  */
 extern void ledger_look(void);
 
-/* The index at which the put of this value was done; 0 if it was not */
-extern uint64 ledger_find_put(int value);
+/* Has the put of this value been done? */
+extern bool ledger_has_put(int value);
 
 /* This put must never be done */
 extern void ledger_refuse_put(int value);
