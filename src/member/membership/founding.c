@@ -465,10 +465,14 @@ founding_take(uint64 from, const Quorum__PeerBatch *batch)
 		worker->founded_otherwise = true;
 		return false;
 	}
-	/* such a member has no origin while it waits for the store */
-	if (peer == NULL || (batch->origin == NULL && origin() != NULL &&
-						 origin()->etcd_cluster != 0))
+	if (peer == NULL)
 		return false;
+	/* such a member has given its origin up, and waits for the store */
+	if (batch->origin == NULL && origin() != NULL && origin()->etcd_cluster != 0)
+	{
+		peer->disagrees = NULL;
+		return false;
+	}
 	peer->founders = batch->founders;
 	peer->founders_stored = batch->founders_stored;
 	peer->disagrees = founding_difference(origin(), batch->origin);
