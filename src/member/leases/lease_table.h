@@ -65,6 +65,7 @@ typedef struct Lessor
 
 	/* lessor.c */
 	uint64		ran_at;			/* its last turn, by staleness_clock() */
+	uint64		last_proposed;	/* index of its last entry of any kind */
 	uint64		last_checkpoint;	/* index of its entry */
 	ClockTime	confirmed;		/* a round that began then has succeeded */
 	ReadTicket	round;			/* the one that is under way, or none */

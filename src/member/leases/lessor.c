@@ -59,8 +59,8 @@ lessor_stop(void)
 {
 	if (worker->lessor == NULL)
 		return;
-	worker->revoking_term = worker->lessor->term;
-	worker->revoking_index = worker->lessor->batch_last;
+	worker->lessor_term = worker->lessor->term;
+	worker->lessor_index = worker->lessor->last_proposed;
 	timer_clear(&worker->lessor->batch_pause);
 	MemoryContextDelete(worker->lessor->context);
 	worker->lessor = NULL;
@@ -141,6 +141,7 @@ lessor_checkpoint(List *leases, bool full)
 	entry = make_entry(&command);
 	if (raft_propose(worker->raft, &entry, 1, &index) != RAFT_OK)
 		return false;
+	worker->lessor->last_proposed = index;
 
 	/* a renewal that comes before this is applied must know of it */
 	for (int i = 0; i < n; i++)
@@ -224,6 +225,7 @@ revoke_batch(Lessor *lessor)
 	}
 	lessor->batch_first = first;
 	lessor->batch_last = first + n - 1;
+	lessor->last_proposed = lessor->batch_last;
 	lessor->batch_usec = 0;
 	if (!pausing)
 		worker_wake_at(&lessor->batch_pause,
@@ -306,9 +308,9 @@ lessor_run(ClockTime turn_began)
 	if (!leads || worker->applied_term != worker->meta.term || worker->applying)
 		return;
 
-	/* a new lessor would renew the leases that the last one is revoking */
-	if (worker->revoking_term == worker->meta.term &&
-		worker->revoking_index > worker->applied)
+	/* a new lessor must know the renewals and revocations of the last one */
+	if (worker->lessor_term == worker->meta.term &&
+		worker->lessor_index > worker->applied)
 		return;
 	if (worker->lessor == NULL)
 		lessor_create();

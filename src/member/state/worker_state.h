@@ -254,8 +254,8 @@ typedef struct Worker
 
 	/* leases/ */
 	struct Lessor *lessor;		/* NULL unless this member leads */
-	uint64		revoking_term;	/* the last revocation that a former */
-	uint64		revoking_index; /* lessor of this member has proposed */
+	uint64		lessor_term;	/* the last entry that a former lessor */
+	uint64		lessor_index;	/* of this member has proposed */
 	Timer		sessions_due;
 	struct GoneKeys *gone_keys; /* keywait.c */
 	struct RowLockQueue *row_locks; /* NULL before the first */
