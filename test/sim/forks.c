@@ -535,7 +535,7 @@ is_current(SimServer *server)
 
 	if (!server->in_service)
 		return true;
-	if (!sim.healed || !operator_sees_voter(server))
+	if (!sim.healed || server->terminated || !operator_sees_voter(server))
 		return false;
 	return client_visit(server, read_barrier, &succeeded) && succeeded;
 }

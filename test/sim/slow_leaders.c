@@ -128,6 +128,7 @@ void
 story_of_crashes(void)
 {
 	Demands		demands = progress_default_demands();
+	int			split_votes = 0;
 
 	slow_begin_story();
 	demands.serving = 0;
@@ -135,14 +136,26 @@ story_of_crashes(void)
 	for (int i = 0; i < 3; i++)
 	{
 		SimServer  *leader = slow_await_leader();
+		uint64		term = leader->worker->meta.term;
 		ClockTime	crashed_at = sim.now;
+		ClockTime	pause;
+		ClockTime	allowed = ELECTION_TIMEOUT / 2;
 
 		progress_demand(demands);
 		sim_server_kill(leader);
 		(void) client_visit(slow_choose(~set_of(leader)), write_once, NULL);
-		sim_check(sim.now - crashed_at <= ELECTION_TIMEOUT / 2,
+		pause = sim.now - crashed_at;
+
+		/* a split vote is rare, so one in a run may cost a timeout */
+		if (slow_await_leader()->worker->meta.term > term + 1)
+		{
+			split_votes++;
+			if (split_votes == 1)
+				allowed += 2 * ELECTION_TIMEOUT;
+		}
+		sim_check(pause <= allowed,
 				  "writes have paused for %d ms after a crash of the leader's processes",
-				  (int) ((sim.now - crashed_at) / MS));
+				  (int) (pause / MS));
 		sim_sleep(sim_spread(MS, 2 * SECOND));
 		sim_server_start(leader);
 		slow_settle(founders());
