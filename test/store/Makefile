@@ -16,9 +16,8 @@ MODULE_big = store_test
 TESTED = src/store src/storage src/settings/bcrypt_cost.c src/settings/prefix.c proto/build \
 	$(addprefix src/util/,fault.c pbmem.c progress.c subxact.c)
 
-# The tests wrap these functions of the tree, to make them fail and to count
-# their calls.
+# The tests wrap these functions, to make them fail and to count their calls.
 SHLIB_LINK = -lprotobuf-c -lcrypt -Wl,--wrap=tree_apply -Wl,--wrap=tree_next \
-	-Wl,--wrap=tree_lookup_head
+	-Wl,--wrap=tree_lookup_head -Wl,--wrap=memcmp
 
 include ../module.mk

@@ -7,9 +7,8 @@
  * The raft worker of each member checks a transaction before it applies it, and
  * sends no heartbeats meanwhile unless the checks let it.
  *
- * The tests of times compare times of the same process with each other, so they
- * do not depend on the speed of the machine.  A time is processor time, and the
- * least of some attempts, so they do not depend on other processes either.
+ * The growth of the work is counted in comparisons of keys, which a busy
+ * machine does not change.  A pause is a share of one check's processor time.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -31,7 +30,6 @@
 #include "store/command.h"
 #include "store/store_int.h"
 
-#define ATTEMPTS	5
 #define RANDOM_TXNS	20000
 
 /* Up to three operations on few keys, which can be nested transactions */
@@ -99,35 +97,30 @@ test_overlaps(void)
 	expect(refused > RANDOM_TXNS / 10 && refused < RANDOM_TXNS * 9 / 10);
 }
 
-/* Processor time of this process, in microseconds */
-static double
-processor_time(void)
-{
-	struct timespec now;
+static int64 comparisons;
 
-	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &now);
-	return now.tv_sec * 1e6 + now.tv_nsec / 1e3;
+/* NOLINTBEGIN(bugprone-reserved-identifier): names of the linker */
+extern int	__real_memcmp(const void *a, const void *b, size_t len);
+extern int	__wrap_memcmp(const void *a, const void *b, size_t len);
+
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+int
+__wrap_memcmp(const void *a, const void *b, size_t len)
+{
+	comparisons++;
+	return __real_memcmp(a, b, len);
 }
 
-/* How long does it take to validate the transaction? */
-static double
-time_to_validate(Etcdserverpb__TxnRequest *txn)
+/* How many comparisons of keys does it take to validate the transaction? */
+static int64
+comparisons_for(Etcdserverpb__TxnRequest *txn)
 {
 	Quorum__Command *command = txn_command(txn);
-	double		least = 0;
-	int			i;
 
-	for (i = 0; i < ATTEMPTS; i++)
-	{
-		double		begin = processor_time();
-		double		elapsed;
-
-		expect(store_validate(command, 0, 0) == STORE_OK);
-		elapsed = processor_time() - begin;
-		if (i == 0 || elapsed < least)
-			least = elapsed;
-	}
-	return least;
+	comparisons = 0;
+	expect(store_validate(command, 0, 0) == STORE_OK);
+	return comparisons;
 }
 
 /* A key that is not near that of the number before */
@@ -185,17 +178,23 @@ deep_txn(int n, int depth)
 void
 test_validation_time(void)
 {
-	/*
-	 * 32 times the operations take about 120 times as long, because they do
-	 * not fit into the processor's cache.  A quadratic check would take more
-	 * than 1000 times as long.
-	 */
-	expect(time_to_validate(wide_txn(16000)) <
-		   400 * time_to_validate(wide_txn(500)));
+	/* for 32 times the operations, a quadratic check takes 1000 times as many */
+	expect(comparisons_for(wide_txn(16000)) <
+		   200 * comparisons_for(wide_txn(500)));
 
 	/* the depth makes hardly a difference */
-	expect(time_to_validate(deep_txn(5000, 100)) <
-		   8 * time_to_validate(deep_txn(5000, 1)));
+	expect(comparisons_for(deep_txn(5000, 100)) <
+		   2 * comparisons_for(deep_txn(5000, 1)));
+}
+
+/* Processor time of this process, in microseconds */
+static double
+processor_time(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &now);
+	return now.tv_sec * 1e6 + now.tv_nsec / 1e3;
 }
 
 /* The greatest processor time between two calls of the poll function */
