@@ -238,15 +238,17 @@ is(put('f/big', 'x' x 1_500_000)->{header}{revision}, get('f/big')->{kvs}[0]{mod
 	my @none = map { $_->{range_response} } @{ $one->call('KV/RangeStream', range_of('none/', 'none0'))->{responses} };
 	ok(@none == 1 && $none[0]{header}{revision} && !$none[0]{kvs}, 'no keys are one chunk, too');
 
-	# who asks for little does not wait for who asks for much
+	# who asks for little does not wait for who asks for much; a fast machine reads 3000 keys in one slice
+	$cluster->sql(1, "INSERT INTO quorum.keys (key, value) SELECT 'many/$_' || to_char(n, 'FM0000'), 'v' FROM generate_series(1, 5000) n") for 0 .. 7;
 	my $client = RawClient->http2($cluster->endpoint(1), 4 => 1 << 30);
 	my $headers = RawClient::request_headers('/etcdserverpb.KV/Range');
-	my %serializable = (9 => "\x0a\x03f/a\x38\x01", map { $_ => "\x0a\x05long/\x12\x05long0\x30\x04\x38\x01" } 1, 3, 5, 7);    # sorted by value
+	my %serializable = (9 => "\x0a\x03f/a\x38\x01", map { $_ => "\x0a\x05many/\x12\x05many0\x30\x04\x38\x01" } 1, 3, 5, 7);    # sorted by value
 	$client->frame(WINDOW_UPDATE, 0, 0, pack('N', 1 << 30));
 	$client->send(join('', map { RawClient::packed_frame(HEADERS, END_HEADERS, $_, $headers)
 				  . RawClient::packed_frame(DATA, END_STREAM, $_, message($serializable{$_})) } 1, 3, 5, 7, 9));
 	is(join('', $client->status(9) // 'none', map { $client->data($_) ? " after $_" : () } 1, 3, 5, 7), '0', 'a short range overtakes long ones');
-	is(scalar(grep { defined $client->status($_) && (() = $client->data($_) =~ m{long/\d{5}}g) == 3_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
+	is(scalar(grep { defined $client->status($_) && (() = $client->data($_) =~ m{many/\d{5}}g) == 40_000 } 1, 3, 5, 7), 4, 'four long ranges at a time');
+	$cluster->sql(1, "SELECT quorum.delete('many/', prefix => true)");
 }
 
 # ---------------------------------------------------------------------------
