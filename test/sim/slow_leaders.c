@@ -146,7 +146,7 @@ story_of_crashes(void)
 		(void) client_visit(slow_choose(~set_of(leader)), write_once, NULL);
 		pause = sim.now - crashed_at;
 
-		/* a split vote is rare, so one in a run may cost a timeout */
+		/* a split vote is rare, so one in a run may cost more time */
 		if (slow_await_leader()->worker->meta.term > term + 1)
 		{
 			split_votes++;

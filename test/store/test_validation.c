@@ -178,7 +178,7 @@ deep_txn(int n, int depth)
 void
 test_validation_time(void)
 {
-	/* for 32 times the operations, a quadratic check takes 1000 times as many */
+	/* with 32 times the operations, a quadratic check has 1000 times more */
 	expect(comparisons_for(wide_txn(16000)) <
 		   200 * comparisons_for(wide_txn(500)));
 

@@ -468,7 +468,8 @@ founding_take(uint64 from, const Quorum__PeerBatch *batch)
 	if (peer == NULL)
 		return false;
 	/* such a member has given its origin up, and waits for the store */
-	if (batch->origin == NULL && origin() != NULL && origin()->etcd_cluster != 0)
+	if (batch->origin == NULL && origin() != NULL &&
+		origin()->etcd_cluster != 0)
 	{
 		peer->disagrees = NULL;
 		return false;
