@@ -43,7 +43,7 @@
  * members know more (member/membership/cluster_version.c).  A test can make
  * this library know one version more.
  */
-#define CLUSTER_VERSION_NEWEST	((uint32) 3 + FAULT_WANTED("next_version"))
+#define CLUSTER_VERSION_NEWEST	((uint32) 4 + FAULT_WANTED("next_version"))
 
 /*
  * Maximum length of a key, in bytes.  The tree must take it with a lease id

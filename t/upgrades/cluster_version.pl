@@ -47,7 +47,7 @@ my ($a, $b) = $cluster->followers;
 install($a, 1);
 $cluster->agreed;
 ok(can_write($_), "n$_ can write in a mixed cluster") for @founders;
-ok($cluster->wait_until('a notice', sub { problem($a) =~ /^Members are not upgraded yet: n\d, n\d\.  The cluster version is 3\.$/ }),
+ok($cluster->wait_until('a notice', sub { problem($a) =~ /^Members are not upgraded yet: n\d, n\d\.  The cluster version is 4\.$/ }),
 	'the newer member names the older ones');
 causes('older-members', sub { $cluster->try_sql($a, 'SELECT quorum.diagnose()') });
 install($a, 0);
@@ -61,12 +61,12 @@ for my $i (@founders)
 	install($i, 1);
 	$cluster->agreed;
 }
-ok(has_version($_, 4), "n$_ has the next version") for @founders;
+ok(has_version($_, 5), "n$_ has the next version") for @founders;
 ok(can_write($_), "n$_ can write") for @founders;
 
 # Too old
 install($b, 0);
-my $refusal = qr/the cluster version is 4, this pg_quorum knows versions 1 to 3/;
+my $refusal = qr/the cluster version is 5, this pg_quorum knows versions 1 to 4/;
 ok($cluster->wait_until('a refusal', sub { log_of($b) =~ /ERROR:  $refusal/ }), 'then nobody can go back');
 like(($cluster->sql_error($b, $_))[1], $refusal, "$_ says why") for 'SELECT * FROM quorum.status', "SELECT quorum.get('written', serializable => true)";
 ok(can_write($a), 'the others work');

@@ -84,7 +84,10 @@ sub await_key
 	$cluster->sql(1, "SELECT quorum.put('early', 'v')");
 
 	$cluster->make_member(3, $majority);
-	ok(await_key($cluster, 3, 'early'), 'a late founder of the last release takes part');
+	ok($cluster->node(3)->wait_for_log(qr/the cluster version is 4, this pg_quorum knows/),
+		'a late founder of the last release says that it is too old');
+	restart_with($cluster, 3, undef);
+	ok(await_key($cluster, 3, 'early'), 'after its upgrade it takes part');
 	is($cluster->sql(3, "SELECT quorum.get(repeat('k', 2500))"),
 		'v', 'at the version of the others');
 	is($cluster->differences, '', 'and all are equal');

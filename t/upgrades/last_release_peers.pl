@@ -29,19 +29,25 @@ my $cluster = QuorumCluster->new(
 	conf => "pg_quorum.request_timeout = '60s'")->start;
 $cluster->sql(1, "SELECT quorum.put('$_', '0')") for qw(a b c);
 
-for my $i (1, 2)
+sub upgrade
 {
+	my ($i) = @_;
 	$cluster->node($i)->stop;
 	use_release($cluster->node($i), undef);
 	$cluster->start_member($i);
+	return;
 }
 
+# Until n3 has joined, n2 keeps the cluster version at that of the release.
+upgrade(1);
+make_leader($cluster, 1);
 $cluster->change_members(1, "quorum.member_add('n3', '" . $cluster->peer_conninfo(1, 3) . "')");
 $cluster->make_member(3, "pg_quorum.initial_cluster_state = existing\n");
 ok( $cluster->wait_until(
 		'its vote',
 		sub { $cluster->sql(1, 'SELECT count(*) FROM quorum.members WHERE NOT is_learner') == 3 }),
-	'a member of the release joins the present ones');
+	'a member of the release joins a present leader');
+upgrade(2);
 
 my %member = (present => 1, released => 3);
 my %session = map { $_ => RowLocker->new($cluster, $cluster->conninfo($member{$_})) } keys %member;

@@ -155,10 +155,11 @@ sub upgrade_members
 		sub { $cluster->kill_postmaster(2); $cluster->leader });
 	step('it returns', '', sub { start_with(2, undef) });
 	step('the release leads', '', sub { make_leader($cluster, 3) });
-	restart('the leader is upgraded', 3, undef);
 	restart('a member goes back', 1, $release);
 	step('it leads again', '', sub { make_leader($cluster, 1) });
 	restart('it is upgraded again', 1, undef);
+	step('the last member of the release leads', '', sub { make_leader($cluster, 3) });
+	restart('the leader is upgraded', 3, undef);
 	return;
 }
 

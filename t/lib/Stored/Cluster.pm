@@ -38,8 +38,8 @@ use Stored::Contents qw(contents has_contents parts_at);
 use Stored::Writes qw(drawn_writes fixed_writes versioned_writes);
 use Test::More;
 
-# Those of the present tree: its cluster version, and the oldest SQL version that it serves
-use constant { CLUSTER_VERSION => 3, SERVED_SQL => 1.2 };
+# Those of the present tree: its cluster version, and the oldest versions that it serves
+use constant { CLUSTER_VERSION => 4, SERVED_VERSION => 3, SERVED_SQL => 1.2 };
 
 use constant WATCHES =>
   'SELECT channel, key, range_end, events, payload FROM quorum.watches WHERE named';
@@ -224,13 +224,15 @@ sub answers
 # With the present tree
 # ---------------------------------------------------------------------------
 
-# Start these stopped members with the present tree.  They reach its cluster version with any catalog.
+# Start these stopped members with the present tree.  They reach its cluster version with any
+# catalog, but only the oldest served one while a member is missing.
 sub upgrade
 {
 	my ($self, @members) = @_;
 	use_release($self->node($_), undef) for @members;
 	$self->start_member($_) for @members;
-	$self->await_version(CLUSTER_VERSION);
+	my @missing = grep { !$self->is_running($_) } $self->members;
+	$self->await_version(@missing ? SERVED_VERSION : CLUSTER_VERSION);
 	return $self;
 }
 
