@@ -282,7 +282,8 @@ sub load_table
 
 # Run a script of pgbench; returns the same as Bench::Common::summarize.  Options: port
 # (of the leader), settings of the sessions, variables of the script, protocol
-# (prepared), rate (calls a second; no limit).
+# (prepared), rate (calls a second; no limit), may_conflict (the result counts the
+# "failures" with 40001 or 40P01, which otherwise end the benchmark).
 sub run
 {
 	my ($self, $script, $clients, $seconds, %options) = @_;
@@ -301,18 +302,20 @@ sub run
 			'-T', POSIX::ceil($seconds + warm_up($clients) + 0.2), '-l', "--log-prefix=$file.requests",
 			'-h', '127.0.0.1', '-p', $options{port} // $self->port($self->leader), '-U', 'postgres', 'postgres' ]);
 	my @requests;
+	my $failures = 0;
 	for my $log (glob("$file.requests*"))
 	{
 		open($fh, '<', $log) or die "pgbench left no log: $!\n";
 		while (<$fh>)
 		{
 			my (undef, undef, $took, undef, $sec, $usec) = split;
-			die "a transaction of pgbench failed\n" unless $took =~ /^\d+$/;
-			push @requests, [ $sec + $usec / 1e6, $took / 1e3 ];
+			if ($took =~ /^\d+$/) { push @requests, [ $sec + $usec / 1e6, $took / 1e3 ] }
+			else                  { $failures++ }
 		}
 		close($fh);
 	}
-	return summarize(\@requests, $clients, $seconds, $processor);
+	die "a transaction of pgbench failed\n" if $failures && !$options{may_conflict};
+	return { %{ summarize(\@requests, $clients, $seconds, $processor) }, failures => $failures };
 }
 
 1;
