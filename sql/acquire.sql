@@ -14,10 +14,19 @@ EXCEPTION WHEN OTHERS THEN
 		detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
 END $$;
 
--- The same holder gets the same token again, another one gets none
-SELECT quorum.acquire('report', 'w1', '1h') AS t1 \gset
-SELECT :t1 > 0 AS acquired, quorum.acquire('report', 'w1', '1h') = :t1 AS same, quorum.acquire('report', 'w2', '1h');
-SELECT quorum.acquire('report', 'w2', '1h', timeout => '0.1s');
+\set id '#a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'
+
+-- A name is only a label, also one that looks like an id
+SELECT h AS holder, quorum.acquire('label', h, '1h', capacity => 2) > 0 AS first,
+	quorum.acquire('label', h, '1h', capacity => 2) > 0 AS second, quorum.acquire('label', h, '1h', capacity => 2) AS third,
+	(SELECT count(quorum.release('label', create_revision)) FROM quorum.range('label/', prefix => h <> '')) AS places
+FROM unnest(ARRAY['w1', 'w#1', substr(:'id', 2), 'w' || :'id' || '0', 'w' || replace(:'id', 'a', 'g')]) h;
+
+-- The same attempt gets the same token again, all others get none
+SELECT quorum.acquire('report', 'w1' || :'id', '1h') AS t1 \gset
+SELECT :t1 > 0 AS acquired, quorum.acquire('report', 'w1' || :'id', '1h') = :t1 AS same;
+SELECT quorum.acquire('report', h, '1h') FROM unnest(ARRAY['w1', 'w1#' || gen_random_uuid(), 'w2' || :'id']) h;
+SELECT state, message FROM unnest('{0, 0.1s}'::interval[]) t, error_of(format($$SELECT quorum.acquire('report', 'w2', timeout => %L)$$, t));
 SELECT name, token = :t1 AS token, waiters, holder_name FROM quorum.locks;
 SELECT seconds, extract(epoch FROM left_over) BETWEEN seconds - 1 - extract(epoch FROM clock_timestamp() - statement_timestamp()) AND seconds AS promised
 FROM (VALUES (1, 3600, quorum.renew('report', :t1)), (2, 4000, quorum.renew('report', :t1, ttl => '4000s')), (3, 4000, quorum.renew('report', :t1))) r (i, seconds, left_over) ORDER BY i;
@@ -42,31 +51,31 @@ SELECT quorum.acquire('report', 'w1', '1h') > 0 AS acquired, quorum.try_lock('re
 SELECT quorum.release('report', token) FROM quorum.locks;
 
 -- A capacity.  A name of digits is no number of permits.
-SELECT quorum.acquire('pool', h, '1h', capacity => 2) > 0 AS acquired FROM unnest(ARRAY['5', 'b', 'c']) h;
+SELECT quorum.acquire('pool', h || :'id', '1h', capacity => 2) > 0 AS acquired FROM unnest(ARRAY['5', 'b', 'c']) h;
 -- The manual's query for all holders
-SELECT holder_name, token = quorum.acquire('pool', holder_name, '1h', capacity => 2) AS its_token
+SELECT holder_name, token = quorum.acquire('pool', holder_name || :'id', '1h', capacity => 2) AS its_token
 FROM (SELECT value_json ->> 'holder' AS holder_name, create_revision AS token, lease
 	FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY token) AS places;
 -- assert_token() knows the capacity, unless it is given another one
-SELECT quorum.assert_token('pool', quorum.acquire('pool', h, '1h', capacity => 2)) > 0 AS valid FROM unnest(ARRAY['5', 'b']) h;
-SELECT state FROM error_of($$SELECT quorum.assert_token('pool', quorum.acquire('pool', 'b', '1h', capacity => 2), capacity => 1)$$);
+SELECT quorum.assert_token('pool', quorum.acquire('pool', h || :'id', '1h', capacity => 2)) > 0 AS valid FROM unnest(ARRAY['5', 'b']) h;
+SELECT state FROM error_of(format($$SELECT quorum.assert_token('pool', %s, capacity => 1)$$, quorum.acquire('pool', 'b' || :'id', '1h', capacity => 2)));
 SELECT quorum.semaphore_acquire('pool', 3) AS third \gset
 SELECT state, detail, hint FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :third));
 SELECT quorum.semaphore_release('pool');
 -- It ignores the capacity of a lock below this one.  A holder can change its capacity.
 SELECT quorum.acquire('pool/below', 'x', '1h', capacity => 5) AS below \gset
 SELECT state FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :below));
-SELECT quorum.release('pool/below', :below), quorum.acquire('pool', 'b', '1h', capacity => 4) > 0 AS acquired;
+SELECT quorum.release('pool/below', :below), quorum.acquire('pool', 'b' || :'id', '1h', capacity => 4) > 0 AS acquired;
 SELECT value FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY create_revision;
-SELECT quorum.release('pool', quorum.acquire('pool', '5', '1h', capacity => 2));
-SELECT quorum.acquire('pool', 'c', '1h', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', '1h', capacity => 2);
-SELECT quorum.release('pool', quorum.acquire('pool', h, '1h', capacity => 2)) FROM unnest(ARRAY['b', 'c']) h;
+SELECT quorum.release('pool', quorum.acquire('pool', '5' || :'id', '1h', capacity => 2));
+SELECT quorum.acquire('pool', 'c' || :'id', '1h', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', '1h', capacity => 2);
+SELECT quorum.release('pool', quorum.acquire('pool', h || :'id', '1h', capacity => 2)) FROM unnest(ARRAY['b', 'c']) h;
 
 -- If its key is deleted, the hold is lost, and its lease is no obstacle
-SELECT quorum.acquire('gone', 'w1', '1h') AS t4 \gset
+SELECT quorum.acquire('gone', 'w1' || :'id', '1h') AS t4 \gset
 SELECT quorum.delete('gone/', prefix => true);
-SELECT quorum.renew('gone', :t4), quorum.release('gone', :t4), quorum.acquire('gone', 'w1', '1h') > :t4 AS greater;
-SELECT quorum.release('gone', quorum.acquire('gone', 'w1', '1h'));
+SELECT quorum.renew('gone', :t4), quorum.release('gone', :t4), quorum.acquire('gone', 'w1' || :'id', '1h') > :t4 AS greater;
+SELECT quorum.release('gone', quorum.acquire('gone', 'w1' || :'id', '1h'));
 
 -- An administrator takes a lock away, as in the manual: the holder sees the loss
 SELECT quorum.acquire('stuck', 'w1', '1h') AS t5 \gset
@@ -85,7 +94,7 @@ SELECT quorum.once('nightly/2026-01-01', '1 hour');
 SELECT quorum.delete('nightly/', prefix => true);
 
 -- Confirmations
-SELECT * FROM quorum.wait_confirmed('config', 10);
+SELECT * FROM error_of($$SELECT * FROM quorum.wait_confirmed('config', 10)$$);
 SELECT quorum.confirm('config', 'app1', 10, '1h'), quorum.confirm('config', 'app2', 7, '1h'), quorum.confirm('config', 'app3', 12, '1h');
 SELECT * FROM quorum.wait_confirmed('config', 10, timeout => '0') ORDER BY 1;
 SELECT quorum.wait_confirmed('config', 13, timeout => '0.05s') AS late ORDER BY 1;
@@ -101,6 +110,7 @@ SELECT state, message, detail FROM error_of($$SELECT quorum.acquire(NULL, 'a')$$
 SELECT state, message, detail FROM error_of($$SELECT quorum.acquire('a', NULL)$$);
 SELECT state, message, detail FROM error_of($$SELECT quorum.acquire('a', '')$$);
 SELECT state, message, detail FROM error_of($$SELECT quorum.acquire('a', repeat('x', 1001))$$);
+SELECT quorum.release('a', quorum.acquire('a', repeat('x', 1000) || :'id'));
 SELECT state, message, detail FROM error_of($$SELECT quorum.acquire('a', 'b', ttl => '0')$$);
 SELECT state, message, detail FROM error_of($$SELECT quorum.acquire('a', 'b', capacity => 0)$$);
 SELECT state, message, hint FROM error_of($$SELECT quorum.acquire('a', 'b', timeout => '31s')$$);

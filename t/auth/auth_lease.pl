@@ -154,13 +154,14 @@ is(join(' ', sort map { $_->{ID} } @{ call('/lease/leases', {})->{leases} }), '7
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.leases'), '3', 'a superuser sees them');
 
 # The ids of leases of acquire() and once() follow from names that others know.
-$cluster->sql(1, "SELECT quorum.acquire('u/job', 'worker-1', '1 hour')");
+my $holder = 'worker-1#00000000-0000-4000-8000-00000000000a';
+$cluster->sql(1, "SELECT quorum.acquire('u/job', '$holder', '1 hour')");
 my $id = $cluster->sql(1, "SELECT lease FROM quorum.range('u/job/', prefix => true)");
 is(call('/kv/put', key_of('u/mine', lease => $id))->{message}, 'etcdserver: requested lease not found', 'nobody attaches a key to the lease of acquire()');
 like(sql_u("SELECT quorum.put_sequential('u/mine', 'x', lease => $id)"), qr/lease does not exist/, 'in no way');
 $cluster->sql(1, "SELECT quorum.release('u/job', create_revision) FROM quorum.range('u/job/', prefix => true)");
 isnt(call('/lease/grant', { ID => $id, TTL => 3600 })->{code} // 0, 0, 'nor takes it first');
-cmp_ok($cluster->sql(1, "SELECT quorum.acquire('u/job', 'worker-1', '1 hour')"), '>', 0, 'the caller gets the lock again');
+cmp_ok($cluster->sql(1, "SELECT quorum.acquire('u/job', '$holder', '1 hour')"), '>', 0, 'the caller gets the lock again');
 
 delete $headers{Authorization};
 is(join(' ', renew(7)), 'etcdserver: user name is empty', 'without a token nothing is renewed');

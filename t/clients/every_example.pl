@@ -93,6 +93,7 @@ my @django = ($framework_python, example('django') . '/manage.py');
 my @in_sqlalchemy = ('env', '-C', example('sqlalchemy'), $framework_python);
 my ($django_lock) = text_of('docs/use/frameworks.md') =~ /^```python\n(with Quorum.*?)^```$/ms;
 my $flag = q{SELECT quorum.put('flags/new-checkout', 'on')};
+my $subscriber = q{SELECT quorum.confirm('flags-seen', 'process', 9223372036854775807, '1h')};
 my $not_held = qr/\A[1-9]\d*: .*(?:no longer held|lost)/s;
 
 my %leader = (
@@ -201,13 +202,15 @@ my @rows = (
 	{
 		name => 'change a flag',
 		command => psql('feature-flags', 1),
-		shows => qr/\A0: .*no subscribers/,
+		keys => $subscriber,
+		shows => qr/\A0: /,
 		%query
 	},
 	{
 		name => 'change two flags',
 		command => psql('feature-flags', 2),
-		shows => qr/\A0: .*COMMIT\n.*no subscribers/s,
+		keys => $subscriber,
+		shows => qr/\A0: .*COMMIT/s,
 		%query
 	},
 

@@ -349,9 +349,8 @@ have('a=20,b=20', 'follows changes and deletions', @configs);
 ok( await(
 		'confirmations',
 		sub {
-			sql("SELECT quorum.count('seen/', prefix => true), (SELECT count(*) FROM quorum.wait_confirmed('seen', $revision, '0'))"
-			  ) eq @workers
-			  . '|0';
+			sql("SELECT quorum.count('seen/', prefix => true)") == @workers
+			  && sql("SELECT count(*) FROM quorum.wait_confirmed('seen', $revision, '0')") eq '0';
 		}),
 	'all confirm them');
 

@@ -80,9 +80,13 @@ sub expiry_of
 # Every call through another member
 # ---------------------------------------------------------------------------
 
-my $token = call("quorum.acquire('a', 'w1', '200s')");
+# With this after its name, a holder can repeat its call.
+my $id = '#00000000-0000-4000-8000-00000000000a';
+
+my $token = call("quorum.acquire('a', 'w1$id', '200s')");
 cmp_ok($token, '>', 0, 'acquired');
-is(call("quorum.acquire('a', 'w1', '200s')"), $token, 'asked again elsewhere: the same token') for 1 .. 3;
+is(call("quorum.acquire('a', 'w1$id', '200s')"), $token, 'asked again elsewhere: the same token') for 1 .. 3;
+is(call("quorum.acquire('a', 'w1') IS NULL"), 't', 'the name alone gets none') for 1 .. 3;
 is(call("quorum.acquire('a', 'w2') IS NULL"), 't', 'another holder gets none') for 1 .. 3;
 ok(renews_for("'a', $token", 200), 'renewed') for 1 .. 3;
 

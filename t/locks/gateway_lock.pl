@@ -141,7 +141,7 @@ is($console->text($client->{responses}[0]{key}), 'mixed/180', 'the client has it
 
 my $clients_token = sql("SELECT create_revision FROM quorum.range('mixed/', prefix => true)");
 is(sql("SELECT quorum.acquire('mixed', 'w1') IS NULL"), 't', 'acquire() does not get the lock of a client');
-is(sql("SELECT quorum.acquire('mixed', 'w1', timeout => '0.2s') IS NULL"), 't', 'nor when it waits in the queue');
+is(($cluster->sql_error(1, "SELECT quorum.acquire('mixed', 'w1', timeout => '0.2s')"))[0], '55P03', 'nor when it waits in the queue');
 is(($cluster->sql_error(1, "SELECT quorum.release('mixed', $clients_token)"))[0], '55000', 'release() does not take it away');
 $session = $cluster->session(3);
 $cluster->send_to($session, "SELECT 'greater ' || (quorum.acquire('mixed', 'w2', '1h', timeout => '30s') > $clients_token);");

@@ -29,11 +29,12 @@ sub error_of { return ($cluster->node(1)->psql('postgres', "SET statement_timeou
 like(error_of("SELECT quorum.assert_token('many', quorum.put('many/1', '5'), 2)"),
 	qr/is not that of the present holder/, 'a first key with more permits than the capacity holds nothing');
 
-$cluster->sql(1, "SELECT quorum.acquire('over', 'w', ttl => '200s'); SELECT quorum.put(key, 'x') FROM quorum.range('over/', prefix => true)");
-like(error_of("SELECT quorum.acquire('over', 'w', ttl => '200s')"), qr/was overwritten/, 'acquire() does not take a key without its lease for its own');
+my $holder = 'w#00000000-0000-4000-8000-00000000000a';
+$cluster->sql(1, "SELECT quorum.acquire('over', '$holder', ttl => '200s'); SELECT quorum.put(key, 'x') FROM quorum.range('over/', prefix => true)");
+like(error_of("SELECT quorum.acquire('over', '$holder', ttl => '200s')"), qr/was overwritten/, 'acquire() does not take a key without its lease for its own');
 $cluster->advance_clock(200);
 $cluster->wait_until('the end of the lease', sub { $cluster->sql(1, 'SELECT count(*) FROM quorum.leases') == 0 });
-like(error_of("SELECT quorum.acquire('over', 'w')"), qr/was overwritten/, 'nor after that lease has ended');
+like(error_of("SELECT quorum.acquire('over', '$holder')"), qr/was overwritten/, 'nor after that lease has ended');
 
 # Behind a key that has all permits, the deletion of each other key wakes a waiter in vain.
 my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");

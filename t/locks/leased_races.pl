@@ -91,14 +91,18 @@ sub rounds_of
 	return "FOR i IN 1 .. $rounds LOOP name := 'x/$group/' || i; $body COMMIT; END LOOP;";
 }
 sub at { my ($when) = @_; return "PERFORM pg_sleep(greatest(0, $t0 + i + $when - extract(epoch FROM clock_timestamp())));" }
+
+# A holder that can repeat its call
+my $w1 = 'w1#00000000-0000-4000-8000-00000000000a';
 my (@sessions, @bodies);
 for my $group (1 .. 4)
 {
 	push @sessions, shift @on_leader, shift @on_follower, shift @on_leader;
 	push @bodies,
 	  rounds_of($group, at(0) . "t := quorum.acquire(name, 'w0', ttl => '1h');" . at('0.499 + random() * 0.006') . 'PERFORM quorum.release(name, t) WHERE t IS NOT NULL;'),
-	  rounds_of($group, at(0.1) . "PERFORM quorum.acquire(name, 'w1', ttl => '1h', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"),
-	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, 'w1', ttl => '1h', timeout => '30s'); PERFORM pg_sleep(0.15);"
+	  rounds_of($group, at(0.1) . "BEGIN PERFORM quorum.acquire(name, '$w1', ttl => '1h', timeout => make_interval(secs => greatest(0.01, $t0 + i + 0.5 - extract(epoch FROM clock_timestamp()))));"
+		  . 'EXCEPTION WHEN lock_not_available THEN END;'),
+	  rounds_of($group, at(0.2) . "t := quorum.acquire(name, '$w1', ttl => '1h', timeout => '30s'); PERFORM pg_sleep(0.15);"
 		  . "INSERT INTO held VALUES (name, t, quorum.renew(name, t) IS NOT NULL, quorum.acquire(name, 'w2'));");
 }
 run_in(\@sessions, @bodies);
@@ -112,18 +116,18 @@ is($cluster->sql($leader, 'SELECT count(token), count(*) FILTER (WHERE NOT still
 SKIP:
 {
 	skip 'needs a build with FAULT_POINTS=1', 3 unless $ENV{FAULT_POINTS};
-	my $token = $cluster->sql($leader, "SELECT quorum.acquire('ended', 'w1', ttl => '1h')");
+	my $token = $cluster->sql($leader, "SELECT quorum.acquire('ended', '$w1', ttl => '1h')");
 	my $lease = $cluster->sql($leader, "SELECT lease FROM quorum.range('ended/', prefix => true)");
 	my $again = $cluster->session($leader);
 	append_to_file($cluster->node($leader)->data_dir . '/fault.renewing', 'stop');
 	$cluster->send_to($again, "SELECT 'pid ' || pg_backend_pid();\n"
-		  . "SELECT 'got ' || coalesce(quorum.acquire('ended', 'w1', ttl => '1h', timeout => '100ms'), 0);");
+		  . "SELECT quorum.acquire('ended', '$w1', ttl => '1h', timeout => '100ms');");
 	$cluster->hear($again, qr/pid \d+\n/);
 	my ($pid) = $again->{out} =~ /pid (\d+)/ or die 'no session';
 	ok($cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }), 'a repeated call has found its place');
 	$cluster->sql($leader, "SELECT quorum.release('ended', $token); SELECT quorum.acquire('ended', 'w2', ttl => '1h')");
 	kill('CONT', $pid);
-	ok($cluster->hear($again, qr/got 0/), 'it loses the place, and waits in vain');
+	ok($cluster->hear($again, qr/within the timeout/), 'it loses the place, and waits in vain');
 	is($cluster->sql($leader, "SELECT count(*) FROM quorum.leases WHERE id = $lease"), 0, 'it gives up its new place together with the lease');
 	$cluster->close_session($again);
 }
@@ -188,7 +192,7 @@ sub stands_still
 	my $name   = ($call =~ s/\(.*//r) . " $when";
 	my $folder = $cluster->node($follower)->data_dir;
 	my $hold   = "$folder/fault.hold_apply";
-	my $token  = $cluster->sql($follower, "SELECT quorum.acquire('$name', 'w1', ttl => '200s')");
+	my $token  = $cluster->sql($follower, "SELECT quorum.acquire('$name', '$w1', ttl => '200s')");
 	my ($again) = sessions($leader, 1);
 	my ($first) = sessions($follower, 1);
 	append_to_file("$folder/fault.renewing", 'stop');
@@ -210,7 +214,7 @@ sub stands_still
 	append_to_file($hold, '');
 	$cluster->advance_clock(200) if $when eq 'after';
 	$cluster->sql($leader, "SELECT quorum.release('$name', $token), quorum.acquire('$name', 'w2', ttl => '1h')");
-	$cluster->send_to($again, "SELECT quorum.acquire('$name', 'w1', ttl => '200s', timeout => '30s');");
+	$cluster->send_to($again, "SELECT quorum.acquire('$name', '$w1', ttl => '200s', timeout => '30s');");
 	$cluster->wait_until('its new place', sub { $cluster->sql($leader, "SELECT waiters FROM quorum.locks WHERE name = '$name'") });
 	kill('CONT', $pid);
 	let_run($pid);
@@ -226,7 +230,7 @@ SKIP:
 	skip 'needs a build with FAULT_POINTS=1', 4 unless $ENV{FAULT_POINTS};
 	$leader = prevent_elections($cluster, timeout => '50s');
 	($follower) = $cluster->followers;
-	for my $call ('renew(name, token)', "acquire(name, 'w1', ttl => '200s')")
+	for my $call ('renew(name, token)', "acquire(name, '$w1', ttl => '200s')")
 	{
 		stands_still($call, $_) for qw(before after);
 	}

@@ -71,12 +71,13 @@ sql("SELECT pg_terminate_backend($waiter->{pid})");
 ok($cluster->hear($waiter, qr/terminating/) && has_places('ends', 1), 'nor does one that is terminated');
 
 fill('left', 1);
-$waiter = calling("quorum.put('timed out', coalesce(quorum.acquire('left', 'w', '1h', timeout => '30s'), 0))");
+$waiter = calling("quorum.acquire('left', 'w', '1h', timeout => '30s')");
+my $began = time;
 has_places('left', 2);
 $cluster->close_session($waiter);
 ok(has_places('left', 1), 'nor one whose client has gone');
 $cluster->wait_until('its end', sub { !kill(0, $waiter->{pid}) });
-is(sql("SELECT quorum.count('timed out')"), 0, 'which does not wait for its timeout');
+cmp_ok(time - $began, '<', 29, 'which does not wait for its timeout');
 
 # The kernel wakes the session when its client closes, so it does not sleep again before it has noticed.
 fill('gone', 1);
@@ -88,18 +89,19 @@ $cluster->wait_until('its end or wait', sub { (eval { slurp_file("/proc/$waiter-
 sql("SELECT quorum.delete('gone/1')");
 ok(has_places('gone', 0), 'and does not get a lock that is released just then');
 
+my $holder = 'w#00000000-0000-4000-8000-00000000000a';
 fill('again', 1);
-$waiter = calling("quorum.acquire('again', 'w', '1h', timeout => '3s')");
+$waiter = calling("quorum.acquire('again', '$holder', '1h', timeout => '3s')");
 $cluster->wait_until('its sleep', sub { sql("SELECT quorum.count('again/', prefix => true) = 2 OR state = 'idle' AND query ~ 'acquire' FROM pg_stat_activity WHERE pid = $waiter->{pid}") eq 't' });
 $cluster->stop_asleep(1, $waiter->{pid});
-is(sql("SELECT quorum.acquire('again', 'w', '1h'), quorum.count('again/', prefix => true)"), '|1', 'a repeated call that returns NULL leaves no place');
+is(sql("SELECT quorum.acquire('again', '$holder', '1h'), quorum.count('again/', prefix => true)"), '|1', 'a repeated call that returns NULL leaves no place');
 sql("SELECT quorum.delete('again/1')");
 $cluster->advance_clock(3);
 kill('CONT', $waiter->{pid});
-is(result_of($waiter), 'null', 'the delayed first call does not take the lock after its timeout');
+like(result_of($waiter), qr/within the timeout/, 'the delayed first call does not take the lock after its timeout');
 
-my $token = sql("SELECT quorum.acquire('ttl', 'w', '1h')");
-is(sql("SELECT quorum.acquire('ttl', 'w', '20s'), quorum.renew('ttl', $token) > '59min'"), "$token|t", 'acquire() does not shorten a hold');
+my $token = sql("SELECT quorum.acquire('ttl', '$holder', '1h')");
+is(sql("SELECT quorum.acquire('ttl', '$holder', '20s'), quorum.renew('ttl', $token) > '59min'"), "$token|t", 'acquire() does not shorten a hold');
 
 $token = sql("SELECT quorum.acquire('foreign', 'w', '1h')");
 sql("SELECT quorum.put(key, value, lease => $lease) FROM quorum.range('foreign/', prefix => true)");

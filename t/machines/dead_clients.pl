@@ -75,7 +75,8 @@ $_->query('SELECT pg_advisory_lock(1), pg_advisory_lock(2)') for @gates;
 $member->sql("SELECT quorum.acquire('queue', 'first', '1h')");
 
 is( $live->sql(
-		"SELECT quorum.acquire('queue', 'second', timeout => '100ms') IS NULL",
+		q{DO $$ BEGIN PERFORM quorum.acquire('queue', 'second', timeout => '100ms');
+		EXCEPTION WHEN lock_not_available THEN END $$; SELECT waiters = 0 FROM quorum.locks WHERE name = 'queue'},
 		on => $member),
 	't',
 	'a wait ends as usual');

@@ -46,6 +46,12 @@ is(px(q{BEGIN READ ONLY; SELECT succeeded, quorum.txn('{}'::jsonb) ? 'header' FR
 like(($proxy->psql('postgres', "BEGIN READ ONLY; SELECT quorum.txn(NULL, NULL, ARRAY[quorum.op_put('a', 'b')])"))[2],
 	qr/read-only transaction/, 'but none that can write');
 
+is(px(q{SELECT quorum.acquire('named', 'w#00000000-0000-4000-8000-00000000000a', '1h') AS token \gset
+	SELECT quorum.acquire('named', 'w#00000000-0000-4000-8000-00000000000a') = :token, quorum.acquire('named', 'w') IS NULL;
+	SELECT quorum.acquire('plain', 'w', '1h') > 0, quorum.acquire('plain', 'w') IS NULL;
+	SELECT holder_name FROM quorum.locks WHERE name IN ('named', 'plain')}),
+	"t|t\nt|t\nw\nw", 'only a call with the id of its attempt finds the lock of an earlier one');
+
 my $token = px("CREATE TABLE t (i int); SELECT quorum.acquire('busy', 'w', '1h')");
 my $procedure = running("SELECT FROM quorum.session_lease('1h');\nCALL quorum.wait_lock('busy');");
 my $stream = running("CALL quorum.watch_stream('event');");

@@ -179,8 +179,8 @@ is( run(q{BEGIN; SET LOCAL quorum.commit_mode = on_commit; SHOW pg_quorum.commit
 	'a setting under the name of the schema works, or is refused');
 is( run(q{SELECT quorum.confirm('seen', 'me', 5, '1h'); SELECT quorum.wait_confirmed('seen', 5); SELECT quorum.wait_confirmed('sen', 5)},
 		$_),
-	't 01000',
-	"$_: a warning for a topic without subscribers") for qw(postgres other);
+	't 55000',
+	"$_: an error for a topic without subscribers") for qw(postgres other);
 
 my $token = run("SELECT quorum.acquire('job', 'me', '1h')");
 my $assert = "SELECT count(quorum.assert_token('job', $token)) FROM generate_series";

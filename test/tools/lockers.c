@@ -526,7 +526,7 @@ one_round(PGconn **conn, int me)
 
 	if (named)
 		snprintf(sql, sizeof(sql),
-				 "SELECT quorum.acquire('%s', 'p%d.%d', '%ds', %d, '%dms')",
+				 "SELECT quorum.acquire('%s', 'p%d#00000000-0000-4000-8000-%012d', '%ds', %d, '%dms')",
 				 name, me, deaths, ttl, capacity == 0 ? 1 : capacity, timeout);
 	else if (capacity == 0)
 		snprintf(sql, sizeof(sql), "SELECT quorum.lock('%s', '%dms')", name,
@@ -540,8 +540,6 @@ one_round(PGconn **conn, int me)
 		return strcmp(state, "lost") != 0;
 	token = strtoll(PQgetvalue(result, 0, 0), NULL, 10);
 	PQclear(result);
-	if (token == 0)
-		return true;			/* acquire() returns null at the timeout */
 
 	/* a release that failed may still take effect, so the token is spent */
 	if (token == released)

@@ -3,11 +3,11 @@
  * acquire.c
  *	  Locks and semaphores without a session: acquire, renew, release, once.
  *
- * The holder is a name that the caller chooses.  Its key in the queue has the
- * form of all others: the name of the lock, a slash and the id of a lease.  So
- * these holders, the sessions of locks.c and etcd's clients wait for each
- * other. The value of the key tells the holder's name.  It is a JSON object,
- * which counts as one permit of a semaphore.
+ * Each attempt (attempt.c) has a key in the queue, with the form of all others:
+ * the name of the lock, a slash and the id of a lease.  So these holders, the
+ * sessions of locks.c and etcd's clients wait for each other.  The value of the
+ * key is a JSON object with the holder's name.  It counts as one permit of a
+ * semaphore.
  *
  * A call decides only on a state that contains everything that was committed
  * before the call.  So a repeated call sees what the first one did, also
@@ -23,10 +23,12 @@
 #include "postgres.h"
 
 #include "datatype/timestamp.h"
+#include "utils/builtins.h"
 #include "utils/timestamp.h"
 
 #include "util/bytes.h"
 #include "util/fault.h"
+#include "sql/locks/attempt.h"
 #include "sql/locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
@@ -38,9 +40,9 @@
 /*
  * Renew a place, and set its TTL unless that is 0.  Returns false if the place
  * was lost.  A new TTL costs a log entry.  Without shorten, a longer TTL
- * stays, since another call of the holder may have promised it.
+ * stays, since another call of the attempt may have promised it.
  *
- * The lease has an id that its holder uses again and again.  So it may be one
+ * The lease has an id that its attempt uses again and again.  So it may be one
  * that was granted after the place had been lost.  The key is therefore looked
  * up after the renewal.
  */
@@ -78,7 +80,7 @@ time_left(const Contender *place)
 }
 
 /*
- * Renew the holder's place if it has one.  Otherwise the token is 0, and the
+ * Renew the attempt's place if it has one.  Otherwise the token is 0, and the
  * place is ready to be entered.
  */
 static void
@@ -126,12 +128,11 @@ refresh_place(Contender *place, int64 ttl)
 	return false;
 }
 
-/* acquire(name, holder, ttl, capacity, timeout) */
-SQL_FUNCTION(quorum_acquire)
+PROXY_FUNCTION(static, acquire)
 {
 	ProtobufCBinaryData prefix;
 	Contender	place;
-	const char *holder;
+	Attempt		attempt;
 	int64		capacity;
 	int64		ttl;
 	int			timeout;
@@ -139,17 +140,17 @@ SQL_FUNCTION(quorum_acquire)
 
 	sql_require_writable("acquire");
 	prefix = queue_arg_prefix(fcinfo, 0);
-	holder = leased_arg_name(fcinfo, 1, "holder");
+	attempt = attempt_from_arg(fcinfo, 1);
 	ttl = sql_arg_ttl(fcinfo, 2, LEASED_TTL);
 	capacity = PG_ARGISNULL(3) ? 1 : PG_GETARG_INT64(3);
 	leased_require_capacity(capacity);
 	timeout = leased_arg_timeout(fcinfo, 4);
 	deadline = clock_plus_ms(clock_now(), Max(timeout, 0));
 
-	contender_init(&place, prefix, leased_id(prefix, holder));
-	place.value = leased_value(holder, capacity, NULL);
+	contender_init(&place, prefix, leased_id(prefix, attempt.name));
+	place.value = leased_value(attempt.holder, capacity, NULL);
 	place.capacity = capacity;
-	place.shared = true;
+	place.shared = attempt.repeatable;
 	for (;;)
 	{
 		ContenderStep step;
@@ -161,14 +162,39 @@ SQL_FUNCTION(quorum_acquire)
 		step = queue_contend(&place, "lock", deadline, false);
 		if (step == CONTENDER_HELD && refresh_place(&place, ttl))
 			PG_RETURN_INT64(place.token);
-		/* another call of the holder has entered first */
+		/* another call of the attempt has entered first */
 		if (step == CONTENDER_REFUSED)
 			continue;
 		/* if the place was lost, a later call may have released it */
 		if (step == CONTENDER_LEFT || clock_now() >= deadline)
 			break;
 	}
+	if (timeout >= 0)
+		queue_report_timeout(prefix, "lock");
 	PG_RETURN_NULL();
+}
+
+/*
+ * acquire(name, holder, ttl, capacity, timeout)
+ *
+ * A proxy sends a call to the next member if the first loses its quorum.  The
+ * second call must find the place of the first, so the proxy names the attempt.
+ */
+PG_FUNCTION_INFO_V1(quorum_acquire);
+Datum
+quorum_acquire(PG_FUNCTION_ARGS)
+{
+	Size		size = SizeForFunctionCallInfo(PG_NARGS());
+	FunctionCallInfo call;
+	Datum		token;
+
+	if (!proxy_is_on())
+		return acquire(fcinfo);
+	call = memcpy(palloc(size), fcinfo, size);
+	call->args[1].value = CStringGetTextDatum(attempt_from_arg(fcinfo, 1).name);
+	token = acquire(call);
+	fcinfo->isnull = call->isnull;
+	return token;
 }
 
 /*

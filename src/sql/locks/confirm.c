@@ -25,6 +25,7 @@
 #include "sql/locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
+#include "util/reason.h"
 
 #define CONFIRM_TTL				30	/* s */
 #define WAIT_DEFAULT_MS			10000
@@ -157,6 +158,7 @@ scan_subscribers(ProtobufCBinaryData prefix, LateScan *scan)
 	do
 	{
 		scan->late = false;
+		scan->subscribed = false;
 		if (scan->sink != NULL)
 			tuplestore_clear(scan->sink->rsinfo->setResult);
 		error = store_range(store, sql_caller(store), &request, false,
@@ -212,10 +214,11 @@ SQL_FUNCTION(quorum_wait_confirmed)
 		(void) scan_subscribers(prefix, &scan);
 	}
 	if (!scan.subscribed)
-		ereport(WARNING,
-				(errcode(ERRCODE_WARNING),
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_subscribers"),
 				 errmsg("topic has no subscribers"),
-				 errdetail("The result is empty although nobody has confirmed the revision."),
+				 errdetail("Nobody has confirmed the revision."),
 				 errhint("Check the name of the topic.  A subscriber exists from its first confirm() until its TTL ends.")));
 	sql_sink_end(&sink);
 	return (Datum) 0;

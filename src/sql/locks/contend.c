@@ -290,11 +290,10 @@ report_lost(const Contender *place)
 			 errhint("Call again to wait anew.")));
 }
 
-/* ERROR 55P03; the detail names the key for which the session has waited */
-static void
-report_timeout(const Contender *place, const char *what)
+void
+queue_report_timeout(ProtobufCBinaryData prefix, const char *what)
 {
-	Mvccpb__KeyValue *first = queue_first(place->prefix, true);
+	Mvccpb__KeyValue *first = queue_first(prefix, true);
 
 	ereport(ERROR,
 			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
@@ -313,7 +312,7 @@ queue_wait(FunctionCallInfo fcinfo, Contender *place, const char *what,
 									   procedure_is_called(fcinfo));
 
 	if (step == CONTENDER_LEFT)
-		report_timeout(place, what);
+		queue_report_timeout(place->prefix, what);
 	if (step != CONTENDER_HELD)
 		report_lost(place);
 	held_add(place);

@@ -99,6 +99,9 @@ extern ContenderStep queue_contend(Contender *place, const char *what,
 extern int64 queue_wait(FunctionCallInfo fcinfo, Contender *place,
 						const char *what, ClockTime deadline);
 
+/* ERROR 55P03; the detail names the first key of the queue */
+extern void queue_report_timeout(ProtobufCBinaryData prefix, const char *what);
+
 /*
  * Execute a function that waits as a procedure.  The procedure has the
  * arguments of the function and one more, in which it returns the token.  It
