@@ -14,6 +14,8 @@
  * so that with a limit the surplus can be dropped.  Then the heap is unloaded
  * into an array, from the end.  Then the array is passed to the caller.
  *
+ * A read in a single slice moves a heap that grows large to an external sort.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -29,11 +31,15 @@
 #include "store/command.h"
 #include "store/read/bookmarks.h"
 #include "store/read/count.h"
+#include "store/read/external_sort.h"
 #include "store/read/read.h"
 
 /* Check the clock after this many items or bytes */
 #define LOOK_ITEMS				32
 #define LOOK_BYTES				(128 * 1024)
+
+/* Beyond this, a read that may use an external sort does so */
+#define MAX_HEAP_BYTES			(8 * 1024 * 1024)
 
 /* How often a read may start over */
 #define MAX_AGAIN				5
@@ -86,6 +92,8 @@ struct StoreRangeRead
 	int64		nitems;			/* in the heap */
 	Size		memory;
 	Size		max_memory;		/* the scan gives up beyond it */
+	bool		may_sort_externally;
+	ExternalSort *external;		/* has taken the place of the heap */
 	SortItem  **items;			/* from the second phase on */
 	/* second phase: items still in the heap; third: items shown */
 	int64		position;
@@ -368,18 +376,67 @@ item_copy(StoreRangeRead *read, const KeyVersion *version)
 	return item;
 }
 
+static void
+add_externally(StoreRangeRead *read, const KeyVersion *version)
+{
+	KeyVersion	wanted = *version;
+
+	if (!read->with_value)
+		wanted.value_len = 0;
+	external_sort_add(read->external, &wanted);
+}
+
+static void
+move_to_external_sort(StoreRangeRead *read)
+{
+	read->external = external_sort_begin(read->request);
+	while (!pairingheap_is_empty(read->heap))
+	{
+		SortItem   *item =
+			pairingheap_container(SortItem, node,
+								  pairingheap_remove_first(read->heap));
+
+		add_externally(read, &item->version);
+		item_free(read, item);
+	}
+}
+
+static void
+show_external_sort(StoreRangeRead *read, StoreView *view, StoreKvVisit visit,
+				   void *arg)
+{
+	int64		rows = read->info.more ? read->request->limit : read->matched;
+	KeyVersion	version;
+
+	external_sort_perform(read->external);
+	for (int64 i = 1; i <= rows; i++)
+	{
+		if (i % VIEW_POLL_ITEMS == 0)
+			view_poll(view);
+		if (!external_sort_next(read->external, &version) ||
+			!view_visit_version(read->request, &version, visit, arg))
+			break;
+	}
+	external_sort_end(read->external);
+}
+
 /* Keep a version that matches, unless it cannot be in the result */
 static void
 collect(StoreRangeRead *read, const KeyVersion *version)
 {
 	bool		full = read->keep > 0 && read->nitems >= read->keep;
 
+	if (read->cut_first && read->keep > 0 && read->matched > read->keep)
+		return;
+	if (read->external != NULL)
+	{
+		add_externally(read, version);
+		return;
+	}
 	if (full)
 	{
 		SortItem   *last;
 
-		if (read->cut_first)
-			return;
 		last = pairingheap_container(SortItem, node,
 									 pairingheap_first(read->heap));
 		if (view_compare(read->request, version, &last->version) >= 0)
@@ -388,6 +445,8 @@ collect(StoreRangeRead *read, const KeyVersion *version)
 		item_free(read, last);
 	}
 	pairingheap_add(read->heap, &item_copy(read, version)->node);
+	if (read->may_sort_externally && read->memory > MAX_HEAP_BYTES)
+		move_to_external_sort(read);
 }
 
 /*
@@ -769,7 +828,7 @@ store_range_slice(StoreRangeRead *read, Relation tree, int usec,
  * too low if the limit is reached.
  *
  * Returns false, without a call of visit, if what must be sorted has far more
- * than max_sort_bytes (0: no limit).
+ * than max_sort_bytes.  With 0 there is no limit, and a large sort uses files.
  */
 bool
 view_range(StoreView *view, const Etcdserverpb__RangeRequest *request,
@@ -786,9 +845,12 @@ view_range(StoreView *view, const Etcdserverpb__RangeRequest *request,
 	read.revision = request->revision > 0 ? request->revision : view->latest;
 	if (max_sort_bytes > 0)
 		read.max_memory = 2 * max_sort_bytes;
+	read.may_sort_externally = max_sort_bytes == 0;
 	scan_slice(&read, view, &clock, visit, arg);
 	fits = read.memory <= read.max_memory;
-	if (read.sorted && fits)
+	if (read.external != NULL)
+		show_external_sort(&read, view, visit, arg);
+	else if (read.sorted && fits)
 	{
 		unload_slice(&read, &clock);
 		show_slice(&read, &clock, visit, arg);
