@@ -20,7 +20,12 @@
 #include "migration/entry_rules.h"
 #include "migration/releases.h"
 
+#define UP_TO_VERSION_3 \
+	.lacks_long_numbers = true, \
+	.ignores_sequential = true
+
 #define UP_TO_VERSION_2 \
+	UP_TO_VERSION_3, \
 	.keeps_permission_copies = true, \
 	.drops_ended_leases = true, \
 	.lacks_archive = true
@@ -34,9 +39,10 @@
 
 const EntryRules present_entry_rules = {0};
 
-static const EntryRules by_cluster_version[CLUSTER_VERSION_SERVED] = {
+static const EntryRules by_cluster_version[] = {
 	[1] = {UP_TO_VERSION_1},
 	[2] = {UP_TO_VERSION_2},
+	[3] = {UP_TO_VERSION_3},
 };
 
 /*

@@ -27,6 +27,8 @@ typedef struct EntryRules
 	bool		keeps_permission_copies;	/* at a grant or revocation */
 	bool		drops_ended_leases; /* from imported history */
 	bool		lacks_archive;	/* and the tallies */
+	bool		lacks_long_numbers; /* of sequential keys: just the revision */
+	bool		ignores_sequential; /* the field of Command */
 } EntryRules;
 
 /* The rules for the entry that follows this state of the store */

@@ -32,6 +32,7 @@
 
 #include "store/leases/leased_batch.h"
 #include "store/counter.h"
+#include "store/sequential.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
 #include "store/command.h"
@@ -394,9 +395,9 @@ apply_delete_range(Store *store,
 	return STORE_OK;
 }
 
-static StoreError
-apply_txn(Store *store, const Etcdserverpb__TxnRequest *request,
-		  Quorum__Result *result)
+StoreError
+store_apply_txn(Store *store, const Etcdserverpb__TxnRequest *request,
+				Quorum__Result *result)
 {
 	Etcdserverpb__TxnResponse *response = NULL;
 	StoreError	error;
@@ -541,8 +542,8 @@ end_command(Store *store)
 }
 
 /* The same, and begin another command within the same entry */
-static void
-next_command(Store *store)
+void
+store_next_command(Store *store)
 {
 	end_command(store);
 	store->sub = 0;
@@ -556,12 +557,12 @@ apply_leased_batch(Store *store, const Quorum__LeasedBatch *batch)
 		return STORE_CONDITION_FAILED;
 	for (size_t i = 0; i < batch->n_puts; i++)
 	{
-		next_command(store);
+		store_next_command(store);
 		(void) apply_leased_put(store, batch->puts[i], NULL);
 	}
 	for (size_t i = 0; i < batch->n_deletions; i++)
 	{
-		next_command(store);
+		store_next_command(store);
 		(void) apply_leased_delete(store, batch->deletions[i]);
 	}
 	return STORE_OK;
@@ -597,7 +598,10 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		case QUORUM__COMMAND__OP_DELETE_RANGE:
 			return apply_delete_range(store, command->delete_range, result);
 		case QUORUM__COMMAND__OP_TXN:
-			return apply_txn(store, command->txn, result);
+			if (command->n_sequential > 0 &&
+				!entry_rules(store->meta)->ignores_sequential)
+				return apply_sequential_txn(store, command, result);
+			return store_apply_txn(store, command->txn, result);
 		case QUORUM__COMMAND__OP_COMPACTION:
 			return apply_compaction(store, command->compaction, result);
 		case QUORUM__COMMAND__OP_MEMBER_CHANGE:
@@ -648,7 +652,7 @@ store_apply_next(Store *store, const Quorum__Command *command)
 {
 	StoreError	error;
 
-	next_command(store);
+	store_next_command(store);
 	store_spill_if_large(store);
 	/* an operation that this version does not know would raise an error */
 	if (!store_command_is_known(command))

@@ -149,6 +149,19 @@ add_txn(Estimate *estimate, const Etcdserverpb__TxnRequest *txn)
 	return Max(growth[0], growth[1]);
 }
 
+/* Add the sequential keys of a transaction, and return their growth. */
+static uint64
+add_sequential(Estimate *estimate, const Quorum__Command *command)
+{
+	uint64		growth = 0;
+
+	estimate->cost += STORE_WRITE_COST * command->n_sequential;
+	for (size_t i = 0; i < command->n_sequential; i++)
+		growth += command->sequential[i]->prefix.len +
+			command->sequential[i]->value.len + PUT_OVERHEAD;
+	return growth;
+}
+
 static void
 add_leased_delete(Estimate *estimate,
 				  const Quorum__LeasedDeleteRequest *request)
@@ -172,7 +185,8 @@ add_command(Estimate *estimate, const Quorum__Command *command, Size len)
 		case QUORUM__COMMAND__OP_PUT:
 			return add_put(estimate, command->put);
 		case QUORUM__COMMAND__OP_TXN:
-			return add_txn(estimate, command->txn);
+			return add_txn(estimate, command->txn) +
+				add_sequential(estimate, command);
 		case QUORUM__COMMAND__OP_LEASE_GRANT:
 			return LEASE_OVERHEAD;
 		case QUORUM__COMMAND__OP_DELETE_RANGE:

@@ -123,6 +123,10 @@ extern void store_refresh_trial(Store *store, Relation tree, int64 revision);
 extern void store_init_txn_writer(Store *store);
 extern void store_add_version(Store *store, KeyVersion *version);
 extern void store_spill_if_large(Store *store);
+extern StoreError store_apply_txn(Store *store,
+								  const Etcdserverpb__TxnRequest *request,
+								  Quorum__Result *result);
+extern void store_next_command(Store *store);
 extern StoreError store_apply_next(Store *store,
 								   const Quorum__Command *command);
 

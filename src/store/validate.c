@@ -19,7 +19,7 @@
 #include "postgres.h"
 
 #include "store/leases/leased_batch.h"
-#include "store/counter.h"
+#include "store/sequential.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
 #include "store/command.h"
@@ -252,6 +252,9 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 								 PG_INT64_MAX, 1, &limits);
 			if (error == STORE_OK && txn_writes_overlap(view, command->txn))
 				error = STORE_DUPLICATE_KEY;
+			if (error == STORE_OK && command->n_sequential > 0 &&
+				!rules->ignores_sequential)
+				error = validate_sequential_txn(command, rules);
 			break;
 		case QUORUM__COMMAND__OP_INCREMENT:
 			error = validate_key(&command->increment->key, max_key);
@@ -260,10 +263,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			error = validate_import(command->import);
 			break;
 		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
-			error = validate_put_sequential(command->put_sequential, max_key);
-			if (error == STORE_OK && command->put_sequential->lease < 0 &&
-				!rules->allows_negative_leases)
-				error = STORE_LEASE_NOT_FOUND;
+			error = validate_put_sequential(command->put_sequential, rules);
 			break;
 		case QUORUM__COMMAND__OP_LEASED_PUT:
 			error = validate_key(&command->leased_put->key, max_key);

@@ -1186,7 +1186,7 @@ run_put_sequential(ModelTxn *txn, const Quorum__PutSequentialRequest *request,
 
 	if (request->prefix.len == 0)
 		return STORE_EMPTY_KEY;
-	if (request->prefix.len > STORE_MAX_KEY_BYTES - 19)
+	if (request->prefix.len > STORE_MAX_KEY_BYTES - 29)
 		return STORE_KEY_TOO_LARGE;
 	put.value = request->value;
 	put.lease = request->lease;
@@ -1201,7 +1201,8 @@ run_put_sequential(ModelTxn *txn, const Quorum__PutSequentialRequest *request,
 	{
 		txn->begin++;
 		put.key.len = request->prefix.len +
-			sprintf((char *) put.key.data + request->prefix.len, "%010lld",
+			sprintf((char *) put.key.data + request->prefix.len,
+					txn->begin < 9999999999 ? "%010lld" : "9999999999%019lld",
 					(long long) txn->begin + 1);
 	} while (live_version(txn->model, find_key(txn->model, put.key),
 						  txn->model->revision) != NULL);

@@ -164,9 +164,9 @@ test_sequential_keys(void)
 	world = world_create("sequential keys", TABLE, 0);
 	command = sequential_command("", "x");
 	expect_error(world, command, STORE_EMPTY_KEY);
-	command->put_sequential->prefix = long_bytes('p', STORE_MAX_KEY_BYTES - 18);
+	command->put_sequential->prefix = long_bytes('p', STORE_MAX_KEY_BYTES - 28);
 	expect_error(world, command, STORE_KEY_TOO_LARGE);
-	command->put_sequential->prefix = long_bytes('p', STORE_MAX_KEY_BYTES - 19);
+	command->put_sequential->prefix = long_bytes('p', STORE_MAX_KEY_BYTES - 29);
 	expect(world_apply(world, command)->error == STORE_OK);
 	command->put_sequential->lease = 4711;
 	expect_error(world, command, STORE_LEASE_NOT_FOUND);

@@ -240,6 +240,7 @@ world_create(const char *what, const char *name, uint64 seed)
 {
 	Quorum__Configuration configuration = QUORUM__CONFIGURATION__INIT;
 	Quorum__Member member = QUORUM__MEMBER__INIT;
+	Quorum__Origin origin = QUORUM__ORIGIN__INIT;
 	Quorum__Member *members[1];
 	uint64		voters[1] = {1};
 	World	   *world = palloc0(sizeof(World));
@@ -263,7 +264,8 @@ world_create(const char *what, const char *name, uint64 seed)
 	member.name = "n1";
 	member.conninfo = "port=1";
 	members[0] = &member;
-	store_format(world->tree, 0, 0, &configuration, members, 1, NULL);
+	origin.cluster_version = CLUSTER_VERSION_NEWEST;
+	store_format(world->tree, 0, 0, &configuration, members, 1, &origin);
 	model_record_member(world->model, &member);
 	compacted_world = world;
 	world_reopen(world);

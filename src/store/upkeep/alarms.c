@@ -120,7 +120,7 @@ store_command_grows(const Quorum__Command *command)
 		case QUORUM__COMMAND__OP_LEASED_BATCH:
 			return command->leased_batch->n_puts > 0;
 		case QUORUM__COMMAND__OP_TXN:
-			return txn_has_put(command->txn);
+			return command->n_sequential > 0 || txn_has_put(command->txn);
 		default:
 			return false;
 	}
