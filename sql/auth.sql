@@ -149,7 +149,7 @@ SELECT tried($$SELECT count(*) FROM quorum.keys$$);
 SELECT tried($$SELECT count(*) FROM quorum.mvcc$$);
 SELECT tried($$SELECT count(*) FROM quorum.users$$);
 SELECT tried($$SELECT channel FROM quorum.watch('conf')$$);
-SELECT tried($$SELECT key FROM quorum.wait('conf', timeout => '0s')$$);
+SELECT tried($$SELECT key FROM quorum.wait('conf', since => quorum.revision(), timeout => '0s')$$);
 RESET ROLE;
 
 -- permission_read and permission_write
@@ -216,7 +216,7 @@ SELECT key, value FROM quorum.history('conf');
 SELECT tried($$SELECT key FROM quorum.changes(1, 'secret')$$);
 SELECT tried($$SELECT key FROM quorum.changes(1, 'conf')$$);
 SELECT tried($$SELECT key FROM quorum.wait('secret', since => 1)$$);
-SELECT tried($$SELECT key FROM quorum.wait('secret', timeout => '0s')$$);
+SELECT tried($$SELECT key FROM quorum.wait('secret', since => quorum.revision(), timeout => '0s')$$);
 
 -- permission_watch: at its beginning here, and later in the TAP test
 SELECT tried($$SELECT channel FROM quorum.watch('secret')$$);

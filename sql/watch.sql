@@ -181,10 +181,10 @@ SELECT key, mod_revision FROM quorum.changes(1, 'a', prefix => true, max_rows =>
 SELECT key, mod_revision FROM quorum.wait('a', prefix => true, since => 8);
 SELECT * FROM quorum.wait('a/1'::bytea, since => 6);
 SELECT key, mod_revision FROM quorum.wait('a', prefix => true, since => 1, max_rows => 2);
-SELECT * FROM quorum.wait('a', timeout => '0');
+SELECT * FROM quorum.wait('a', since => quorum.revision(), timeout => '0');
 SELECT * FROM quorum.wait('a', since => 9, timeout => '50ms');
 SELECT * FROM quorum.wait('a', since => 1000000, timeout => '50ms');
-SET LOCAL statement_timeout = '100ms' \; SELECT * FROM quorum.wait('a', timeout => '20s');
+SET LOCAL statement_timeout = '100ms' \; SELECT * FROM quorum.wait('a', since => quorum.revision(), timeout => '20s');
 
 -- Compacted
 SELECT quorum.compact(9);

@@ -136,7 +136,7 @@ $client{stream}->finish;
 # Sessions that wait for other keys than the one that was written last use no processor.
 my @waiting = map { $cluster->session($leader) } 1 .. 12;
 $cluster->send_to($_, 'SET transaction_timeout = 0;') for $timeout ? @waiting : ();
-$cluster->send_to($_, "SELECT quorum.wait('none', timeout => '25s');") for @waiting;
+$cluster->send_to($_, "SELECT quorum.wait('none', since => quorum.revision(), timeout => '25s');") for @waiting;
 my $waiters = "FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.wait(%' AND pid <> pg_backend_pid()";
 $cluster->wait_until('the sessions', sub { $cluster->sql($leader, "SELECT count(*) $waiters AND wait_event_type = 'Extension'") == @waiting });
 $cluster->sql($leader, "SELECT quorum.put('else/where', 'y')");

@@ -117,7 +117,7 @@ my $holder = $cluster->session($leader);
 $cluster->send_to($holder, "SELECT '=' || quorum.lock('turn');");
 ok($cluster->hear($holder, qr/=\d/), 'somebody holds a lock');
 my $next = begin_to_wait($follower, "quorum.lock('turn', timeout => '1h')");
-my $reader = begin_to_wait($other, "(SELECT min(key) FROM quorum.wait('awaited', timeout => '29s'))");
+my $reader = begin_to_wait($other, "(SELECT min(key) FROM quorum.wait('awaited', since => quorum.revision(), timeout => '29s'))");
 for my $i ($follower, $other)
 {
 	$cluster->wait_until("the call on n$i", sub {
@@ -155,7 +155,7 @@ all_take_writes('a day behind');
 $from = time();
 my ($state) = $cluster->sql_error($other, "SELECT quorum.lock('turn', timeout => '1s')");
 is($state, '55P03', 'a timeout is over');
-is($cluster->sql($other, "SELECT count(*) FROM quorum.wait('nothing', timeout => '1s')"), 0, 'so is a wait');
+is($cluster->sql($other, "SELECT count(*) FROM quorum.wait('nothing', since => quorum.revision(), timeout => '1s')"), 0, 'so is a wait');
 $cluster->sql($follower, <<'SQL');
 SELECT quorum.lease_grant('30s') AS id \gset
 SELECT quorum.put('short', 'x', lease => :id)

@@ -118,7 +118,7 @@ is(px("SELECT count(length(k.value)), count(DISTINCT k.key) FROM (VALUES ('big/'
 	$cluster->sql(1, "SELECT sum(quorum.count(k, 'big0')), 500 FROM unnest(ARRAY['big/', 'big/1', 'big/2']) k"), 'several scans of more than work_mem');
 
 $session = session();
-request($session, "SELECT key FROM quorum.wait('gap', timeout => '30s');");
+request($session, "SELECT key FROM quorum.wait('gap', since => quorum.revision(), timeout => '30s');");
 my $waiter;
 $cluster->wait_until('the wait', sub {
 	$waiter = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE query LIKE '%FROM quorum.wait(%' AND wait_event_type = 'Extension'") });
@@ -239,7 +239,7 @@ ok($cluster->wait_until('end of the session', sub { px("SELECT count(*) FROM pg_
 my $reader = session();
 my $writer = session();
 my $idle = session();
-request($reader, "SELECT 'told ' || value FROM quorum.wait('news', timeout => '30s');");
+request($reader, "SELECT 'told ' || value FROM quorum.wait('news', since => quorum.revision(), timeout => '30s');");
 request($writer, "SELECT quorum.acquire('left', 'w', timeout => '30s');");
 $cluster->wait_until('both wait', sub {
 	$cluster->sql(1, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Extension' AND query ~ 'quorum.(wait|acquire)[(]'") eq '2' });

@@ -165,7 +165,7 @@ is(sql('SELECT quorum.revision()'), $rev, 'without a write that wakes it');
 # wait() wakes when something happens, not before and not at the timeout.
 my $waiter = $cluster->session(1);
 $cluster->send_to($waiter, "SELECT 'got ' || key || ' ' || value, clock_timestamp() < now() + '30s'
-	FROM quorum.wait('wait/', prefix => true, timeout => '30s');");
+	FROM quorum.wait('wait/', prefix => true, since => quorum.revision(), timeout => '30s');");
 my $waits = "SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'SELECT ''got%' AND wait_event_type = 'Extension'";
 $node->poll_query_until('postgres', $waits) or die 'no wait';
 sql("SELECT quorum.put('other', 'x')");
@@ -272,7 +272,7 @@ $node->stop('fast');
 $node->append_conf('postgresql.conf', "shared_preload_libraries = ''");
 $node->start;
 for my $call ("SELECT quorum.watch('x')", "SELECT quorum.create_watch('w', 'x')", "SELECT quorum.drop_watch('kept')",
-	"SELECT quorum.unwatch('x')", 'SELECT * FROM quorum.watches', "SELECT quorum.wait('x')", "CALL quorum.watch_stream('x')")
+	"SELECT quorum.unwatch('x')", 'SELECT * FROM quorum.watches', "SELECT quorum.wait('x', since => 1)", "CALL quorum.watch_stream('x')")
 {
 	($state, $message) = $cluster->sql_error(1, $call);
 	is($state, '55000', "without preload: $call");

@@ -144,7 +144,11 @@ quorum_count(PG_FUNCTION_ARGS)
 	return count_range(fcinfo);
 }
 
-/* history(key, range_end, prefix, since, until, max_rows, serializable) */
+/*
+ * history(key, range_end, prefix, since, until, max_rows, serializable)
+ *
+ * max_rows never splits a revision, or the next page would miss the rest.
+ */
 static Datum
 history_form(FunctionCallInfo fcinfo, SqlForm form)
 {
@@ -153,6 +157,7 @@ history_form(FunctionCallInfo fcinfo, SqlForm form)
 	ProtobufCBinaryData end;
 	int64		since;
 	int64		until;
+	int64		max_rows;
 	int64		next_after;
 	Quorum__StoreMeta *meta;
 	StoreError	error = STORE_OK;
@@ -163,8 +168,8 @@ history_form(FunctionCallInfo fcinfo, SqlForm form)
 		sql_raise(STORE_EMPTY_KEY, 0, 0);
 	since = sql_arg_count(fcinfo, 3, "since");
 	until = sql_arg_count(fcinfo, 4, "until");
+	max_rows = sql_arg_count(fcinfo, 5, "max_rows");
 	sql_sink_begin(&sink, fcinfo, form);
-	sink.max_rows = sql_arg_count(fcinfo, 5, "max_rows");
 
 	store = sql_begin_read(sql_arg_bool(fcinfo, 6));
 	meta = store_read_meta(store);
@@ -176,8 +181,8 @@ history_form(FunctionCallInfo fcinfo, SqlForm form)
 		error = store_events(store, sql_caller(store),
 							 (const char *) key.data, (uint32) key.len,
 							 (const char *) end.data, (uint32) end.len,
-							 since, until, true, 0, sql_sink_event, &sink,
-							 &next_after);
+							 since, until, true, max_rows, sql_sink_event,
+							 &sink, &next_after);
 	sql_end_read(store);
 	if (error != STORE_OK)
 		sql_raise(error, meta->revision, meta->compacted_revision);

@@ -153,9 +153,9 @@ wait_timeout(FunctionCallInfo fcinfo, int argno)
 /*
  * wait(key, range_end, prefix, since, timeout, max_rows)
  *
- * If `since` is null, wait for events from now on.  A revision in the future
- * is allowed.  The store is closed while the session waits, so that the
- * session holds no lock on it.
+ * `since` is required: a loop that waited "from now on" would miss the events
+ * between its calls.  A revision in the future is allowed.  The store is closed
+ * while the session waits, so that the session holds no lock on it.
  */
 static Datum
 wait_form(FunctionCallInfo fcinfo, SqlForm form)
@@ -176,12 +176,17 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 	since = sql_arg_count(fcinfo, 3, "since");
 	timeout = wait_timeout(fcinfo, 4);
 	changes.max_rows = sql_arg_count(fcinfo, 5, "max_rows");
+	if (PG_ARGISNULL(3))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("since must not be null"),
+				 errhint("Begin with since => quorum.revision(), and go on with the last mod_revision that you have received.")));
 
 	sql_sink_begin(&changes.sink, fcinfo, form);
 	deadline = clock_plus_ms(clock_now(), timeout);
-	watch_source_look(&source, sql_begin_read(!PG_ARGISNULL(3)));
+	watch_source_look(&source, sql_begin_read(true));
 	member_refuse_quarantined();
-	begin_changes(&changes, &source, PG_ARGISNULL(3) ? source.revision : since);
+	begin_changes(&changes, &source, since);
 	for (;;)
 	{
 		long		left;
