@@ -18,6 +18,9 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+/* Up to here a double, and so every parser of JSON, holds all integers */
+#define MAX_EXACT_DOUBLE	((INT64CONST(1) << 53) - 1)
+
 /* How bytes and integers are written */
 typedef enum PbJsonStyle
 {
@@ -97,6 +100,9 @@ pbjson_from_text(const ProtobufCMessageDescriptor *descriptor,
 
 /* Append bytes as PBJSON_READABLE writes them */
 extern void pbjson_append_bytes(StringInfo buf, const void *data, size_t len);
+
+/* Append a number, or a string of its digits if a double cannot hold it */
+extern void pbjson_append_exact(StringInfo buf, int64 number);
 
 /* Are the bytes valid text in the database encoding, without NUL bytes? */
 extern bool pbjson_is_text(const void *data, size_t len);

@@ -117,6 +117,15 @@ append_enum(StringInfo buf, const ProtobufCEnumDescriptor *descriptor,
 		appendStringInfo(buf, "%d", value);
 }
 
+void
+pbjson_append_exact(StringInfo buf, int64 number)
+{
+	if (number >= -MAX_EXACT_DOUBLE && number <= MAX_EXACT_DOUBLE)
+		appendStringInfo(buf, INT64_FORMAT, number);
+	else
+		appendStringInfo(buf, "\"" INT64_FORMAT "\"", number);
+}
+
 /* Append a 64-bit integer, as a string or a number */
 static void
 append_digits(StringInfo buf, const char *digits, int n, PbJsonStyle style)

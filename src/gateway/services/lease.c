@@ -62,15 +62,8 @@ grant_message(Call *call, const ProtobufCMessage *message)
 	Quorum__Command command = QUORUM__COMMAND__INIT;
 	StoreError	error;
 
-	/* a random 63-bit id, so that a lease with this id is unlikely to exist */
-	while (grant.id == 0)
-	{
-		if (!pg_strong_random(&grant.id, sizeof(grant.id)))
-			ereport(ERROR,
-					(errcode(ERRCODE_INTERNAL_ERROR),
-					 errmsg("could not generate a random lease id")));
-		grant.id &= PG_INT64_MAX;
-	}
+	if (grant.id == 0)
+		grant.id = member_new_lease_id();
 	grant.ttl = Max(grant.ttl, member_min_lease_ttl());
 	command.op_case = QUORUM__COMMAND__OP_LEASE_GRANT;
 	command.lease_grant = &grant;

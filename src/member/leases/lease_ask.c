@@ -12,9 +12,11 @@
  */
 #include "postgres.h"
 
+#include "json/pbjson.h"
 #include "member/leases/lease_ask.h"
 #include "member/leases/lease_wire.h"
 #include "member/shmem/status.h"
+#include "member/world/world.h"
 #include "settings/settings.h"
 
 /*
@@ -117,4 +119,11 @@ int64
 member_min_lease_ttl(void)
 {
 	return ((int64) setting_election_timeout * 3 / 2 + 999) / 1000;
+}
+
+/* Most parsers of JSON would round an id of more bits to that of no lease. */
+int64
+member_new_lease_id(void)
+{
+	return 1 + (int64) (world_random_number() % MAX_EXACT_DOUBLE);
 }

@@ -55,4 +55,7 @@ extern void member_lease_ttl_many(const int64 *ids, int n,
  */
 extern int64 member_min_lease_ttl(void);
 
+/* A random positive id for a new lease, which a double can hold */
+extern int64 member_new_lease_id(void);
+
 #endif							/* PGQ_MEMBER_LEASE_ASK_H */

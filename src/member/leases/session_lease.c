@@ -35,7 +35,6 @@
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 #include "member/shmem/status.h"
-#include "member/world/world.h"
 #include "store/store.h"
 #include "util/compat.h"
 
@@ -250,8 +249,8 @@ grant(int64 ttl)
 		int64		sent = clock_now_ms();
 		StoreError	error;
 
-		while (lease->id == 0)
-			lease->id = (int64) (world_random_number() >> 1);
+		if (lease->id == 0)
+			lease->id = member_new_lease_id();
 		/*
 		 * If the session ends now, the worker stops trying to revoke it at this
 		 * time.

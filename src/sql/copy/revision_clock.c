@@ -29,6 +29,7 @@
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
+#include "json/pbjson.h"
 #include "sql/copy/revision_clock.h"
 
 /* A clock is taken to be wrong before 2026, and after 2200. */
@@ -47,8 +48,6 @@
 
 /* Revisions that other clients may make until the jump is carried out */
 #define MARGIN				INT64CONST(100000)
-
-#define MAX_EXACT_DOUBLE	((INT64CONST(1) << 53) - 1)
 
 static bool
 is_plausible(TimestampTz time)

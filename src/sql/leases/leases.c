@@ -76,17 +76,7 @@ sql_grant_lease(int64 id, int64 ttl)
 	Etcdserverpb__LeaseGrantRequest grant =
 		ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
 
-	grant.id = id;
-
-	/* 63 random bits: two leases practically never get the same id */
-	while (grant.id == 0)
-	{
-		if (!pg_strong_random(&grant.id, sizeof(grant.id)))
-			ereport(ERROR,
-					(errcode(ERRCODE_INTERNAL_ERROR),
-					 errmsg("could not generate a random lease id")));
-		grant.id &= PG_INT64_MAX;
-	}
+	grant.id = id != 0 ? id : member_new_lease_id();
 	grant.ttl = Max(ttl, member_min_lease_ttl());
 
 	return sql_execute(sql_command(&grant.base))->lease_grant->id;

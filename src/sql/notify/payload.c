@@ -229,9 +229,10 @@ append_numbers(StringInfo buf, const Mvccpb__KeyValue *kv)
 					 ", \"mod_revision\": " INT64_FORMAT
 					 ", \"create_revision\": " INT64_FORMAT
 					 ", \"version\": " INT64_FORMAT
-					 ", \"lease\": " INT64_FORMAT,
+					 ", \"lease\": ",
 					 (int64) kv->mod_revision, (int64) kv->create_revision,
-					 (int64) kv->version, (int64) kv->lease);
+					 (int64) kv->version);
+	pbjson_append_exact(buf, kv->lease);
 }
 
 /*

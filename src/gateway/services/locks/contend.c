@@ -27,6 +27,7 @@
 #include "gateway/services/locks/contend.h"
 #include "gateway/services/watch/watch_hub.h"
 #include "gateway/transport/timer.h"
+#include "member/leases/lease_ask.h"
 #include "member/leases/lease_wire.h"
 #include "member/state/timeouts.h"
 #include "store/auth/access.h"
@@ -330,17 +331,6 @@ check_access(Call *call, const Contender *place)
 	return error;
 }
 
-/* A random positive number, as in etcd, which is unlikely to be in use */
-static int64
-new_lease_id(void)
-{
-	uint64		id;
-
-	if (!pg_strong_random(&id, sizeof(id)))
-		elog(ERROR, "could not generate a random lease id");
-	return (int64) (id & PG_INT64_MAX) | 1;
-}
-
 /*
  * contend() -- see contend.h.
  */
@@ -361,7 +351,7 @@ contend(Call *call, const Contest *contest, ProtobufCBinaryData name,
 	driver->call = call;
 	driver->contest = contest;
 	contender_init(place, bytes_concat(name, "/", 1),
-				   lease != 0 ? lease : new_lease_id());
+				   lease != 0 ? lease : member_new_lease_id());
 	place->value = bytes_copy(value.data, value.len);
 	place->sets_value = contest->sets_value;
 	/* a client can name its lease in many calls */
