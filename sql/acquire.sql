@@ -59,13 +59,12 @@ FROM (SELECT value_json ->> 'holder' AS holder_name, create_revision AS token, l
 -- assert_token() knows the capacity, unless it is given another one
 SELECT quorum.assert_token('pool', quorum.acquire('pool', h || :'id', '1h', capacity => 2)) > 0 AS valid FROM unnest(ARRAY['5', 'b']) h;
 SELECT state FROM error_of(format($$SELECT quorum.assert_token('pool', %s, capacity => 1)$$, quorum.acquire('pool', 'b' || :'id', '1h', capacity => 2)));
-SELECT quorum.semaphore_acquire('pool', 3) AS third \gset
-SELECT state, detail, hint FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :third));
-SELECT quorum.semaphore_release('pool');
--- It ignores the capacity of a lock below this one.  A holder can change its capacity.
-SELECT quorum.acquire('pool/below', 'x', '1h', capacity => 5) AS below \gset
-SELECT state FROM error_of(format($$SELECT quorum.assert_token('pool', %s)$$, :below));
-SELECT quorum.release('pool/below', :below), quorum.acquire('pool', 'b' || :'id', '1h', capacity => 4) > 0 AS acquired;
+-- It ignores the capacity of a lock below this one
+SELECT quorum.acquire('above', 'x', '1h', capacity => 5) AS above, quorum.acquire('above/below', 'x', '1h', capacity => 5) AS below \gset
+SELECT state FROM error_of(format($$SELECT quorum.assert_token('above', %s)$$, :below));
+SELECT quorum.release('above/below', :below), quorum.release('above', :above);
+-- A holder cannot change its capacity
+SELECT * FROM error_of(format($$SELECT quorum.acquire('pool', %L, '1h', capacity => 4)$$, 'b' || :'id'));
 SELECT value FROM quorum.keys WHERE key ^@ 'pool/' ORDER BY create_revision;
 SELECT quorum.release('pool', quorum.acquire('pool', '5' || :'id', '1h', capacity => 2));
 SELECT quorum.acquire('pool', 'c' || :'id', '1h', capacity => 2) > 0 AS acquired, quorum.acquire('pool', 'd', '1h', capacity => 2);

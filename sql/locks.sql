@@ -188,21 +188,23 @@ SELECT quorum.put('f/other', 'x') > 0;
 SELECT value FROM quorum.leader('f');
 SELECT state, message FROM error_of($$SELECT quorum.proclaim('f', 'v')$$);
 
--- Semaphores: who is ahead takes what his value says, 1 where it is no number
-SELECT quorum.put('s/1', '2', lease => :lease), quorum.put('s/2', '', lease => :lease),
-	quorum.put('s/3', 'many', lease => :lease) AS third \gset
+-- Semaphores: who is ahead takes what his value says, and everything if it names no capacity
+SELECT quorum.put('s/1', '{"permits": 2, "capacity": 6}', lease => :lease),
+	quorum.put('s/2', '{"permits": 2, "capacity": 5}', lease => :lease) AS second,
+	quorum.put('s/3', '1', lease => :lease) \gset
+SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 100, timeout => '20ms')$$);
+SELECT quorum.delete('s/3');
 SELECT state, message FROM error_of($$SELECT quorum.semaphore_acquire('s', 4, timeout => '20ms')$$);
-SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 5, 2, timeout => '20ms')$$);
+SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 100, 2, timeout => '20ms')$$);
 SELECT quorum.semaphore_acquire('s', 5) AS s \gset
 SELECT value FROM quorum.range('s/', prefix => true, sort_by => 'create_revision');
-SELECT quorum.semaphore_acquire('s', 5) = :s AS same, quorum.semaphore_acquire('s', 100) = :s AS same;
+SELECT quorum.semaphore_acquire('s', 5) = :s AS same;
 SELECT state, message, detail, hint FROM error_of($$SELECT quorum.semaphore_acquire('s', 5, 2)$$);
-SELECT quorum.assert_token('s', :s, capacity => 5), quorum.assert_token('s', :third, 4);
+SELECT quorum.assert_token('s', :s) = :s AS own, quorum.assert_token('s', :second, 4) = :second AS second;
 SELECT state FROM error_of(format('SELECT quorum.assert_token(''s'', %s, 4)', :s));
-SELECT state FROM error_of(format('SELECT quorum.assert_token(''s'', %s)', :s));
--- too small a capacity does not cost what the session has
+-- another capacity does not cost what the session has
 SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 1, timeout => '20ms')$$);
-SELECT quorum.assert_token('s', :s, capacity => 5);
+SELECT quorum.assert_token('s', :s, capacity => 5) = :s AS own;
 SELECT quorum.semaphore_release('s'), quorum.semaphore_release('s'::bytea);
 SELECT quorum.semaphore_acquire('t'::bytea, 1000000000, 1000000000) > 0 AS all, quorum.semaphore_release('t');
 

@@ -21,6 +21,7 @@
 #include "migration/releases.h"
 
 #define UP_TO_VERSION_3 \
+	.ignores_capacities = true, \
 	.lacks_long_numbers = true, \
 	.ignores_sequential = true
 

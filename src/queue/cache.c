@@ -20,6 +20,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "migration/entry_rules.h"
 #include "queue/cache.h"
 #include "store/leases/admission.h"
 #include "store/read/events.h"
@@ -34,15 +35,13 @@
  */
 #define MAX_SEARCHES			256
 
-/* The permits of a key are the same in all semaphores, so any capacity will do */
-#define ANY_SEMAPHORE			PG_INT64_MAX
-
 typedef struct CachedKey
 {
 	ProtobufCBinaryData key;
 	int64		token;
-	int64		permits;		/* if the queue is that of a semaphore */
+	QueueTerms	terms;			/* for a caller with a capacity above 1 */
 	int64		permits_sum;	/* of this key and all before it */
+	int64		least_capacity; /* of the same keys */
 	QueueKeyKind kind;
 } CachedKey;
 
@@ -55,6 +54,7 @@ struct CachedQueue
 	ProtobufCBinaryData prefix;
 	Oid			store_oid;
 	uint32		store_generation;
+	bool		ignores_capacities; /* see EntryRules */
 	int64		revision;		/* 0: the entry is not valid */
 
 	double		scan_cost;		/* versions that a scan would visit, about */
@@ -87,10 +87,12 @@ queue_cache_create(MemoryContext context, QueueSkipUnchanged skip_unchanged)
 /* ---------- the array of keys ---------- */
 
 static void
-set_version(CachedKey *key, const Mvccpb__KeyValue *kv)
+set_version(const CachedQueue *queue, CachedKey *key,
+			const Mvccpb__KeyValue *kv)
 {
 	key->token = kv->create_revision;
-	key->permits = admission_permits(ANY_SEMAPHORE, kv->value);
+	key->terms = admission_terms(queue->ignores_capacities,
+								 ADMISSION_ANY_CAPACITY, kv->lease, kv->value);
 	key->kind = queue_key_kind(kv);
 }
 
@@ -109,7 +111,7 @@ append_key(const Mvccpb__KeyValue *kv, void *arg)
 	}
 	key = &queue->keys[queue->nkeys];
 	key->key = bytes_copy_in(queue->context, kv->key);
-	set_version(key, kv);
+	set_version(queue, key, kv);
 	queue->nkeys++;
 	return true;
 }
@@ -135,25 +137,34 @@ remove_key(CachedQueue *queue, int index)
 			(queue->nkeys - index) * sizeof(CachedKey));
 }
 
-/* Set permits_sum and first_foreign, after the keys have changed. */
+/* Set the sums, the minima and first_foreign, after the keys have changed. */
 static void
 compute_sums(CachedQueue *queue)
 {
 	int64		sum = 0;
+	int64		least = ADMISSION_ANY_CAPACITY;
 
 	queue->first_foreign = NULL;
 	for (int i = 0; i < queue->nkeys; i++)
 	{
 		CachedKey  *key = &queue->keys[i];
 
-		sum += key->permits;
+		sum += key->terms.permits;
 		key->permits_sum = sum;
+		least = Min(least, key->terms.capacity);
+		key->least_capacity = least;
 		if (key->kind != QUEUE_KEY_REGULAR && queue->first_foreign == NULL)
 			queue->first_foreign = key;
 	}
 }
 
 /* ---------- reading the store ---------- */
+
+static bool
+ignores_capacities(Relation store)
+{
+	return entry_rules(store_read_meta(store))->ignores_capacities;
+}
 
 /* StoreEventVisit: update a CachedQueue, or stop if it needs a scan */
 static bool
@@ -175,7 +186,7 @@ apply_event(const Mvccpb__Event *event, void *arg)
 	if (index < 0)
 		return false;
 	if (event->type == MVCCPB__EVENT__EVENT_TYPE__PUT)
-		set_version(&queue->keys[index], event->kv);
+		set_version(queue, &queue->keys[index], event->kv);
 	else
 		remove_key(queue, index);
 	return true;
@@ -241,6 +252,7 @@ load_keys(const QueueCache *cache, CachedQueue *queue, Relation store,
 											   ALLOCSET_SMALL_SIZES);
 	MemoryContextReset(queue->context);
 	queue->prefix = bytes_copy_in(queue->context, prefix);
+	queue->ignores_capacities = ignores_capacities(store);
 	queue->nkeys = 0;
 	queue->max_keys = 4;
 	queue->keys = MemoryContextAlloc(queue->context,
@@ -288,6 +300,9 @@ queue_cache_read(QueueCache *cache, Relation store, ProtobufCBinaryData prefix,
 	int64		cached_revision = entry->revision;
 
 	Assert(revision > 0);
+	/* a new cluster version makes no revision */
+	if (entry->ignores_capacities && !ignores_capacities(store))
+		cached_revision = 0;
 	*queue = NULL;
 	cache->reads++;
 	entry->last_used = cache->reads;
@@ -346,12 +361,20 @@ QueuePosition
 cached_queue_position(const CachedQueue *queue, int64 token, int64 capacity)
 {
 	int			older = count_older_keys(queue, token);
-	QueuePosition position = {.token = token, .capacity = capacity};
+	QueuePosition position = {
+		.token = token,
+		.capacity = capacity,
+		.limit = capacity,
+		.ignores_capacities = queue->ignores_capacities
+	};
 
 	if (!admission_uses_values(capacity))
 		position.permits_ahead = older;
 	else if (older > 0)
+	{
 		position.permits_ahead = queue->keys[older - 1].permits_sum;
+		position.limit = Min(capacity, queue->keys[older - 1].least_capacity);
+	}
 	return position;
 }
 

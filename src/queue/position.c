@@ -21,14 +21,19 @@
 int64
 queue_position_excess(const QueuePosition *position)
 {
-	return admission_excess(position->capacity, position->permits_ahead, 1);
+	return admission_excess(position->limit, position->permits_ahead, 1);
 }
 
-static int64
-permits_ahead_of(const QueuePosition *position, const Mvccpb__KeyValue *kv)
+/* Add a version's permits, or subtract them; false if it has a say in the limit */
+static bool
+count_version(QueuePosition *position, const Mvccpb__KeyValue *kv, int sign)
 {
-	return admission_permits_ahead(position->capacity, position->token,
-								   kv->create_revision, kv->value);
+	QueueTerms	terms = admission_terms(position->ignores_capacities,
+										position->capacity, kv->lease,
+										kv->value);
+
+	position->permits_ahead += sign * terms.permits;
+	return terms.capacity >= position->capacity;
 }
 
 bool
@@ -46,9 +51,9 @@ queue_position_advance(QueuePosition *position, const Mvccpb__Event *event)
 		return is_put && event->kv->create_revision > position->token;
 	if (event->prev_kv->create_revision == position->token)
 		return false;
+	if (event->prev_kv->create_revision > position->token)
+		return true;
 
-	position->permits_ahead -= permits_ahead_of(position, event->prev_kv);
-	if (is_put)
-		position->permits_ahead += permits_ahead_of(position, event->kv);
-	return true;
+	return count_version(position, event->prev_kv, -1) &&
+		(!is_put || count_version(position, event->kv, 1));
 }

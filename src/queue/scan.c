@@ -15,8 +15,10 @@
  */
 #include "postgres.h"
 
+#include "migration/entry_rules.h"
 #include "queue/scan.h"
 #include "store/leases/admission.h"
+#include "store/read/meta.h"
 
 void
 queue_scan_init(QueueScan *scan, ProtobufCBinaryData prefix, int64 token,
@@ -65,13 +67,17 @@ add_own_key(QueueScan *scan, const Mvccpb__KeyValue *kv)
 }
 
 static void
-add_older_key(QueueScan *scan, const Mvccpb__KeyValue *kv, int64 permits)
+add_older_key(QueueScan *scan, const Mvccpb__KeyValue *kv)
 {
 	QueueSummary *seen = &scan->seen;
 	QueueKeyKind kind = queue_key_kind(kv);
+	QueueTerms	terms = admission_terms(scan->ignores_capacities,
+										scan->capacity, kv->lease, kv->value);
 
-	seen->permits += permits;
-	seen->most_permits = Max(seen->most_permits, permits);
+	seen->permits += terms.permits;
+	seen->most_permits = Max(seen->most_permits, terms.permits);
+	if (seen->least_capacity == 0 || terms.capacity < seen->least_capacity)
+		seen->least_capacity = terms.capacity;
 	if (seen->first_token == 0 || kv->create_revision < seen->first_token)
 	{
 		seen->first_token = kv->create_revision;
@@ -93,13 +99,9 @@ static bool
 visit_key(const Mvccpb__KeyValue *kv, void *arg)
 {
 	QueueScan  *scan = arg;
-	int64		permits_ahead = admission_permits_ahead(scan->capacity,
-														scan->token,
-														kv->create_revision,
-														kv->value);
 
-	if (permits_ahead > 0)
-		add_older_key(scan, kv, permits_ahead);
+	if (kv->create_revision < scan->token)
+		add_older_key(scan, kv);
 	else if (kv->create_revision == scan->token && !scan->seen.present)
 		add_own_key(scan, kv);
 	return true;
@@ -129,6 +131,8 @@ queue_scan_slice(QueueScan *scan, Relation store, const StoreCaller *caller,
 		MemoryContext old = MemoryContextSwitchTo(scan->context);
 
 		reset_summary(&scan->seen);
+		scan->ignores_capacities = admission_uses_values(scan->capacity) &&
+			entry_rules(store_read_meta(store))->ignores_capacities;
 		scan->read = store_range_begin(caller, &scan->request, false, false);
 		MemoryContextSwitchTo(old);
 	}
@@ -177,8 +181,9 @@ uint32
 queue_deletions_needed(const QueueScan *scan, int64 permits)
 {
 	const QueueSummary *seen = &scan->seen;
-	int64		excess = admission_excess(scan->capacity, seen->permits,
-										  permits);
+	int64		limit = seen->least_capacity == 0 ? scan->capacity :
+		Min(scan->capacity, seen->least_capacity);
+	int64		excess = admission_excess(limit, seen->permits, permits);
 	int64		deletions;
 
 	if (excess <= 0)
@@ -186,7 +191,8 @@ queue_deletions_needed(const QueueScan *scan, int64 permits)
 	/* assert_token() can name a capacity below the permits of the key itself */
 	if (seen->permits == 0)
 		return PG_INT32_MAX;
-	/* one deletion frees at most most_permits */
+	/* one deletion can lift the limit, and frees at most most_permits */
+	excess = Max(admission_excess(scan->capacity, seen->permits, permits), 1);
 	deletions = (excess + seen->most_permits - 1) / seen->most_permits;
 	return (uint32) Min(deletions, PG_INT32_MAX);
 }

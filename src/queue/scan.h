@@ -32,6 +32,7 @@ typedef struct QueueSummary
 	/* The rest is about the keys that are older than the token. */
 	int64		permits;		/* their sum */
 	int64		most_permits;	/* of a single key */
+	int64		least_capacity; /* 0 if there is no such key */
 	ProtobufCBinaryData first;	/* the oldest key */
 	int64		first_token;
 	ProtobufCBinaryData last;	/* the newest key */
@@ -45,6 +46,7 @@ typedef struct QueueScan
 	Etcdserverpb__RangeRequest request;
 	int64		token;			/* create revision of the key, or QUEUE_END */
 	int64		capacity;
+	bool		ignores_capacities; /* see EntryRules; set by a slice */
 	bool		own_wanted;		/* copy the key that has the token */
 	StoreRangeRead *read;		/* NULL: the next slice begins anew */
 	QueueSummary seen;

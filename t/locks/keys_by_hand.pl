@@ -24,9 +24,10 @@ Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('by_hand', members => 1, conf => "pg_quorum.request_timeout = '60s'")->start;
 
+sub terms { return qq({"permits": $_[0], "capacity": 50}) }
 sub error_of { return ($cluster->node(1)->psql('postgres', "SET statement_timeout = '120s'; $_[0]"))[2] }
 
-like(error_of("SELECT quorum.assert_token('many', quorum.put('many/1', '5'), 2)"),
+like(error_of("SELECT quorum.assert_token('many', quorum.put('many/1', '${\ terms(5) }'), 2)"),
 	qr/is not that of the present holder/, 'a first key with more permits than the capacity holds nothing');
 
 my $holder = 'w#00000000-0000-4000-8000-00000000000a';
@@ -38,8 +39,8 @@ like(error_of("SELECT quorum.acquire('over', '$holder')"), qr/was overwritten/, 
 
 # Behind a key that has all permits, the deletion of each other key wakes a waiter in vain.
 my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");
-$cluster->sql(1, "SELECT quorum.put('woken/all', '50', lease => $lease);"
-	  . "SELECT quorum.put('woken/' || i, '1', lease => $lease) FROM generate_series(1, 25) i");
+$cluster->sql(1, "SELECT quorum.put('woken/all', '${\ terms(50) }', lease => $lease);"
+	  . "SELECT quorum.put('woken/' || i, '${\ terms(1) }', lease => $lease) FROM generate_series(1, 25) i");
 my $woken = $cluster->session(1);
 $cluster->send_to($woken, "SELECT quorum.acquire('woken', 'w', ttl => '1h', capacity => 50, timeout => '30s');");
 my $place = "SELECT create_revision FROM quorum.range('woken/', prefix => true) WHERE lease <> $lease";

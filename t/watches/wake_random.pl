@@ -18,7 +18,7 @@ use lib "$FindBin::RealBin/../lib";
 use Dice 'pick';
 use FaultSeed 'fault_seed';
 use IdleSession 'bytes_of';
-use List::Util qw(all any sum0);
+use List::Util qw(all any min sum0);
 use MIME::Base64;
 use QuorumCluster;
 use Test::More;
@@ -32,7 +32,8 @@ my $cluster =
 my $writer = IdleSession->new($cluster, 1);
 my $lease = $writer->sql("SELECT quorum.lease_grant('1h')");
 my %capacity = (lock => 1, semaphore => 3);
-my %queues = map { $_ => [] } keys %capacity;    # of { token, permits, key if no client has it }
+my %queues =
+  map { $_ => [] } keys %capacity;    # of { token, permits, capacity, key if no client has it }
 my ($ids, %count) = (0);
 
 # All keys are under p/.  Some clients have that as their prefix, and the others as "path".
@@ -53,8 +54,9 @@ sub has_room
 {
 	my ($item) = @_;
 	my $name = $item->{name};
-	return sum0(map { $_->{permits} } grep { $_->{token} < $item->{token} } @{ $queues{$name} }) <
-	  $capacity{$name};
+	my @older = grep { $_->{token} < $item->{token} } @{ $queues{$name} };
+	return sum0(map { $_->{permits} } @older) <
+	  min($capacity{$name}, map { $_->{capacity} // () } @older);
 }
 
 sub remove_place
@@ -196,10 +198,12 @@ sub put_place
 {
 	my $name = pick(sort keys %queues);
 	my $place = pick(undef, grep { $_->{key} } @{ $queues{$name} });
-	push @{ $queues{$name} }, $place = { key => "p/$name/x" . ++$ids, permits => 3 } unless $place;
+	push @{ $queues{$name} },
+	  $place = { key => "p/$name/x" . ++$ids, permits => 3, capacity => pick(1, 2, 3, 3, 4) }
+	  unless $place;
 	$place->{permits} = pick(1 .. $place->{permits});
-	my $revision =
-	  $writer->sql("SELECT quorum.put('$place->{key}', '$place->{permits}', lease => $lease)");
+	my $value = qq({"permits": $place->{permits}, "capacity": $place->{capacity}});
+	my $revision = $writer->sql("SELECT quorum.put('$place->{key}', '$value', lease => $lease)");
 	return $place->{token} //= $revision;
 }
 

@@ -285,6 +285,9 @@ call(Queue *queue, Kind kind, int64 session)
 	c.only_if_empty = kind == KIND_SESSION && sim_one_in(8);
 	c.sets_value = kind == KIND_CLIENTS_LEASE && sim_one_in(4);
 	c.value = bytes_of_string(c.sets_value && sim_one_in(2) ? "x" : "");
+	if (queue->capacity > 1)
+		c.value = bytes_of_string(psprintf("{\"permits\": 1, \"capacity\": %d}",
+										   (int) queue->capacity));
 	if (kind == KIND_HOLDER &&
 		store_get(SIM_TREE, NULL, (char *) c.key.data, c.key.len, 0, &own,
 				  &info) == STORE_OK && own != NULL)

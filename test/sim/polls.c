@@ -569,7 +569,8 @@ add_key(PollCall *call, Acquisition *acquisition)
 	call->acquisitions[call->nkeys] = acquisition;
 	call->nkeys++;
 	key->key = bytes_of_string(acquisition->key);
-	key->value = bytes_of_string("holder");
+	key->value = bytes_of_string(psprintf("{\"holder\": \"h\", \"capacity\": %d}",
+										  (int) acquisition->queue->capacity));
 	key->lease = acquisition->lease;
 	key->ttl = acquisition->ttl;
 	key->leave = acquisition->leaving;

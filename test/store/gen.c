@@ -140,6 +140,14 @@ gen_value(Gen *gen)
 
 		return bytes(number, strlen(number));
 	}
+	if (kind < 55)
+	{
+		/* as in a semaphore */
+		const char *terms = psprintf("{\"permits\": %u, \"capacity\": %u}",
+									 1 + kind % 2, 2 + kind % 3);
+
+		return bytes(terms, strlen(terms));
+	}
 	if (kind < 85)
 	{
 		value = bytes("vvvvvvvvvvvvvvvvvvvv", 1 + gen_number(gen, 3));

@@ -1275,18 +1275,23 @@ sibling(ProtobufCBinaryData key, ProtobufCBinaryData name)
 	return result;
 }
 
-/* The permits of a key if it exists and is older than the token */
+/* The permits of a key if it exists and is older; lowers *capacity to its own */
 static int64
 permits_before(ModelTxn *txn, ProtobufCBinaryData key, int64 token,
-			   int64 capacity)
+			   int64 *capacity)
 {
+	int			permits = 1;
+	int			named = 1;
 	ModelChange *other = live_version(txn->model, find_key(txn->model, key),
 									  txn->begin);
 
 	if (other == NULL || other->create_revision >= token)
 		return 0;
-	return capacity == 1 ? 1 :
-		store_queue_permits(other->value, other->value_len);
+	if (other->value_len > 0 && other->value[0] == '{')
+		(void) sscanf(pnstrdup(other->value, other->value_len),
+					  "{\"permits\": %d, \"capacity\": %d}", &permits, &named);
+	*capacity = Min(*capacity, named);
+	return permits;
 }
 
 /* No generated key is named after its lease, so none is ever found again. */
@@ -1299,6 +1304,7 @@ model_run_leased_delete(ModelTxn *txn,
 										 (ProtobufCBinaryData) {0, NULL});
 	ModelChange *found;
 	int64		permits = 1;
+	int64		capacity = request->capacity;
 	size_t		i;
 
 	if (request->lease == 0 && leave == NULL)
@@ -1318,7 +1324,7 @@ model_run_leased_delete(ModelTxn *txn,
 	for (i = 0; leave == NULL && i < request->n_before; i++)
 		permits += permits_before(txn,
 								  sibling(request->key, request->before[i]),
-								  found->create_revision, request->capacity);
+								  found->create_revision, &capacity);
 	for (i = 0; leave != NULL && i < (size_t) txn->model->nkeys; i++)
 	{
 		ProtobufCBinaryData key = {txn->model->keys[i].len,
@@ -1327,9 +1333,9 @@ model_run_leased_delete(ModelTxn *txn,
 		if (key.len >= prefix.len &&
 			memcmp(key.data, prefix.data, prefix.len) == 0)
 			permits += permits_before(txn, key, found->create_revision,
-									  request->capacity);
+									  &capacity);
 	}
-	if (request->capacity > 0 && permits <= request->capacity &&
+	if (request->capacity > 0 && permits <= capacity &&
 		(leave == NULL || !leave->unless_found))
 		return STORE_CONDITION_FAILED;
 	if (request->lease == 0 || found->lease != request->lease)

@@ -102,11 +102,8 @@ find_place(Contender *place, int64 ttl)
 			continue;
 		if (own->lease != place->lease)
 			leased_report_overwritten(place->token);
-		/* the value changes with the capacity */
-		if (renew_place(place, ttl, false) &&
-			(bytes_same(own->value, place->value) ||
-			 leased_put(place->key, place->value, place->lease, place->ttl,
-						place->token) != 0))
+		queue_require_same_terms(place, own);
+		if (renew_place(place, ttl, false))
 			return;
 	}
 }

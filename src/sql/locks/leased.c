@@ -30,6 +30,7 @@
 
 #include "sql/locks/leased.h"
 #include "sql/request_limits.h"
+#include "store/leases/admission.h"
 #include "util/reason.h"
 
 #define MAX_CAPACITY			1000
@@ -37,9 +38,7 @@
 /* Longest wait in ms: a SELECT holds a snapshot, which holds back vacuum */
 #define WAIT_MAX_MS				30000
 
-/* The parts of a holder's value */
-#define BEFORE_HOLDER			"{\"holder\": "
-#define BEFORE_CAPACITY			", \"capacity\": "
+/* The last part of a holder's value; admission.h has the others */
 #define BEFORE_ADDRESS			", \"address\": "
 
 char *
@@ -151,10 +150,11 @@ leased_value(const char *holder, int64 capacity, const char *address)
 	StringInfoData json;
 
 	initStringInfo(&json);
-	appendStringInfoString(&json, BEFORE_HOLDER);
+	appendStringInfoString(&json, ADMISSION_BEFORE_HOLDER);
 	escape_json(&json, holder);
 	if (capacity != 1)
-		appendStringInfo(&json, BEFORE_CAPACITY INT64_FORMAT, capacity);
+		appendStringInfo(&json, ADMISSION_BEFORE_CAPACITY INT64_FORMAT,
+						 capacity);
 	if (address != NULL)
 	{
 		appendStringInfoString(&json, BEFORE_ADDRESS);
@@ -169,48 +169,38 @@ leased_value(const char *holder, int64 capacity, const char *address)
 bool
 leased_is_value(ProtobufCBinaryData value)
 {
-	static const char start[] = BEFORE_HOLDER "\"";
+	static const char start[] = ADMISSION_BEFORE_HOLDER "\"";
 
 	return value.len >= strlen(start) &&
 		memcmp(value.data, start, strlen(start)) == 0;
-}
-
-int64
-leased_capacity(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
-{
-	const char *found;
-
-	/* a longer key belongs to a lock whose name is below this one */
-	if (kv->lease >= 0 || kv->key.len != queue_key(prefix, kv->lease).len ||
-		!leased_is_value(kv->value))
-		return 0;
-	/* the holder's name cannot contain this, since its quotes are escaped */
-	found = strstr(pnstrdup((char *) kv->value.data, kv->value.len),
-				   BEFORE_CAPACITY);
-	if (found == NULL)
-		return 0;
-	return Max(strtoi64(found + strlen(BEFORE_CAPACITY), NULL, 10), 0);
 }
 
 TokenState
 leased_check_token(ProtobufCBinaryData prefix, int64 token, int64 capacity,
 				   ProtobufCBinaryData *key)
 {
-	int64		permits = 1;
 	QueueScan	scan;
 	Mvccpb__KeyValue *kv = &scan.seen.own;
+	QueueTerms	terms;
 
 	queue_read_place(&scan, prefix, token);
 	if (!scan.seen.present)
 		return TOKEN_STALE;
-	if (capacity == 0)
-		capacity = leased_capacity(prefix, kv);
 	if (capacity != 0)
-		permits = store_queue_permits((char *) kv->value.data, kv->value.len);
-	scan.capacity = Max(capacity, 1);
-	if (queue_deletions_needed(&scan, permits) > 0)
-		return capacity == 0 ? TOKEN_NOT_FIRST : TOKEN_STALE;
+		terms = admission_terms(scan.ignores_capacities, ADMISSION_ANY_CAPACITY,
+								kv->lease, kv->value);
+	else if (kv->key.len == queue_key(prefix, kv->lease).len)
+		terms = admission_named_terms(kv->lease, kv->value);
+	else
+	{
+		/* the key belongs to a lock whose name is below this one */
+		terms = (QueueTerms) {1, 1};
+	}
+	scan.capacity = capacity != 0 ? Min(capacity, terms.capacity) :
+		terms.capacity;
 	*key = kv->key;
+	if (queue_deletions_needed(&scan, terms.permits) > 0)
+		return TOKEN_STALE;
 	return TOKEN_HELD;
 }
 

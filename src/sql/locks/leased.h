@@ -43,12 +43,6 @@ extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity,
 										const char *address);
 extern bool leased_is_value(ProtobufCBinaryData value);
 
-/*
- * The capacity that the value of a key in this queue names; 0 if it names none
- */
-extern int64 leased_capacity(ProtobufCBinaryData prefix,
-							 const Mvccpb__KeyValue *kv);
-
 typedef enum TokenState
 {
 	TOKEN_HELD,
@@ -57,11 +51,11 @@ typedef enum TokenState
 } TokenState;
 
 /*
- * Linearizable: is the key with this token admitted?  Sets *key if so.  With a
- * capacity of 0, that in the key's value counts.
+ * Linearizable: is the key with this token admitted?  Sets *key if so.  A
+ * capacity other than 0 counts beside those that the keys name.
  */
 extern TokenState leased_check_token(ProtobufCBinaryData prefix, int64 token,
-									 int64 capacity, ProtobufCBinaryData *key);
+							   int64 capacity, ProtobufCBinaryData *key);
 
 /*
  * Put a key and grant or renew its lease; see LeasedPutRequest.  Returns the

@@ -21,6 +21,7 @@
 #include "sql/locks/queue.h"
 #include "member/member.h"
 #include "settings/prefix.h"
+#include "store/leases/admission.h"
 #include "util/reason.h"
 
 ProtobufCBinaryData
@@ -59,11 +60,18 @@ queue_arg_deadline(FunctionCallInfo fcinfo, int argno)
 }
 
 void
-queue_find_place(ProtobufCBinaryData prefix, Contender *place)
+queue_init_place(ProtobufCBinaryData prefix, Contender *place)
 {
 	held_check_lease();
 	sql_require_user();
 	contender_init(place, prefix, member_session_lease(SESSION_LEASE_TTL));
+}
+
+void
+queue_find_place(ProtobufCBinaryData prefix, Contender *place)
+{
+	queue_init_place(prefix, place);
+	queue_require_same_terms(place, queue_get(place->key));
 }
 
 bool
@@ -129,6 +137,24 @@ queue_get(ProtobufCBinaryData key)
 	sql_end_read(store);
 	sql_check(error, &info);
 	return kv;
+}
+
+void
+queue_require_same_terms(const Contender *place, const Mvccpb__KeyValue *own)
+{
+	QueueTerms	held;
+
+	if (own == NULL || bytes_same(own->value, place->value))
+		return;
+	held = admission_named_terms(own->lease, own->value);
+	if (held.permits != place->permits || held.capacity != place->capacity)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("permits_differ"),
+				 errmsg("caller already has this lock with another capacity or number of permits"),
+				 errdetail("It has %lld of %lld permits.",
+						   (long long) held.permits, (long long) held.capacity),
+				 errhint("Release it first.")));
 }
 
 int64

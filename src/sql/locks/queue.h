@@ -32,15 +32,25 @@ extern ClockTime queue_arg_deadline(FunctionCallInfo fcinfo, int argno);
  * The place that this session has or would have.  Grants the session a lease
  * if it has none.
  */
+extern void queue_init_place(ProtobufCBinaryData prefix, Contender *place);
+
+/* The same for a lock or an election, with queue_require_same_terms() */
 extern void queue_find_place(ProtobufCBinaryData prefix, Contender *place);
 
-/* Like queue_find_place(), but returns false if the session has no lease */
+/* Like queue_init_place(), but returns false if the session has no lease */
 extern bool queue_find_own_place(ProtobufCBinaryData prefix, Contender *place);
 
 /* A key, whatever the role may read; NULL if it does not exist */
 extern Mvccpb__KeyValue *queue_get(ProtobufCBinaryData key);
 
-/* Its create revision, or 0 */
+/*
+ * ERROR 55000 if the key of the place exists with other terms.  The holders
+ * beside it were admitted by those.
+ */
+extern void queue_require_same_terms(const Contender *place,
+									 const Mvccpb__KeyValue *own);
+
+/* The create revision of a key, or 0 */
 extern int64 queue_known_token(ProtobufCBinaryData key);
 
 /* The key with this create revision; NULL if there is none */

@@ -3,9 +3,9 @@
  * semaphore.c
  *	  Semaphores: semaphore_acquire().
  *
- * The value of a key in the queue is the number of permits that its session
- * wants.  Permits are given strictly in the order of the queue.  A session
- * that wants many permits is not overtaken by sessions that want few.
+ * The value of a key in the queue names the permits that its session wants, and
+ * the capacity.  Permits are given strictly in the order of the queue.  A
+ * session that wants many permits is not overtaken by sessions that want few.
  *
  * A session releases its permits by leaving the queue, so semaphore_release()
  * is unlock() (locks.c).
@@ -23,9 +23,11 @@
 #include "sql/locks/queue.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
+#include "migration/entry_rules.h"
+#include "store/leases/admission.h"
+#include "store/read/meta.h"
 
 #include "util/compat.h"
-#include "util/reason.h"
 
 #define MAX_CAPACITY			INT64CONST(1000000000)
 
@@ -43,15 +45,28 @@ positive_argument(FunctionCallInfo fcinfo, int argno, const char *name,
 	return value;
 }
 
+static ProtobufCBinaryData
+value_of(int64 permits, int64 capacity)
+{
+	Relation	store = sql_begin_read(true);
+	const EntryRules *rules = entry_rules(store_read_meta(store));
+
+	sql_end_read(store);
+	/* by those rules, all but a bare number counts as one permit */
+	if (rules->ignores_capacities && permits > 1)
+		return bytes_of_string(psprintf(INT64_FORMAT, permits));
+	return bytes_of_string(psprintf(ADMISSION_BEFORE_PERMITS INT64_FORMAT
+									ADMISSION_BEFORE_CAPACITY INT64_FORMAT "}",
+									permits, capacity));
+}
+
 /* semaphore_acquire(name, capacity, permits, timeout) */
 SQL_FUNCTION(quorum_semaphore_acquire)
 {
 	Contender	place;
 	ProtobufCBinaryData prefix;
-	Mvccpb__KeyValue *own;
 	int64		capacity;
 	int64		permits;
-	int64		held;
 	ClockTime	deadline;
 
 	sql_require_writable("semaphore_acquire");
@@ -65,20 +80,11 @@ SQL_FUNCTION(quorum_semaphore_acquire)
 				 errmsg("permits must not be more than capacity")));
 	deadline = queue_arg_deadline(fcinfo, 3);
 
-	queue_find_place(prefix, &place);
-	own = queue_get(place.key);
-	held = own == NULL ? permits :
-		store_queue_permits((char *) own->value.data, own->value.len);
-	if (held != permits)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errreason("permits_differ"),
-				 errmsg("session has acquired this semaphore with another number of permits"),
-				 errdetail("It has %lld.", (long long) held),
-				 errhint("Call quorum.semaphore_release() first.")));
-	place.value = bytes_of_string(psprintf(INT64_FORMAT, permits));
+	queue_init_place(prefix, &place);
+	place.value = value_of(permits, capacity);
 	place.capacity = capacity;
 	place.permits = permits;
+	queue_require_same_terms(&place, queue_get(place.key));
 	PG_RETURN_INT64(queue_wait(fcinfo, &place, "semaphore", deadline));
 }
 

@@ -92,8 +92,8 @@ apply_leased_put(Store *store, const Quorum__LeasedPutRequest *request,
 
 /*
  * store_queue_permits
- *		The permits that a key of a queue wants: the number in its value, or 1 if
- *		that is not a positive number of up to 10 digits.
+ *		With ignores_capacities, the permits that a key of a queue wants: its
+ *		value, or 1 if that is not a positive number of up to 10 digits.
  */
 int64
 store_queue_permits(const char *value, uint32 len)
@@ -159,16 +159,32 @@ queue_prefix_of(ProtobufCBinaryData key, ProtobufCBinaryData *end)
 	return key;
 }
 
-/* The permits that a version takes ahead of the key with this token */
-static int64
-permits_ahead_of(const KeyVersion *other, int64 token, int64 capacity)
+/* What is ahead of a key that wants one permit */
+typedef struct KeysAhead
+{
+	bool		ignores_capacities;
+	int64		token;
+	int64		capacity;
+	int64		limit;
+	int64		permits;
+} KeysAhead;
+
+/* Count a key if it is older.  Returns whether no room is left. */
+static bool
+add_key_ahead(KeysAhead *ahead, const KeyVersion *other)
 {
 	ProtobufCBinaryData value = bytes_of(NULL, 0);
+	QueueTerms	terms;
 
-	if (admission_uses_values(capacity))
+	if (other->create_revision >= ahead->token)
+		return false;
+	if (admission_uses_values(ahead->capacity))
 		value = bytes_of(other->value, other->value_len);
-	return admission_permits_ahead(capacity, token, other->create_revision,
-								   value);
+	terms = admission_terms(ahead->ignores_capacities, ahead->capacity,
+							other->lease, value);
+	ahead->permits += terms.permits;
+	ahead->limit = Min(ahead->limit, terms.capacity);
+	return admission_excess(ahead->limit, ahead->permits, 1) > 0;
 }
 
 /* Do the keys that are older than this token leave no room for one permit? */
@@ -177,9 +193,13 @@ must_wait(Store *store, const Quorum__LeasedDeleteRequest *request, int64 token)
 {
 	ProtobufCBinaryData end;
 	ProtobufCBinaryData prefix = queue_prefix_of(request->key, &end);
-	int64		capacity = request->capacity;
-	bool		want_value = admission_uses_values(capacity);
-	int64		ahead = 0;
+	bool		want_value = admission_uses_values(request->capacity);
+	KeysAhead	ahead = {
+		.ignores_capacities = entry_rules(store->meta)->ignores_capacities,
+		.token = token,
+		.capacity = request->capacity,
+		.limit = request->capacity
+	};
 	bool		waits = false;
 	KeyVersion	other;
 	KeyRange	range;
@@ -195,8 +215,7 @@ must_wait(Store *store, const Quorum__LeasedDeleteRequest *request, int64 token)
 
 			if (key.len > 0 && key.len <= STORE_MAX_KEY_BYTES &&
 				find_key(store, &key, want_value, &other))
-				ahead += permits_ahead_of(&other, token, capacity);
-			waits = admission_excess(capacity, ahead, 1) > 0;
+				waits = add_key_ahead(&ahead, &other);
 			pfree(key.data);
 		}
 		return waits;
@@ -205,10 +224,7 @@ must_wait(Store *store, const Quorum__LeasedDeleteRequest *request, int64 token)
 				  end.len);
 	scan = view_scan_begin(&store->view, &range, store->view.latest);
 	while (!waits && view_scan_next(scan, want_value, &other))
-	{
-		ahead += permits_ahead_of(&other, token, capacity);
-		waits = admission_excess(capacity, ahead, 1) > 0;
-	}
+		waits = add_key_ahead(&ahead, &other);
 	view_scan_end(scan);
 	return waits;
 }
