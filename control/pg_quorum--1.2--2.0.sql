@@ -85,3 +85,12 @@ BEGIN
 	END LOOP;
 END
 $$;
+
+CREATE FUNCTION quorum.last_commit_revision()
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_last_commit_revision'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.last_commit_revision
+IS 'revision of the last change of keys that this session has committed';
+GRANT EXECUTE ON FUNCTION quorum.last_commit_revision
+TO quorum_writer, quorum_admin;

@@ -994,6 +994,15 @@ COMMENT ON FUNCTION quorum.revision IS 'current revision of the store';
 GRANT EXECUTE ON FUNCTION quorum.revision
 TO quorum_reader, quorum_writer, quorum_admin;
 
+CREATE FUNCTION quorum.last_commit_revision()
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_last_commit_revision'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.last_commit_revision
+IS 'revision of the last change of keys that this session has committed';
+GRANT EXECUTE ON FUNCTION quorum.last_commit_revision
+TO quorum_writer, quorum_admin;
+
 CREATE FUNCTION quorum.compacted_revision(serializable boolean DEFAULT false)
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'quorum_compacted_revision'

@@ -48,6 +48,8 @@
 #include "settings/prefix.h"
 #include "store/store.h"
 
+#include "member/process/sent_write.h"
+#include "transaction/lone.h"
 #include "util/compat.h"
 #include "util/read_only.h"
 #include "util/reason.h"
@@ -448,6 +450,31 @@ expect_lease(FunctionCallInfo fcinfo, const ProxyFunction *function)
 		proxy_lease_expected((int64) ceil(ttl));
 }
 
+/* Decide what a call leaves to the commit, as sql_write_mode() does */
+static void
+tie_to_transaction(FunctionCallInfo fcinfo, int traits, ProxyRequest *request)
+{
+	bool		writes = request->kind == PROXY_WRITE;
+
+	if (!proxy_in_transaction() && is_lone(fcinfo->flinfo->fn_expr))
+	{
+		if (writes)
+			sent_write_expect();
+	}
+	else if (traits & FN_FENCE)
+		request->join = JOIN_FENCE;
+	else if (setting_commit_mode == COMMIT_IMMEDIATE)
+		return;
+	else if (writes)
+	{
+		request->join = JOIN_WRITES;
+		if (traits & FN_LOCKS_ROW)
+			proxy_expect_row_locks();
+	}
+	else if (!XactReadOnly)
+		request->join = JOIN_CONDITIONS;
+}
+
 static void
 call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 			  ProxyStatement kind, ProxyRows *rows)
@@ -455,12 +482,15 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	const char **texts = argument_texts(fcinfo, function);
 	ProxyRequest request = {function->sql, &function->prepared, fcinfo->nargs,
 		texts, kind, add_rows, rows, function->brief, function->awaited,
-		false, false};
+	false, false, JOIN_NOTHING};
+
+	if (function->traits & (FN_KEYS | FN_FENCE))
+		tie_to_transaction(fcinfo, function->traits, &request);
 
 	/* "from now on" must mean the same if the call is repeated */
 	if ((function->traits & FN_SINCE) && texts[WAIT_SINCE] == NULL)
 		texts[WAIT_SINCE] = revision_text();
-	texts[fcinfo->nargs] = proxy_read_set_for(kind);
+	texts[fcinfo->nargs] = proxy_read_set_for(&request);
 	if (texts[fcinfo->nargs] != NULL)
 	{
 		request.sql = proxy_with_read_set(function->sql, ++request.nparams);
@@ -524,8 +554,7 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 		procedure_require_nonatomic(fcinfo);
 	function = find_function(fcinfo);
 	kind = only_reads ? PROXY_FENCE : function->kind;
-	/* a hot standby is always read-only, but the write is made elsewhere */
-	if (kind >= PROXY_WRITE && !RecoveryInProgress())
+	if (kind >= PROXY_WRITE)
 		refuse_if_read_only(function->name);
 	rows.function = function;
 	rows.isnull = true;

@@ -21,7 +21,7 @@
 typedef enum ProxyStatement
 {
 	PROXY_READ,					/* can be repeated */
-	PROXY_FENCE,				/* and counts at the commit, with on_commit */
+	PROXY_FENCE,				/* and can count at the commit */
 	PROXY_STREAM,				/* sends events, which a repetition would lose
 								 * or send twice */
 	PROXY_WRITE,				/* must not be sent twice */

@@ -20,6 +20,7 @@
 #include "storage/proc.h"
 
 #include "member/leases/client_watch.h"
+#include "member/process/sent_write.h"
 #include "member/process/session.h"
 #include "member/rows/row_lock_cycle.h"
 #include "member/rows/row_locks.h"
@@ -112,7 +113,8 @@ proxy_attend_row_lock_wait(void)
 	if (waited_ms == seen_ms)
 		return;
 	seen_ms = waited_ms;
-	if (waited_ms < DeadlockTimeout || !INTERRUPTS_CAN_BE_PROCESSED())
+	if (waited_ms < DeadlockTimeout ||
+		!(INTERRUPTS_CAN_BE_PROCESSED() || sent_write_exists()))
 		return;
 	session_check_client();
 	row_lock_cycle_give_way();

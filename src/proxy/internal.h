@@ -27,6 +27,15 @@
 
 /* ---------- statement.c ---------- */
 
+/* What a statement leaves to the commit of the member's transaction */
+typedef enum ProxyJoin
+{
+	JOIN_NOTHING,				/* so it begins none */
+	JOIN_CONDITIONS,			/* on which the transaction's changes depend */
+	JOIN_FENCE,					/* a token, which counts even without changes */
+	JOIN_WRITES
+} ProxyJoin;
+
 /* A statement, and what is known about it; see proxy_execute_prepared() */
 typedef struct ProxyRequest
 {
@@ -41,6 +50,7 @@ typedef struct ProxyRequest
 	const char *awaited;		/* see proxy_begin_waits() */
 	bool		binary;			/* the format of its rows, if it is prepared */
 	bool		of_relay;		/* it serves sessions with any prefix */
+	ProxyJoin	join;
 } ProxyRequest;
 
 /*
@@ -57,7 +67,7 @@ extern void proxy_run(const ProxyRequest *request);
  * proxy_send_read_set() is for the end of the member's transaction.
  */
 extern char *proxy_with_read_set(const char *select, int parameter);
-extern const char *proxy_read_set_for(ProxyStatement kind);
+extern const char *proxy_read_set_for(const ProxyRequest *request);
 extern void proxy_send_read_set(bool check);
 
 /* During a user's call; the proxy's own statements must not change the set */
@@ -98,10 +108,10 @@ extern void proxy_unlock_rows(SubTransactionId id);
 /* ---------- transaction.c ---------- */
 
 /*
- * In a transaction with commit_mode on_commit, begin one on the member too,
- * unless that has been done
+ * Before a statement: begin a transaction on the member if it needs one, and
+ * bring the savepoints of an existing one up to date
  */
-extern void proxy_join_transaction(bool writes);
+extern void proxy_join_transaction(ProxyJoin join);
 
 /* Must be called when the connection is given up */
 extern void proxy_transaction_lost(void);
@@ -323,6 +333,9 @@ extern bool proxy_is_fatal(const PGresult *result);
 
 /* Did the member refuse the statement because it cannot serve anybody now? */
 extern bool proxy_is_unable(const PGresult *result);
+
+/* May a write have been made in spite of this error? */
+extern bool proxy_leaves_outcome_open(const PGresult *result);
 
 /* Did it do so after waiting in vain for a leader with a quorum? */
 extern bool proxy_has_waited_for_leader(const PGresult *result);

@@ -60,6 +60,15 @@ proxy_is_unable(const PGresult *result)
 	return sqlstate_of(result) == ERRCODE_CANNOT_CONNECT_NOW;
 }
 
+/* A cancellation has a detail only if it came too late */
+bool
+proxy_leaves_outcome_open(const PGresult *result)
+{
+	return sqlstate_of(result) == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN ||
+		(sqlstate_of(result) == ERRCODE_QUERY_CANCELED &&
+		 PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL) != NULL);
+}
+
 bool
 proxy_has_waited_for_leader(const PGresult *result)
 {

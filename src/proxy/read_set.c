@@ -27,14 +27,16 @@ proxy_with_read_set(const char *select, int parameter)
 }
 
 const char *
-proxy_read_set_for(ProxyStatement kind)
+proxy_read_set_for(const ProxyRequest *request)
 {
+	ProxyStatement kind = request->kind;
+
 	if (likely(!reads_in_use() && !IsolationUsesXactSnapshot()))
 		return NULL;
 	if (kind >= PROXY_WRITE)
 		reads_note_write();
 	return reads_export(kind == PROXY_WRITE &&
-						(setting_commit_mode == COMMIT_IMMEDIATE ||
+						(request->join != JOIN_WRITES ||
 						 reads_only_of_statement()),
 						false, proxy_loopback);
 }

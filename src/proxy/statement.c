@@ -28,6 +28,7 @@
 #include "proxy/proxy.h"
 #include "util/pbmem.h"
 
+#include "member/process/sent_write.h"
 #include "util/compat.h"
 #include "util/reason.h"
 
@@ -178,6 +179,28 @@ stays_after_refusal(void)
 	return true;
 }
 
+/*
+ * The member has answered with an error.  Unless that leaves the outcome open,
+ * an interrupt that has waited for the answer comes first, and frees the error.
+ */
+static void
+note_failed_write(PGresult *error)
+{
+	if (!sent_write_exists() || proxy_leaves_outcome_open(error))
+		return;
+	sent_write_refused();
+	PG_TRY();
+	{
+		CHECK_FOR_INTERRUPTS();
+	}
+	PG_CATCH();
+	{
+		PQclear(error);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
 /* Takes the error of a member that the session is about to leave, or NULL */
 static void
 note_refusal(PGresult *error)
@@ -229,6 +252,7 @@ execute_commit(void)
 	PGresult   *next;
 	bool		committed;
 
+	sent_write_begin();
 	if (!PQsendQuery(proxy_connection.conn, "COMMIT") ||
 		(result = proxy_next_result(limit)) == NULL || proxy_is_fatal(result) ||
 		PQstatus(proxy_connection.conn) != CONNECTION_OK)
@@ -246,6 +270,7 @@ execute_commit(void)
 		proxy_leave_member();
 	if (PQresultStatus(result) != PGRES_COMMAND_OK)
 	{
+		note_failed_write(result);
 		/* another member does not have the writes, but serves the next ones */
 		if (proxy_is_unable(result) && !stays_after_refusal())
 			proxy_leave_member();
@@ -318,6 +343,7 @@ read_results(ProxyLimit limit, bool last_try, ProxyResultVisit visit, void *arg)
 	}
 	if (error == NULL)
 		return DONE;
+	note_failed_write(error);
 	if (!proxy_is_unable(error) || last_try || stays_after_refusal())
 		proxy_raise(error);
 	note_refusal(error);
@@ -427,17 +453,8 @@ ready_session(const ProxyRequest *request)
 	/* before a transaction, so that it lasts; within one, after its savepoint */
 	if (!proxy_in_transaction() && !send_prefix(request))
 		return false;
-	if (kind == PROXY_FENCE || kind == PROXY_WRITE || kind == PROXY_SESSION ||
-		proxy_in_transaction())
-		proxy_join_transaction(kind == PROXY_WRITE);
+	proxy_join_transaction(request->join);
 	return send_prefix(request);
-}
-
-/* Can the statement change the store before the transaction commits? */
-static bool
-writes_at_once(ProxyStatement kind)
-{
-	return kind == PROXY_WRITE && setting_commit_mode == COMMIT_IMMEDIATE;
 }
 
 /* A write is not given up early, since it may yet succeed where it is */
@@ -468,6 +485,8 @@ try_request(const ProxyRequest *request, bool last_try)
 			CHECK_FOR_INTERRUPTS();
 			sent = send_statement(request);
 		}
+		if (sent && request->kind == PROXY_WRITE)
+			sent_write_begin();
 		if (sent)
 			outcome = read_results(limit_of(request, last_try),
 								   last_try || request->kind == PROXY_STREAM,
@@ -480,7 +499,8 @@ try_request(const ProxyRequest *request, bool last_try)
 
 		proxy_end_overdue();
 		if (is_executing() && joined)
-			rethrow_interrupted(kind, writes_at_once(kind), context);
+			rethrow_interrupted(kind, kind == PROXY_WRITE &&
+								request->join != JOIN_WRITES, context);
 		if (is_executing())
 			proxy_disconnect();
 		PG_RE_THROW();
@@ -555,7 +575,7 @@ proxy_execute_prepared(const char *sql, ProxyPrepared *prepared, int nparams,
 					   ProxyResultVisit visit, void *arg)
 {
 	ProxyRequest request = {sql, prepared, nparams, values, kind, visit, arg,
-		false, NULL, false, false};
+		false, NULL, false, false, JOIN_NOTHING};
 
 	proxy_run(&request);
 }
@@ -580,7 +600,7 @@ proxy_pull(const Quorum__PullRequest *pull)
 	const char *value = proxy_bytea(bytes, len);
 	ProxyRequest request = {"SELECT quorum.pull($1::bytea)", &prepared, 1, &value,
 	PROXY_READ, take_pulled, &response, true, NULL, true,
-	MyBackendType == B_BG_WORKER};
+	MyBackendType == B_BG_WORKER, JOIN_NOTHING};
 
 	proxy_run(&request);
 	if (response == NULL)

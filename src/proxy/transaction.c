@@ -3,10 +3,10 @@
  * transaction.c
  *	  Writes of a proxy that are sent when the SQL transaction commits.
  *
- * With pg_quorum.commit_mode = on_commit, the session on the member has a
- * transaction of its own, which begins with the first call that is not a plain
- * read, and ends with the local one.  Subtransactions are savepoints there.  So
- * the member collects the writes, as for a session of its own.
+ * The session on the member has a transaction of its own, which begins with the
+ * first call that leaves something to the commit, and ends with the local one.
+ * Subtransactions are savepoints there.  So the member collects the writes, as
+ * for a session of its own.
  *
  * Nothing is sent when a subtransaction commits.  An error during that wait
  * would abort it here, while the member keeps its writes.  Its savepoint stays
@@ -24,6 +24,7 @@
 #include "access/xact.h"
 #include "storage/predicate.h"
 
+#include "member/process/sent_write.h"
 #include "util/fault.h"
 #include "transaction/local_commit.h"
 #include "transaction/open_commits.h"
@@ -35,7 +36,7 @@
 static int	depth = 0;			/* of the member's transaction; 0: none */
 static bool unreleased = false; /* it still has savepoint depth + 1 */
 static bool lost = false;		/* its connection has failed */
-static bool wrote = false;		/* it may have collected writes */
+static ProxyJoin joined;		/* the most that a statement has left to it */
 static int	mode;				/* commit_mode there; -1: unknown */
 
 void
@@ -90,34 +91,51 @@ proxy_in_transaction(void)
 }
 
 void
-proxy_join_transaction(bool writes)
+proxy_join_transaction(ProxyJoin join)
 {
-	if (setting_commit_mode == COMMIT_IMMEDIATE && depth == 0)
+	int			wanted = join == JOIN_FENCE ? COMMIT_ON_COMMIT :
+		setting_commit_mode;
+
+	if (join == JOIN_NOTHING && depth == 0)
 		return;
 	require_transaction();
 	if (depth == 0)
 	{
 		depth = 1;
-		wrote = false;
+		joined = join;
 		unreleased = false;
 		mode = COMMIT_ON_COMMIT;
 		execute("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit");
 	}
-	wrote |= writes;
+	joined = Max(joined, join);
 	while (depth < GetCurrentTransactionNestLevel())
 		add_savepoint();
-	if (mode != setting_commit_mode)
+	if (mode != wanted)
 	{
-		execute(setting_commit_mode == COMMIT_IMMEDIATE ?
+		execute(wanted == COMMIT_IMMEDIATE ?
 				"SET LOCAL pg_quorum.commit_mode = immediate" :
 				"SET LOCAL pg_quorum.commit_mode = on_commit");
-		mode = setting_commit_mode;
+		mode = wanted;
 	}
+}
+
+static void
+roll_back(void)
+{
+	depth = 0;
+	if (!lost && proxy_is_open() && !proxy_execute_quietly("ROLLBACK"))
+		proxy_disconnect();
+	lost = false;
 }
 
 static pg_noinline void
 end_transaction(XactEvent event)
 {
+	/* a transaction that has only read must not fail for its conditions */
+	if (event == XACT_EVENT_PRE_COMMIT && depth > 0 &&
+		joined == JOIN_CONDITIONS &&
+		!TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		roll_back();
 	if (event == XACT_EVENT_PRE_COMMIT &&
 		(read_set.reads != NIL || read_set.exported) &&
 		(depth > 0 || reads_decide_commit(false)))
@@ -131,8 +149,11 @@ end_transaction(XactEvent event)
 			require_transaction();
 			/* PostgreSQL would do it when the member has committed */
 			PreCommit_CheckForSerializationFailure();
-			if (wrote)
+			if (joined == JOIN_WRITES)
+			{
 				local_commit_begin();
+				sent_write_expect();
+			}
 			proxy_commit();
 			open_commit_applied(0);
 			FAULT_POINT("member_committed");
@@ -147,10 +168,7 @@ end_transaction(XactEvent event)
 			lost = false;
 			break;
 		case XACT_EVENT_ABORT:
-			depth = 0;
-			if (!lost && proxy_is_open() && !proxy_execute_quietly("ROLLBACK"))
-				proxy_disconnect();
-			lost = false;
+			roll_back();
 			break;
 		default:
 			break;
@@ -164,6 +182,9 @@ on_transaction(XactEvent event, void *arg)
 	bool		is_over = event != XACT_EVENT_PRE_COMMIT &&
 		event != XACT_EVENT_PRE_PREPARE;
 
+	/* a lone write has checked all that it depends on, and cannot be undone */
+	if (!is_over && sent_write_exists())
+		return;
 	if (unlikely(proxy_has_locked_rows) && !is_over)
 		proxy_check_row_locks(event);
 	if (unlikely(depth > 0 || read_set.context != NULL))

@@ -31,6 +31,7 @@
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 
+#include "member/process/sent_write.h"
 #include "util/compat.h"
 
 /* Longest sleep, in ms */
@@ -255,6 +256,23 @@ is_silent_too_long(ProxyLimit limit, ClockTime since)
 	return proxy_member_hangs(since);
 }
 
+/*
+ * An interrupt waits for the outcome of a write.  The member takes the write
+ * back if it still can, as while it waits for a row lock.  It ignores a
+ * request to cancel that arrives before the statement, so that is repeated.
+ */
+static void
+pass_interrupt(void)
+{
+	static ClockTime passed_at = 0;
+
+	if (likely(!sent_write_is_interrupted()) ||
+		!clock_exceeds(passed_at, clock_now(), SLEEP_MS))
+		return;
+	(void) proxy_cancel();
+	passed_at = clock_now();
+}
+
 PGresult *
 proxy_next_result(ProxyLimit limit)
 {
@@ -272,6 +290,7 @@ proxy_next_result(ProxyLimit limit)
 		if (!PQisBusy(conn))
 			return PQgetResult(conn);
 		proxy_attend_row_lock_wait();
+		pass_interrupt();
 		end = limit_at_shutdown(limit.deadline);
 		left = clock_ms_between(clock_now(), end);
 		if (unsent < 0 || left == 0)

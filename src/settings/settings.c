@@ -98,7 +98,7 @@ int			setting_auth_token_ttl;
 int			setting_watch_progress_notify_interval;
 int			setting_max_client_watches;
 int			setting_request_timeout;
-int			setting_commit_mode = COMMIT_IMMEDIATE;
+int			setting_commit_mode = COMMIT_ON_COMMIT;
 int			setting_keys_consistency = KEYS_SERIALIZABLE;
 int			setting_proxy_lock_timeout = -1;
 static int	shown_require_leader = REQUIRE_LEADER_OFF;
@@ -859,7 +859,7 @@ settings_define(void)
 							   check_proxy_for, NULL, NULL);
 	DefineCustomEnumVariable("pg_quorum.commit_mode",
 							 "Sets whether writes are sent at once or when the transaction commits.",
-							 NULL, &setting_commit_mode, COMMIT_IMMEDIATE,
+							 NULL, &setting_commit_mode, COMMIT_ON_COMMIT,
 							 commit_modes,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("pg_quorum.keys_consistency",

@@ -28,6 +28,7 @@
 #include "sql/request_limits.h"
 
 #include "util/compat.h"
+#include "util/reason.h"
 
 /*
  * A key of this length is refused, and as the end of a range it lies between
@@ -80,16 +81,39 @@ sql_arg_int64(FunctionCallInfo fcinfo, int argno)
 	return PG_ARGISNULL(argno) ? 0 : PG_GETARG_INT64(argno);
 }
 
+void
+sql_refuse_no_revision(int64 revision, const char *name)
+{
+	if (revision == SQL_NO_REVISION)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errreason("no_revision"),
+				 errmsg("%s must not be negative", name),
+				 errdetail("A write has the revision -1 until its transaction commits."),
+				 errhint("Commit, and call quorum.last_commit_revision().  Or make the write a statement of its own, outside of a transaction block.")));
+}
+
+/* Do users pass a revision in the argument with this name? */
+static bool
+is_revision(const char *name)
+{
+	return strstr(name, "revision") != NULL || strcmp(name, "since") == 0 ||
+		strcmp(name, "until") == 0;
+}
+
 int64
 sql_arg_count(FunctionCallInfo fcinfo, int argno, const char *name)
 {
 	int64		value = sql_arg_int64(fcinfo, argno);
 
-	if (value < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("%s must not be negative", name)));
-	return value;
+	if (likely(value >= 0))
+		return value;
+	if (is_revision(name))
+		sql_refuse_no_revision(value, name);
+	ereport(ERROR,
+			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+			 errmsg("%s must not be negative", name)));
+	return 0;					/* keep the compiler quiet */
 }
 
 char *

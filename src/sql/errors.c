@@ -297,7 +297,7 @@ static const ErrorText error_texts[] = {
 		"result is too large",
 		DETAIL_RESULT_LIMIT,
 	"Read less at a time, or use quorum.range(), which has no such limit."},
-	{STORE_DONE_RESULT_TOO_LARGE, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+	{STORE_DONE_RESULT_TOO_LARGE, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN,
 		"done_result_too_large",
 		"request was carried out, but its result is too large",
 		DETAIL_DONE,

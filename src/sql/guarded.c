@@ -254,15 +254,15 @@ is_compared(const Quorum__Command *command, const Read *read, int64 revision)
 }
 
 Quorum__Result *
-guarded_write(Quorum__Command *command)
+guarded_write(Quorum__Command *command, List *further_reads)
 {
 	List	   *compared = NIL;
-	List	   *others = NIL;
+	List	   *others = further_reads;
 	bool		conditional;
 	Quorum__Result *result;
 
 	if (likely(reads_current()->reads == NIL))
-		return sql_try_execute(command);
+		return execute_guarded(command, further_reads, sql_try_execute);
 	conditional = is_conditional(command);
 	for (int i = 0; i < list_length(read_set.reads); i++)
 	{

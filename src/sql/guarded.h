@@ -16,8 +16,12 @@
 #include "transaction/reads.h"
 #include "sql/sql.h"
 
-/* sql_try_execute(); STORE_GUARD_FAILED unless the reads hold when applied */
-extern Quorum__Result *guarded_write(Quorum__Command *command);
+/*
+ * sql_try_execute(); STORE_GUARD_FAILED unless the reads of the transaction and
+ * the further ones hold when the command is applied
+ */
+extern Quorum__Result *guarded_write(Quorum__Command *command,
+									 List *further_reads);
 
 /* The same for member_execute_permitted(), at the commit */
 extern Quorum__Result *guarded_commit(Quorum__Command *command);

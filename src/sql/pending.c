@@ -3,12 +3,12 @@
  * pending.c
  *	  Writes that are sent when the SQL transaction commits.
  *
- * With pg_quorum.commit_mode = on_commit, the session tries the writes of a SQL
- * transaction out on a trial (src/store/trial.c).  So they have their results
- * at once, and following reads see them.  Just before the commit they are sent
- * as one etcd transaction.  If that is refused or fails, the SQL transaction
- * aborts.  Without writes, its conditions are checked on this member's store
- * after a read barrier, which needs no log entry.
+ * The session tries the writes of a SQL transaction out on a trial
+ * (src/store/trial.c).  So they have their results at once, and following reads
+ * see them.  Just before the commit they are sent as one etcd transaction.  If
+ * that is refused or fails, the SQL transaction aborts.  Without writes, its
+ * conditions are checked on this member's store after a read barrier, which
+ * needs no log entry.
  *
  * The etcd transaction is executed before the local commit, because only then
  * can its failure prevent the commit.  One window is left: the cluster has
@@ -34,6 +34,12 @@
 #include "transaction/local_commit.h"
 #include "transaction/open_commits.h"
 #include "member/member.h"
+#include "transaction/lone.h"
+#include "member/process/sent_write.h"
+#include "member/rows/row_locks.h"
+#include "sql/fences.h"
+#include "proxy/connection.h"
+#include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/guarded.h"
 #include "sql/pending.h"
@@ -60,28 +66,40 @@ typedef struct Savepoint
 {
 	SubTransactionId id;
 	StoreTrialMark mark;
-	int			nfences;
 } Savepoint;
 
-/* A token that the transaction has asserted, and the key of its holder */
-typedef struct Fence
-{
-	ProtobufCBinaryData key;
-	int64		token;
-} Fence;
+#define LIMIT_HINT \
+	"Use several transactions, or SET LOCAL pg_quorum.commit_mode = immediate for writes that need not roll back."
 
 /* All of this lives in TopTransactionContext */
 static StoreTrial *trial = NULL;
 static List *savepoints = NIL;	/* the innermost first */
-static List *fences = NIL;
 
 /* The first subtransaction with a write, even one that has changed nothing */
 static SubTransactionId wrote_in = InvalidSubTransactionId;
+
+/* Of this session's last write that has changed a key; 0 before the first */
+static int64 last_revision = 0;
 
 bool
 pending_exist(void)
 {
 	return trial != NULL;
+}
+
+int64
+pending_last_revision(void)
+{
+	return last_revision;
+}
+
+WriteMode
+sql_write_mode(const Node *writer)
+{
+	if (trial == NULL && !proxy_in_transaction() && is_lone(writer))
+		return WRITE_LONE;
+	return setting_commit_mode == COMMIT_IMMEDIATE ? WRITE_IMMEDIATE :
+		WRITE_PENDING;
 }
 
 /* ----------------------------------------------------------------
@@ -101,7 +119,6 @@ enter_subtransaction(void)
 	savepoint = palloc(sizeof(Savepoint));
 	savepoint->id = id;
 	savepoint->mark = store_trial_mark(trial);
-	savepoint->nfences = list_length(fences);
 	savepoints = lcons(savepoint, savepoints);
 }
 
@@ -122,48 +139,51 @@ begin_change(Relation store)
  * not begin with the state of a member that is behind.  Otherwise a deletion
  * would miss keys.  And permissions are not checked again.
  *
- * After the first command, those that do not depend on the state need no
+ * After the first command, one that does not depend on the state needs no
  * further read barrier.
  */
 static Quorum__Result *
-collect(Quorum__Command *command)
+collect(Quorum__Command *command, bool depends, bool must_hold)
 {
 	Relation	store = sql_begin_read(true);
 	uint64		auth_revision;
 	Quorum__Result *result;
 
-	if (trial == NULL || store_trial_depends(command) ||
-		store_auth_enabled(store, &auth_revision))
+	if (trial == NULL || depends || store_auth_enabled(store, &auth_revision))
 	{
 		sql_end_read(store);
 		store = sql_begin_read(false);
 	}
 	begin_change(store);
 	result = store_trial_execute(trial, store, sql_caller(store), command,
-								 setting_commit_mode == COMMIT_ON_COMMIT);
+								 must_hold);
 	sql_end_read(store);
 	return result;
 }
 
-/* Otherwise a loop of get_kv() and cas() on a pending key would never end */
-static void
-refuse_unknown_revision(const Quorum__Command *command)
+static Quorum__Result *
+unless_refused(Quorum__Result *result)
 {
-	if (trial != NULL && command->op_case == QUORUM__COMMAND__OP_TXN &&
-		store_trial_is_ambiguous(trial, command->txn))
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errreason("pending_write"),
-				 errmsg("cannot compare the modification revision of a key that this transaction has written"),
-				 errdetail("The revision appears as 0, because it is not known before the commit."),
-				 errhint("Use put() or put_if_absent(), or compare the value with txn().")));
+	if (unlikely(result->error != STORE_OK))
+		sql_raise((StoreError) result->error, result->revision,
+				  result->compacted_revision);
+	return result;
+}
+
+static void
+validate(const Quorum__Command *command)
+{
+	StoreError	error = store_validate(command, setting_max_request_bytes,
+									   setting_max_txn_ops);
+
+	if (error != STORE_OK)
+		sql_raise(error, 0, 0);
 }
 
 static Quorum__Result *
-try_out(Quorum__Command *command)
+try_out(Quorum__Command *command, bool depends, bool must_hold)
 {
 	Quorum__Result *result;
-	StoreError	error;
 
 	if (command->op_case == QUORUM__COMMAND__OP_PUT_SEQUENTIAL)
 		ereport(ERROR,
@@ -172,12 +192,8 @@ try_out(Quorum__Command *command)
 				 errdetail("The name of the key contains the revision, which is not known before the commit."),
 				 errhint("Use SET LOCAL pg_quorum.commit_mode = immediate, or a name of your own.")));
 
-	error = store_validate(command, setting_max_request_bytes,
-						   setting_max_txn_ops);
-	if (error != STORE_OK)
-		sql_raise(error, 0, 0);
-	refuse_unknown_revision(command);
-	result = collect(command);
+	validate(command);
+	result = collect(command, depends, must_hold);
 	if (result->error == STORE_TOO_MANY_OPS &&
 		command->op_case == QUORUM__COMMAND__OP_DELETE_RANGE)
 		ereport(ERROR,
@@ -185,11 +201,8 @@ try_out(Quorum__Command *command)
 				 errmsg("transaction changes and reads too many keys"),
 				 errdetail("It deletes more than %d of them; the limit is %d.",
 						   TRIAL_MAX_OPERATIONS, MAX_OPERATIONS),
-				 errhint("Use several transactions.")));
-	if (result->error != STORE_OK)
-		sql_raise((StoreError) result->error, result->revision,
-				  result->compacted_revision);
-	return result;
+				 errhint(LIMIT_HINT)));
+	return unless_refused(result);
 }
 
 /* A loop that reads quorum.keys until cas() succeeds must end */
@@ -202,9 +215,9 @@ renew_snapshot_after_failure(const Quorum__Command *command,
 }
 
 Quorum__Result *
-pending_execute(Quorum__Command *command)
+pending_execute(WriteMode mode, Quorum__Command *command)
 {
-	Quorum__Result *result = try_out(command);
+	Quorum__Result *result = try_out(command, true, mode == WRITE_PENDING);
 
 	renew_snapshot_after_failure(command, result);
 	return result;
@@ -221,30 +234,56 @@ check_operations(size_t tolerated)
 				 errmsg("transaction changes and reads too many keys"),
 				 errdetail("It has %zu writes and conditions; the limit is %d.",
 						   operations, MAX_OPERATIONS),
-				 errhint("Use several transactions.")));
+				 errhint(LIMIT_HINT)));
+}
+
+static void
+raise_too_large(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			 errreason("request_too_large"),
+			 errmsg("writes of this transaction are too large"),
+			 errdetail("The limit is %d bytes, as set by \"pg_quorum.max_request_bytes\".",
+					   setting_max_request_bytes),
+			 errhint(LIMIT_HINT)));
+}
+
+/* Have the comparisons of a command kept it from doing anything? */
+static bool
+is_declined(const Quorum__Command *command, const Quorum__Result *result)
+{
+	return command->op_case == QUORUM__COMMAND__OP_TXN &&
+		!result->txn->succeeded && command->txn->n_failure == 0;
+}
+
+static StoreTrialMark
+current_mark(void)
+{
+	return trial != NULL ? store_trial_mark(trial) : (StoreTrialMark) {0};
 }
 
 static Quorum__Result *
-write_at_commit(Quorum__Command *command)
+write_at_commit(Quorum__Command *command, bool depends)
 {
-	Quorum__Result *result = try_out(command);
-	bool		declined = command->op_case == QUORUM__COMMAND__OP_TXN &&
-		!result->txn->succeeded && command->txn->n_failure == 0;
+	Quorum__Result *result;
 
+	reads_note_write();
+	result = try_out(command, depends, true);
 	check_operations(MAX_COLLECTED_OPERATIONS);
 	if (store_trial_exceeds(trial, MAX_COLLECTED_BYTES))
-		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
-	if (!declined && wrote_in == InvalidSubTransactionId)
+		raise_too_large();
+	if (!is_declined(command, result) && wrote_in == InvalidSubTransactionId)
 		wrote_in = GetCurrentSubTransactionId();
 	return result;
 }
 
 static Quorum__Result *
-write_in_mode(Quorum__Command *command)
+write_at_once(WriteMode mode, Quorum__Command *command)
 {
+	Quorum__Result *result;
+
 	reads_note_write();
-	if (unlikely(setting_commit_mode == COMMIT_ON_COMMIT))
-		return write_at_commit(command);
 	if (unlikely(trial != NULL) && store_trial_collides(trial, command))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -252,37 +291,85 @@ write_in_mode(Quorum__Command *command)
 				 errmsg("cannot immediately change a key that this transaction writes or checks at its commit"),
 				 errdetail("The commit would overwrite the change, or fail because of it."),
 				 errhint("Use SET LOCAL pg_quorum.commit_mode = on_commit for this write too, or commit first.")));
-	return guarded_write(command);
-}
-
-static Quorum__Result *
-unless_refused(Quorum__Result *result)
-{
-	if (unlikely(result->error != STORE_OK))
-		sql_raise((StoreError) result->error, result->revision,
-				  result->compacted_revision);
+	if (mode == WRITE_LONE)
+		sent_write_expect();
+	result = guarded_write(command, fences_as_reads());
+	if (result->changed)
+		last_revision = result->revision;
 	return result;
 }
 
 Quorum__Result *
-sql_write(Quorum__Command *command)
+sql_write(WriteMode mode, Quorum__Command *command)
 {
-	Quorum__Result *result = unless_refused(write_in_mode(command));
+	Quorum__Result *result;
 
-	if (unlikely(setting_commit_mode == COMMIT_ON_COMMIT))
-		renew_snapshot_after_failure(command, result);
+	if (likely(mode != WRITE_PENDING))
+		return unless_refused(write_at_once(mode, command));
+	result = write_at_commit(command, store_trial_depends(command));
+	renew_snapshot_after_failure(command, result);
 	return result;
 }
 
-Quorum__Result *
-sql_try_write(Quorum__Command *command)
+static void
+lock_row(ProtobufCBinaryData key)
 {
-	StoreTrialMark before = trial != NULL ? store_trial_mark(trial) :
-		(StoreTrialMark) {0};
-	Quorum__Result *result = write_in_mode(command);
+	RowLock		lock = {key, ROW_WRITE};
+	RowLockList rows = {.locks = &lock, .count = 1};
 
-	if (setting_commit_mode == COMMIT_ON_COMMIT)
+	/* the checks of any read: this is a member that has started */
+	sql_end_read(sql_begin_read(true));
+	(void) row_locks_acquire(&rows, ROW_LOCK_LASTING |
+							 (proxy_is_client() ? ROW_LOCK_FOR_PROXY : 0));
+}
+
+/*
+ * sql_write_row() -- see pending.h.
+ *
+ * Like an UPDATE that finds no row, a call that is declined keeps no lock and
+ * no condition.  Otherwise a loop that repeats cas() could never commit.
+ */
+Quorum__Result *
+sql_write_row(WriteMode mode, Quorum__Command *command, ProtobufCBinaryData key,
+			  int64 lease)
+{
+	StoreTrialMark before;
+	Quorum__Result *result;
+	bool		is_own;
+
+	if (likely(mode != WRITE_PENDING))
+		return sql_write(mode, command);
+	validate(command);
+	before = current_mark();
+	is_own = trial != NULL && store_trial_has_written(trial, key);
+	if (!is_own)
+		lock_row(key);
+	result = write_at_commit(command, !is_own || lease != 0);
+	if (!is_declined(command, result))
 	{
+		row_locks_hold();
+		return result;
+	}
+	store_trial_rewind(trial, before);
+	row_locks_release();
+	if (IsolationIsSerializable())
+		reads_note(key, bytes_of("", 0), result->revision);
+	renew_snapshot_after_failure(command, result);
+	return result;
+}
+
+Quorum__Result *
+sql_try_write(WriteMode mode, Quorum__Command *command)
+{
+	StoreTrialMark before = current_mark();
+	Quorum__Result *result;
+
+	if (mode != WRITE_PENDING)
+		result = write_at_once(mode, command);
+	else
+	{
+		result = write_at_commit(command, true);
+
 		/* at the commit, it is too late to repeat the statement */
 		if (reads_only_of_statement() && !guarded_reads_hold())
 			result->error = STORE_GUARD_FAILED;
@@ -293,36 +380,14 @@ sql_try_write(Quorum__Command *command)
 		unless_refused(result);
 }
 
-/* The trial has the condition; this is for the error if that fails */
-static void
-note_fence(ProtobufCBinaryData key, int64 token)
-{
-	MemoryContext old;
-	Fence	   *fence;
-
-	/* a loop may assert its token for each row */
-	if (fences != NIL && ((Fence *) llast(fences))->token == token)
-		return;
-	old = MemoryContextSwitchTo(TopTransactionContext);
-	fence = palloc(sizeof(Fence));
-	fence->key = bytes_copy(key.data, key.len);
-	fence->token = token;
-	fences = lappend(fences, fence);
-	MemoryContextSwitchTo(old);
-}
-
 void
-pending_require(ProtobufCBinaryData key, int64 create_revision)
+pending_require(ProtobufCBinaryData key, int64 token)
 {
-	Relation	store;
+	Relation	store = sql_begin_read(true);
 
-	if (setting_commit_mode == COMMIT_IMMEDIATE)
-		return;
-	store = sql_begin_read(true);
 	begin_change(store);
 	sql_end_read(store);
-	store_trial_require(trial, key, create_revision);
-	note_fence(key, create_revision);
+	fences_add(key, token);
 }
 
 /* ----------------------------------------------------------------
@@ -438,38 +503,11 @@ pending_get(Relation store, ProtobufCBinaryData key, int64 revision,
  * ----------------------------------------------------------------
  */
 
-/* An asserted token whose key is gone from this member's store, or 0 */
-static int64
-find_lost_token(void)
-{
-	Relation	store;
-	int64		lost = 0;
-	ListCell   *cell;
-
-	if (fences == NIL)
-		return 0;
-	store = sql_begin_read(true);
-	foreach(cell, fences)
-	{
-		Fence	   *fence = lfirst(cell);
-		Mvccpb__KeyValue *kv;
-		StoreRangeInfo info;
-
-		if (store_get(store, NULL, (const char *) fence->key.data,
-					  (uint32) fence->key.len, 0, &kv, &info) != STORE_OK)
-			continue;
-		if (kv == NULL || kv->create_revision != fence->token)
-			lost = fence->token;
-	}
-	sql_end_read(store);
-	return lost;
-}
-
 /* Programs rely on the reason "keys_changed" for a lost lock too */
 static void
 report_failed_conditions(void)
 {
-	int64		lost = find_lost_token();
+	int64		lost = fences_find_lost();
 
 	if (lost != 0)
 		ereport(ERROR,
@@ -533,9 +571,10 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	check_operations(MAX_OPERATIONS);
 	if (quorum__command__get_packed_size(&command) >
 		(size_t) setting_max_request_bytes)
-		sql_raise(STORE_REQUEST_TOO_LARGE, 0, 0);
+		raise_too_large();
 
 	local_commit_begin();
+	sent_write_expect();
 	result = guarded_commit(&command);
 	if (result->error == STORE_AUTH_OLD_REVISION)
 		ereport(ERROR,
@@ -545,20 +584,35 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 				 errhint("Run the transaction again.")));
 	require_success(result);
 	open_commit_applied(result->revision);
+	if (result->changed)
+		last_revision = result->revision;
+}
+
+/*
+ * Does the commit do anything that the conditions protect?  Otherwise a
+ * transaction that has only read would fail.  A proxy decides for itself.
+ */
+static bool
+needs_conditions(void)
+{
+	return wrote_in != InvalidSubTransactionId || fences_exist() ||
+		TransactionIdIsValid(GetTopTransactionIdIfAny()) || proxy_is_client();
 }
 
 /* Make sure that the local commit may follow, or raise an ERROR */
 static void
 settle(void)
 {
-	Etcdserverpb__TxnRequest *txn = store_trial_request(trial);
+	Etcdserverpb__TxnRequest *txn;
 
+	fences_require_in(trial);
+	txn = store_trial_request(trial);
 	if (txn != NULL && txn->n_success > 0)
 	{
 		send_writes(txn);
 		return;
 	}
-	if (txn != NULL)
+	if (txn != NULL && needs_conditions())
 		check_conditions(txn);
 	if (wrote_in != InvalidSubTransactionId || reads_decide_commit(true))
 		guarded_check();
@@ -580,14 +634,15 @@ pending_end_transaction(XactEvent event)
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("cannot PREPARE a transaction that has written to pg_quorum or relies on its keys"),
-					 errdetail("With \"pg_quorum.commit_mode\" = \"on_commit\", the writes are sent and the keys are checked at the commit.")));
+					 errdetail("The writes are sent and the keys are checked at the commit."),
+					 errhint("For writes that need not roll back, use SET LOCAL pg_quorum.commit_mode = immediate.")));
 			break;
 		case XACT_EVENT_COMMIT:
 		case XACT_EVENT_ABORT:
 			/* the memory goes with the transaction */
 			trial = NULL;
 			savepoints = NIL;
-			fences = NIL;
+			fences_forget();
 			wrote_in = InvalidSubTransactionId;
 			break;
 		default:
@@ -609,7 +664,6 @@ pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
 	if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
 		store_trial_rewind(trial, savepoint->mark);
-		fences = list_truncate(fences, savepoint->nfences);
 		if (wrote_in >= id)
 			wrote_in = InvalidSubTransactionId;
 		savepoints = list_delete_first(savepoints);

@@ -18,24 +18,46 @@
 #include "sql.h"
 
 /*
- * Execute a write of a user: at once, or, with pg_quorum.commit_mode on_commit,
- * when the SQL transaction commits.  In the latter case result->revision is 0.
- * ERROR if it is refused.
+ * How the write of a call or change is sent.  "writer" is as for is_lone().
+ * Ask once for each write, when its arguments have been evaluated.
  */
-extern Quorum__Result *sql_write(Quorum__Command *command);
+extern WriteMode sql_write_mode(const Node *writer);
+
+static inline WriteMode
+sql_call_mode(FunctionCallInfo fcinfo)
+{
+	return sql_write_mode(fcinfo->flinfo->fn_expr);
+}
+
+/*
+ * Execute a write of a user.  If it is pending, result->revision is 0.  ERROR
+ * if it is refused.
+ */
+extern Quorum__Result *sql_write(WriteMode mode, Quorum__Command *command);
+
+/*
+ * sql_write() for a command that reads and writes one key, and names this lease
+ * or 0.  If it is pending, it first waits for the key's row lock, as UPDATE does.
+ */
+extern Quorum__Result *sql_write_row(WriteMode mode, Quorum__Command *command,
+									 ProtobufCBinaryData key, int64 lease);
 
 /*
  * sql_write() for the txn of a statement that may be repeated.  A conflict with
  * reads is the result STORE_GUARD_FAILED.  Neither that nor a failed comparison
  * leaves a condition for the commit.
  */
-extern Quorum__Result *sql_try_write(Quorum__Command *command);
+extern Quorum__Result *sql_try_write(WriteMode mode, Quorum__Command *command);
 
 /*
- * Execute a command on the pending writes.  With commit_mode immediate it must
- * only read, and the commit does not depend on its result.
+ * Execute a command that only reads, on the pending writes.  With WRITE_PENDING,
+ * its result must still hold at the commit.
  */
-extern Quorum__Result *pending_execute(Quorum__Command *command);
+extern Quorum__Result *pending_execute(WriteMode mode,
+									   Quorum__Command *command);
+
+/* The revision of this session's last write that has changed a key, or 0 */
+extern int64 pending_last_revision(void);
 
 /* Does the commit of this transaction have to send writes or check keys? */
 extern bool pending_exist(void);
@@ -62,11 +84,8 @@ extern StoreError pending_range_at(Relation store,
 								   int64 writes, StoreKvVisit visit, void *arg,
 								   StoreRangeInfo *info);
 
-/*
- * With commit_mode on_commit, the transaction can only commit if the key still
- * has this create revision then.
- */
-extern void pending_require(ProtobufCBinaryData key, int64 create_revision);
+/* The transaction can write and commit only while this key has the token */
+extern void pending_require(ProtobufCBinaryData key, int64 token);
 
 /* For xact_end.c: send the writes before the commit, or forget them */
 extern void pending_end_transaction(XactEvent event);

@@ -117,8 +117,8 @@ sql_kv_values(const Mvccpb__KeyValue *kv, SqlForm form, bool keys_only,
 	values[0] = key_datum(kv->key, form);
 	isnull[1] = keys_only;
 	values[1] = keys_only ? 0 : sql_bytes_datum(&kv->value, form);
-	values[2] = Int64GetDatum(kv->create_revision);
-	values[3] = Int64GetDatum(kv->mod_revision);
+	values[2] = Int64GetDatum(sql_shown_revision(kv->create_revision));
+	values[3] = Int64GetDatum(sql_shown_revision(kv->mod_revision));
 	values[4] = Int64GetDatum(kv->version);
 	values[5] = Int64GetDatum(kv->lease);
 }

@@ -21,6 +21,7 @@
 #include "declarations/declarations.h"
 #include "storage/storage.h"
 #include "store/read/range.h"
+#include "transaction/lone.h"
 
 /* SQL types of keys and values */
 typedef enum SqlForm
@@ -145,6 +146,21 @@ extern Datum sql_text_array(const List *texts);
 
 /* An id in 16 hexadecimal digits, as etcd prints it; NULL for 0 */
 extern char *sql_id_text(uint64 id);
+
+/*
+ * What users see as the revision of a pending write, for which the store has 0.
+ * As arguments, 0 and NULL would mean the default, whereas this is refused.
+ */
+#define SQL_NO_REVISION		(-1)
+
+static inline int64
+sql_shown_revision(int64 revision)
+{
+	return revision == 0 ? SQL_NO_REVISION : revision;
+}
+
+/* ERROR 22023 if the argument with this name is SQL_NO_REVISION */
+extern void sql_refuse_no_revision(int64 revision, const char *name);
 
 /* Columns of quorum.kv and quorum.kv_bytes */
 #define SQL_KV_COLUMNS		6
@@ -351,7 +367,8 @@ extern void sql_compare_number(Etcdserverpb__Compare *compare,
  * Execute a transaction: on this member's store if it only reads, otherwise
  * through the log, or as pending.h describes.  ERROR if it is refused.
  */
-extern Quorum__Result *sql_run_txn(Etcdserverpb__TxnRequest *request);
+extern Quorum__Result *sql_run_txn(WriteMode mode,
+								   Etcdserverpb__TxnRequest *request);
 
 /*
  * Fill a request from three arrays: comparisons, operations on success and

@@ -21,10 +21,4 @@ extern void xact_end_init(void);
 /* For this transaction: a callback after all others that can refuse a commit */
 extern void xact_end_call_last(XactCallback callback);
 
-/*
- * A token was asserted.  With commit_mode immediate, the commit warns
- * if the transaction uses on_commit too.  Also for a proxy.
- */
-extern void xact_end_note_token(void);
-
 #endif							/* PGQ_SQL_XACT_END_H */

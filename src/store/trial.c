@@ -484,39 +484,11 @@ store_trial_collides(StoreTrial *trial, const Quorum__Command *command)
 	}
 }
 
-static bool
-compare_is_ambiguous(StoreTrial *trial, const Etcdserverpb__Compare *compare)
-{
-	const OverlayKey *own;
-
-	if (compare->target != ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD ||
-		compare->result == ETCDSERVERPB__COMPARE__COMPARE_RESULT__GREATER ||
-		compare->result == ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS ||
-		compare->mod_revision != 0 || compare->range_end.len > 0)
-		return false;
-	own = overlay_find(trial->store->overlay, (const char *) compare->key.data,
-					   compare->key.len);
-	return own != NULL && !own->newest->version.tombstone;
-}
-
-static bool
-op_is_ambiguous(StoreTrial *trial, const Etcdserverpb__RequestOp *op)
-{
-	return op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN &&
-		store_trial_is_ambiguous(trial, op->request_txn);
-}
-
 bool
-store_trial_is_ambiguous(StoreTrial *trial, const Etcdserverpb__TxnRequest *txn)
+store_trial_has_written(const StoreTrial *trial, ProtobufCBinaryData key)
 {
-	size_t		i;
-
-	for (i = 0; i < txn->n_compare; i++)
-	{
-		if (compare_is_ambiguous(trial, txn->compare[i]))
-			return true;
-	}
-	return any_op(trial, txn, op_is_ambiguous);
+	return overlay_find(trial->store->overlay, (const char *) key.data,
+						key.len) != NULL;
 }
 
 /* ----------------------------------------------------------------

@@ -52,13 +52,9 @@ extern Quorum__Result *store_trial_execute(StoreTrial *trial, Relation tree,
 extern bool store_trial_collides(StoreTrial *trial,
 								 const Quorum__Command *command);
 
-/*
- * Does the transaction ask whether the modification revision of a key is 0,
- * although the trial has put that key?  Then 0 can mean "the key does not
- * exist", or the revision that the trial shows for it.
- */
-extern bool store_trial_is_ambiguous(StoreTrial *trial,
-									 const Etcdserverpb__TxnRequest *txn);
+/* Has the trial put or deleted this key? */
+extern bool store_trial_has_written(const StoreTrial *trial,
+									ProtobufCBinaryData key);
 
 /*
  * Does it depend on the state what the command returns or changes?  A deletion

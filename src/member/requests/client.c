@@ -24,6 +24,7 @@
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
+#include "member/process/sent_write.h"
 #include "util/fault.h"
 #include "member/requests/owner.h"
 #include "member/shmem/open_store.h"
@@ -343,6 +344,21 @@ member_prepare_requests(void)
 	exit_callback_registered = true;
 }
 
+/*
+ * An interrupt waits for the answer to a command that decides the transaction.
+ * Serve it if the command has not left this member, or if no answer can come.
+ */
+static bool
+write_goes_on(RequestSlot *slot)
+{
+	if (owner_withdraw(slot))
+	{
+		sent_write_refused();
+		return false;
+	}
+	return !ProcDiePending || member_shared->worker_procno >= 0;
+}
+
 /* Returns false if the time is up before the slot has its answer */
 static bool
 await_answer(RequestSlot *slot, int timeout_ms)
@@ -359,6 +375,8 @@ await_answer(RequestSlot *slot, int timeout_ms)
 
 		if (owner_has_answer(slot))
 			return true;
+		if (unlikely(sent_write_is_interrupted()) && !write_goes_on(slot))
+			return false;
 		CHECK_FOR_INTERRUPTS();
 		left = clock_ms_between(clock_now(), deadline);
 		if (left <= 0)
@@ -438,7 +456,15 @@ exchange(const SlotRequest *request, int timeout_ms)
 	outcome = submit(slot, request);
 	if (outcome != MEMBER_CALL_DONE)
 		report_outcome(outcome, kind);
+	if (kind == SLOT_COMMAND)
+		sent_write_begin();
 	await_or_release(slot, timeout_ms);
+	if (unlikely(slot_state(slot) == SLOT_FREE))
+	{
+		/* it was withdrawn */
+		CHECK_FOR_INTERRUPTS();
+		report_timeout(MEMBER_CALL_NO_LEADER, kind, timeout_ms);
+	}
 	if (!owner_has_answer(slot))
 		report_timeout(owner_give_up(&request->head, release(slot)), kind,
 					   timeout_ms);
@@ -528,6 +554,8 @@ member_execute_permitted(Quorum__Command *command)
 		owner_result(slot) : complete_result(slot);
 
 	(void) release(slot);
+	if (!result->changed)
+		sent_write_refused();
 	return result;
 }
 

@@ -28,8 +28,9 @@
  *	 55000 no extension
  *	 54000 larger than the limits
  *	 25006 in recovery or in a read-only transaction
- * If the query is cancelled after the command was proposed, the error is the
- * usual 57014, and its detail says that the command may still be carried out.
+ * After sent_write_expect(), an interrupt waits for the answer.  Otherwise, if
+ * the query is cancelled after the command was proposed, the error is the usual
+ * 57014, and its detail says that the command may still be carried out.
  */
 extern Quorum__Result *member_execute(Quorum__Command *command);
 

@@ -170,6 +170,17 @@ owner_release(RequestSlot *slot, bool *sent)
 	return true;
 }
 
+bool
+owner_withdraw(RequestSlot *slot)
+{
+	Assert(slot->head.kind == SLOT_COMMAND);
+	if (!slot_move(slot, SLOT_QUEUED, SLOT_FREE))
+		return false;
+	slot_bytes_free(&slot->request);
+	slot_bytes_free(&slot->result);
+	return true;
+}
+
 MemberCallOutcome
 owner_give_up(const RequestHead *head, bool sent)
 {

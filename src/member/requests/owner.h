@@ -61,6 +61,9 @@ extern Quorum__Result *owner_result(RequestSlot *slot);
  */
 extern bool owner_release(RequestSlot *slot, bool *sent);
 
+/* Take the slot of a command back, but only if the command is in no log */
+extern bool owner_withdraw(RequestSlot *slot);
+
 /* The outcome of a request that has had no answer */
 extern MemberCallOutcome owner_give_up(const RequestHead *head, bool sent);
 

@@ -22,6 +22,7 @@
 #include "storage/ipc.h"
 #include "utils/memutils.h"
 
+#include "member/process/sent_write.h"
 #include "member/requests/client.h"
 #include "member/rows/row_claim.h"
 #include "member/rows/row_lock_cycle.h"
@@ -132,7 +133,8 @@ row_locks_warn_of_prepare(void)
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	if (event == XACT_EVENT_PRE_COMMIT && marks != NULL)
+	/* a lone write has compared its rows itself, and cannot be undone */
+	if (event == XACT_EVENT_PRE_COMMIT && marks != NULL && !sent_write_exists())
 		row_locks_check();
 	else if (event == XACT_EVENT_PRE_PREPARE && marks != NULL)
 	{

@@ -10,6 +10,7 @@
  *   Otherwise all writes would wait for an election timeout.
  * - The gateway finishes the calls of its clients, which need the worker.  The
  *   worker ends after the gateway.
+ * - SQL sessions wait for the answers to the writes that they have sent.
  *
  * The sessions of the other members and the flusher stay until the worker has
  * ended (shmem/shutdown.c).  Nothing of this takes longer than LEAVE_MS.
@@ -35,6 +36,7 @@
 #include "pgstat.h"
 #include "utils/backend_status.h"
 
+#include "member/requests/client.h"
 #include "member/worker/leave.h"
 #include "member/network/network.h"
 #include "member/links/peers.h"
@@ -64,7 +66,9 @@ is_needed(const Leave *leave)
 	/* for last_snapshot.c */
 	if (launcher_is_present() && worker->applied < worker->apply_to)
 		return true;
-	return leave->server_stops && member_shared->caller_procno >= 0;
+	return leave->server_stops &&
+		(member_shared->caller_procno >= 0 ||
+		 (status.leader != 0 && member_pending_commands() > 0));
 }
 
 /*

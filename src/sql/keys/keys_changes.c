@@ -134,7 +134,7 @@ keys_set_system_columns(const KeysModify *modify, TupleTableSlot *slot)
 
 /*
  * PostgreSQL leaves the constraints of a foreign table to its wrapper.  The new
- * revision is still 0, which no stored row has, so they see a lower bound.
+ * revision is still unknown, so they see a lower bound.
  */
 void
 keys_check_constraints(KeysModify *modify, TupleTableSlot *row)
@@ -147,7 +147,7 @@ keys_check_constraints(KeysModify *modify, TupleTableSlot *row)
 	int64		mod_revision = DatumGetInt64(*modified);
 
 	*modified = Int64GetDatum(Max(create_revision, 1) + 1);
-	if (create_revision == 0)
+	if (create_revision <= 0)
 		*created = *modified;
 	if (RelationGetDescr(target->ri_RelationDesc)->constr != NULL)
 		ExecConstraints(target, row, estate);
@@ -201,6 +201,13 @@ keys_old_row(KeysModify *modify, TupleTableSlot *origin)
 	return modify->old_slot;
 }
 
+/* The revision in a column, or 0 for that of a pending write */
+static int64
+stored_revision(Datum column)
+{
+	return Max(DatumGetInt64(column), 0);
+}
+
 /* Note that a row is replaced or deleted; NULL if a join has found it before */
 static KeysChange *
 remove_row(KeysModify *modify, const KeysRow *old)
@@ -213,8 +220,8 @@ remove_row(KeysModify *modify, const KeysRow *old)
 		return NULL;
 	change->old_version = DatumGetInt64(values[KEYS_VERSION - 1]);
 	change->old_create_revision =
-		DatumGetInt64(values[KEYS_CREATE_REVISION - 1]);
-	change->old_mod_revision = DatumGetInt64(values[KEYS_MOD_REVISION - 1]);
+		stored_revision(values[KEYS_CREATE_REVISION - 1]);
+	change->old_mod_revision = stored_revision(values[KEYS_MOD_REVISION - 1]);
 	change->old_lease = DatumGetInt64(values[KEYS_LEASE - 1]);
 	return change;
 }
@@ -351,7 +358,7 @@ keys_note_unchanged(KeysModify *modify, TupleTableSlot *row)
 	unchanged->key = bytes_copy(key.data, key.len);
 	unchanged->only_awaited = modify->on_conflict == ONCONFLICT_NOTHING;
 	unchanged->mod_revision =
-		DatumGetInt64(row->tts_values[KEYS_MOD_REVISION - 1]);
+		stored_revision(row->tts_values[KEYS_MOD_REVISION - 1]);
 	modify->unchanged = lappend(modify->unchanged, unchanged);
 	MemoryContextSwitchTo(old);
 }
@@ -456,8 +463,7 @@ note_outcome(const KeysModify *modify, KeysChange *change,
 	int64		since = response->header != NULL ? response->header->revision : 0;
 
 	change->skipped = !response->succeeded;
-	if (!change->skipped || since == 0 ||
-		setting_commit_mode != COMMIT_ON_COMMIT)
+	if (!change->skipped || since == 0 || modify->mode != WRITE_PENDING)
 		return;
 	keys_check_row_was_seen(modify, change->kv.key, since);
 	if (IsolationIsSerializable())
@@ -497,8 +503,7 @@ keys_send_changes(KeysModify *modify, bool may_be_blind, bool recheck_unchanged,
 		if (!recheck_unchanged)
 			row->mod_revision = 0;
 	}
-	result = keys_write(modify->target->ri_RelationDesc, &txn,
-						modify->unchanged, skip_existing);
+	result = keys_write(modify, &txn, modify->unchanged, skip_existing);
 	MemoryContextSwitchTo(old);
 	if (result == NULL || !result->txn->succeeded)
 	{

@@ -34,6 +34,7 @@ typedef struct WantedRows
 {
 	WantedRow  *rows;			/* in the order of their keys */
 	int			count;
+	bool		is_pending;		/* their write waits for the commit */
 	bool		skip_existing;
 	RowLockList claimed;
 	bool		has_awaited;	/* that claim had a row in ROW_AWAIT */
@@ -46,12 +47,6 @@ typedef enum ClaimChange
 	CLAIM_SHRINKS,
 	CLAIM_GROWS
 } ClaimChange;
-
-static bool
-is_on_commit(void)
-{
-	return setting_commit_mode == COMMIT_ON_COMMIT;
-}
 
 /* StoreKvVisit */
 static bool
@@ -71,10 +66,10 @@ may_access(Relation store, ProtobufCBinaryData key, StoreAccess access)
 
 /* Whether the write will find the key.  That is not a read of the transaction. */
 static KeysFound
-look_up(Relation store, ProtobufCBinaryData key)
+look_up(Relation store, const WantedRows *wanted, ProtobufCBinaryData key)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-	int64		writes = is_on_commit() ? pending_writes() : 0;
+	int64		writes = wanted->is_pending ? pending_writes() : 0;
 	KeysFound	found = {0};
 	StoreRangeInfo info = {0};
 	StoreError	error;
@@ -97,11 +92,11 @@ look_up(Relation store, ProtobufCBinaryData key)
 
 /* A key that the caller may not write is missing, so that the store refuses it */
 static KeysFound
-look_up_new(Relation store, const WantedRow *row)
+look_up_new(Relation store, const WantedRows *wanted, const WantedRow *row)
 {
 	if (!may_access(store, row->lock.key, STORE_WRITE))
 		return (KeysFound) {0};
-	return look_up(store, row->lock.key);
+	return look_up(store, wanted, row->lock.key);
 }
 
 static RowMode
@@ -112,9 +107,9 @@ mode_of_insertion(KeysFound found)
 
 /* A key that exists after it was claimed is settled */
 static ClaimChange
-look_at_new_key(Relation store, WantedRow *row)
+look_at_new_key(Relation store, const WantedRows *wanted, WantedRow *row)
 {
-	KeysFound	found = look_up_new(store, row);
+	KeysFound	found = look_up_new(store, wanted, row);
 	RowMode		mode = mode_of_insertion(found);
 
 	if (found.exists && row->is_claimed)
@@ -150,7 +145,7 @@ look_at_new_keys(WantedRows *wanted, bool serializable)
 
 		if (row->found == NULL || row->found->exists)
 			continue;
-		change = look_at_new_key(store, row);
+		change = look_at_new_key(store, wanted, row);
 		most = Max(most, change);
 		if (!wanted->skip_existing && (row->found->exists || is_awaited(row)))
 			break;
@@ -194,7 +189,7 @@ revise_modes(void *arg)
 		RowMode		before = row->lock.mode;
 
 		if (row->found != NULL && row->is_claimed)
-			row->lock.mode = mode_of_insertion(look_up_new(store, row));
+			row->lock.mode = mode_of_insertion(look_up_new(store, wanted, row));
 		revised |= row->lock.mode != before;
 	}
 	sql_end_read(store);
@@ -214,7 +209,7 @@ claim(WantedRows *wanted)
 		row_locks_release();
 	else
 		(void) keys_claim(&wanted->claimed,
-						  is_on_commit() ? ROW_LOCK_LASTING : 0);
+						  wanted->is_pending ? ROW_LOCK_LASTING : 0);
 }
 
 /*
@@ -233,7 +228,7 @@ claim_with_new_keys(WantedRows *wanted)
 	while (change == CLAIM_GROWS)
 	{
 		claim(wanted);
-		if (!wanted->has_awaited && !(skips && is_on_commit()))
+		if (!wanted->has_awaited && !(skips && wanted->is_pending))
 			return;
 		change = look_at_new_keys(wanted, false);
 	}
@@ -260,7 +255,7 @@ stop_awaiting(WantedRows *wanted)
 }
 
 static bool
-are_still_unchanged(const Quorum__KeysLocks *locks)
+are_still_unchanged(const WantedRows *wanted, const Quorum__KeysLocks *locks)
 {
 	Relation	store = sql_begin_read(false);
 	bool		unchanged = true;
@@ -270,7 +265,7 @@ are_still_unchanged(const Quorum__KeysLocks *locks)
 		const Quorum__UnchangedRow *row = locks->rows[i];
 
 		unchanged = row->mod_revision == 0 ||
-			look_up(store, row->key).mod_revision == row->mod_revision;
+			look_up(store, wanted, row->key).mod_revision == row->mod_revision;
 	}
 	sql_end_read(store);
 	return unchanged;
@@ -285,11 +280,12 @@ compare_rows(const void *left, const void *right)
 
 bool
 keys_claim_change(const Etcdserverpb__TxnRequest *txn,
-				  const Quorum__KeysLocks *locks, bool skip_existing,
-				  KeysFound *found)
+				  const Quorum__KeysLocks *locks, WriteMode mode,
+				  bool skip_existing, KeysFound *found)
 {
 	size_t		nunchanged = locks->n_rows;
-	WantedRows	wanted = {.skip_existing = skip_existing};
+	WantedRows	wanted = {.is_pending = mode == WRITE_PENDING,
+	.skip_existing = skip_existing};
 	bool		has_new_keys = false;
 
 	wanted.rows = palloc((txn->n_compare + nunchanged) * sizeof(WantedRow));
@@ -307,9 +303,9 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 	for (size_t i = 0; i < nunchanged; i++)
 	{
 		const Quorum__UnchangedRow *row = locks->rows[i];
-		RowMode		mode = row->only_awaited ? ROW_AWAIT : ROW_LOCK;
+		RowLock		lock = {row->key, row->only_awaited ? ROW_AWAIT : ROW_LOCK};
 
-		wanted.rows[wanted.count++] = (WantedRow) {{row->key, mode}, true, NULL};
+		wanted.rows[wanted.count++] = (WantedRow) {lock, true, NULL};
 	}
 	wanted.claimed.locks = palloc(wanted.count * sizeof(RowLock));
 	qsort(wanted.rows, wanted.count, sizeof(WantedRow), compare_rows);
@@ -320,5 +316,5 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 		claim(&wanted);
 	if (stop_awaiting(&wanted))
 		claim(&wanted);
-	return nunchanged == 0 || are_still_unchanged(locks);
+	return nunchanged == 0 || are_still_unchanged(&wanted, locks);
 }

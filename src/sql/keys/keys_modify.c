@@ -36,6 +36,7 @@
 #include "sql/guarded.h"
 #include "sql/keys/keys_modify.h"
 
+#include "sql/pending.h"
 #include "util/compat.h"
 #include "util/reason.h"
 
@@ -112,7 +113,7 @@ raise_conflict(KeysModify *modify, const KeysConflict *conflict)
 	Etcdserverpb__TxnRequest nothing = ETCDSERVERPB__TXN_REQUEST__INIT;
 
 	/* a proxy's member does not see the abort, and would keep the row locks */
-	(void) keys_write(modify->target->ri_RelationDesc, &nothing, NIL, false);
+	(void) keys_write(modify, &nothing, NIL, false);
 	if (conflict->duplicate != NULL)
 	{
 		check_duplicate_was_seen(modify, conflict->duplicate->kv.key);
@@ -155,6 +156,22 @@ has_other_reads(const KeysModify *modify, const KeysSnapshot *snapshot)
 		list_length(snapshot->scans) > (modify->node->operation != CMD_INSERT);
 }
 
+/* An AFTER trigger can still fail, and COPY has no plan */
+static WriteMode
+mode_of_change(const KeysModify *modify)
+{
+	const TriggerDesc *triggers = modify->target->ri_TrigDesc;
+
+	if (triggers != NULL &&
+		(triggers->trig_insert_after_row || triggers->trig_update_after_row ||
+		 triggers->trig_delete_after_row ||
+		 triggers->trig_insert_after_statement ||
+		 triggers->trig_update_after_statement ||
+		 triggers->trig_delete_after_statement))
+		return sql_write_mode(NULL);
+	return sql_write_mode((Node *) modify->node->ps.plan);
+}
+
 /*
  * Send the collected changes.  After a conflict, collect them again.  By then
  * the unchanged rows are locked, and only clients that ignore row locks can have
@@ -173,6 +190,7 @@ write_changes(KeysModify *modify, KeysSnapshot *snapshot, KeysRepeat *repeat)
 		KeysConflict conflict;
 		ClockTime	began;
 
+		modify->mode = mode_of_change(modify);
 		if (keys_send_changes(modify,
 							  repeatable && !has_other_reads(modify, snapshot),
 							  is_first && may_fail, &conflict))
@@ -198,7 +216,7 @@ write_guarded(KeysModify *modify, KeysRepeat *repeat)
 	finish_reading(modify, snapshot);
 	if (modify->changes != NIL || modify->unchanged != NIL)
 		write_changes(modify, snapshot, repeat);
-	pending = modify->changes != NIL && setting_commit_mode == COMMIT_ON_COMMIT;
+	pending = modify->changes != NIL && modify->mode == WRITE_PENDING;
 	reads_end_statement(pending);
 
 	/* it has seen a later state than the snapshot, even if it is undone */
@@ -445,7 +463,7 @@ end_copy(EState *estate, ResultRelInfo *target)
 void
 keys_prepare_after_trigger(KeysModify *modify)
 {
-	if (!modify->ended && setting_commit_mode == COMMIT_ON_COMMIT)
+	if (!modify->ended && sql_write_mode(NULL) == WRITE_PENDING)
 		end_changes(modify, NULL);
 }
 
@@ -498,7 +516,7 @@ begin_modify(ModifyTableState *node, ResultRelInfo *target, List *private,
 	snapshot = keys_snapshot_of(estate);
 	if (snapshot->for_change)
 		keys_refuse("several changes in one statement",
-					"Use quorum.txn(), or several statements with SET LOCAL pg_quorum.commit_mode = on_commit.");
+					"Use quorum.txn(), or several statements in one transaction.");
 	snapshot->for_change = true;
 	columns = columns_of_node((ModifyTable *) node->ps.plan,
 							  target->ri_RangeTableIndex);
@@ -516,7 +534,7 @@ begin_modify(ModifyTableState *node, ResultRelInfo *target, List *private,
 		target->ri_TrigDesc != NULL &&
 		target->ri_TrigDesc->trig_update_before_row)
 		keys_refuse("ON CONFLICT DO UPDATE together with a trigger BEFORE UPDATE FOR EACH ROW",
-					"Use UPDATE and INSERT with SET LOCAL pg_quorum.commit_mode = on_commit.");
+					"Use UPDATE and INSERT in one transaction.");
 	modify->run_node = node->ps.ExecProcNode;
 	node->ps.ExecProcNode = run_statement;
 }

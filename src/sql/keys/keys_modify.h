@@ -55,6 +55,7 @@ typedef struct KeysModify
 	TupleTableSlot *old_slot;
 	MemoryContext row_context;
 	ExecProcNodeMtd run_node;	/* NULL when it has run */
+	WriteMode	mode;			/* of the write, once it is collected */
 	int64		revision;		/* of the write; 0 if it is pending */
 
 	/* of one attempt */
@@ -211,7 +212,7 @@ extern void keys_from_columns(const KeysAssignment *assignment,
  * keys_check_count() raises an ERROR if one statement may not change so many.
  */
 extern void keys_check_count(size_t nkeys);
-extern Quorum__Result *keys_write(Relation table,
+extern Quorum__Result *keys_write(const KeysModify *modify,
 								  const Etcdserverpb__TxnRequest *request,
 								  const List *unchanged, bool skip_existing);
 
@@ -235,6 +236,7 @@ typedef struct KeysFound
  */
 extern bool keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 							  const Quorum__KeysLocks *locks,
-							  bool skip_existing, KeysFound *found);
+							  WriteMode mode, bool skip_existing,
+							  KeysFound *found);
 
 #endif							/* PGQ_SQL_KEYS_MODIFY_H */

@@ -58,6 +58,15 @@ set_string(const KeysScan *scan, ProtobufCBinaryData string, KeysRow *row,
 	}
 }
 
+/* A proxy gets the store's own form, and makes the rows itself */
+static Datum
+revision_datum(int64 revision)
+{
+	if (unlikely(revision == 0) && !proxy_is_client())
+		revision = SQL_NO_REVISION;
+	return Int64GetDatum(revision);
+}
+
 /* Fill a row with the columns that are needed */
 void
 keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv, KeysRow *row)
@@ -80,8 +89,8 @@ keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv, KeysRow *row)
 		row->values[KEYS_VALUE_JSON - 1] = JsonbPGetDatum(json);
 		row->isnull[KEYS_VALUE_JSON - 1] = json == NULL;
 	}
-	row->values[KEYS_CREATE_REVISION - 1] = Int64GetDatum(kv->create_revision);
-	row->values[KEYS_MOD_REVISION - 1] = Int64GetDatum(kv->mod_revision);
+	row->values[KEYS_CREATE_REVISION - 1] = revision_datum(kv->create_revision);
+	row->values[KEYS_MOD_REVISION - 1] = revision_datum(kv->mod_revision);
 	row->values[KEYS_VERSION - 1] = Int64GetDatum(kv->version);
 	row->values[KEYS_LEASE - 1] = Int64GetDatum(kv->lease);
 	memset(&row->isnull[KEYS_CREATE_REVISION - 1], false, 4);

@@ -23,6 +23,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "member/process/sent_write.h"
 #include "util/bytes.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
@@ -78,29 +79,43 @@ pack_request(const Etcdserverpb__TxnRequest *txn, const List *unchanged)
 	return bytes_concat(first, packed, len);
 }
 
-Quorum__Result *
-keys_write(Relation table, const Etcdserverpb__TxnRequest *request,
-		   const List *unchanged, bool skip_existing)
+/* A lone change passes its node as the call's, so the function is lone too */
+static Datum
+call_write_keys(const KeysModify *modify, ProtobufCBinaryData packed,
+				bool skip_existing)
 {
 	Oid			types[] = {BYTEAOID, BOOLOID};
+	Oid			schema = RelationGetNamespace(modify->target->ri_RelationDesc);
 	Oid			function;
-	ProtobufCBinaryData packed = pack_request(request, unchanged);
-	ProtobufCBinaryData answer;
-	Quorum__Result *result;
+	FmgrInfo	info;
 
 	function = GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
 							   CStringGetDatum("write_keys"),
 							   PointerGetDatum(buildoidvector(types, 2)),
-							   ObjectIdGetDatum(RelationGetNamespace(table)));
+							   ObjectIdGetDatum(schema));
 	if (!OidIsValid(function))
 		elog(ERROR, "function quorum.write_keys() is missing");
-	if (proxy_is_on() && setting_commit_mode == COMMIT_ON_COMMIT)
-		proxy_expect_row_locks();
-	answer = bytes_of_datum(OidFunctionCall2(function,
-											 bytes_datum(packed.data, packed.len),
-											 BoolGetDatum(skip_existing)));
+	fmgr_info(function, &info);
+	if (modify->mode == WRITE_LONE)
+		fmgr_info_set_expr((Node *) modify->node->ps.plan, &info);
+	return FunctionCall2(&info, bytes_datum(packed.data, packed.len),
+						 BoolGetDatum(skip_existing));
+}
+
+Quorum__Result *
+keys_write(const KeysModify *modify, const Etcdserverpb__TxnRequest *request,
+		   const List *unchanged, bool skip_existing)
+{
+	ProtobufCBinaryData packed = pack_request(request, unchanged);
+	ProtobufCBinaryData answer;
+	Quorum__Result *result;
+
+	answer = bytes_of_datum(call_write_keys(modify, packed, skip_existing));
 	result = (Quorum__Result *) pb_unpack(&quorum__result__descriptor,
 										  answer.data, answer.len);
+	/* a proxy's next attempt may wait for row locks, and must be cancellable */
+	if (result != NULL && !result->changed)
+		sent_write_refused();
 	if (result != NULL && result->error == STORE_GUARD_FAILED)
 		return NULL;
 	if (result == NULL ||
@@ -202,7 +217,7 @@ count_new_keys(Etcdserverpb__TxnRequest *txn)
 
 /* sql_try_write() without pg_quorum.max_txn_ops, the usual limit */
 static Quorum__Result *
-write_many(Etcdserverpb__TxnRequest *txn)
+write_many(WriteMode mode, Etcdserverpb__TxnRequest *txn)
 {
 	int			max_ops = setting_max_txn_ops;
 	Quorum__Result *volatile result = NULL;
@@ -210,7 +225,7 @@ write_many(Etcdserverpb__TxnRequest *txn)
 	PG_TRY();
 	{
 		setting_max_txn_ops = MAX_KEYS + 1;
-		result = sql_try_write(sql_command(&txn->base));
+		result = sql_try_write(mode, sql_command(&txn->base));
 	}
 	PG_CATCH();
 	{
@@ -236,23 +251,23 @@ empty_result(bool succeeded)
 }
 
 static Quorum__Result *
-lock_and_write(Etcdserverpb__TxnRequest *txn, const Quorum__KeysLocks *locks,
-			   bool skip_existing)
+lock_and_write(WriteMode mode, Etcdserverpb__TxnRequest *txn,
+			   const Quorum__KeysLocks *locks, bool skip_existing)
 {
 	KeysFound  *found = palloc0(txn->n_compare * sizeof(KeysFound));
 	Quorum__Result *result;
 
-	if (!keys_claim_change(txn, locks, skip_existing, found))
+	if (!keys_claim_change(txn, locks, mode, skip_existing, found))
 		return empty_result(false);
 	if (txn->n_success == 0)
 		return empty_result(true);
 	if (!skip_existing)
 	{
 		count_new_keys(txn);
-		return write_many(txn);
+		return write_many(mode, txn);
 	}
 	separate_keys(txn, found);
-	result = write_many(txn);
+	result = write_many(mode, txn);
 	if (result->error == STORE_OK)
 		report_skipped(result->txn, found);
 	return result;
@@ -272,16 +287,16 @@ add_prefix(Etcdserverpb__TxnRequest *txn, Quorum__KeysLocks *locks)
 
 /* The response has no keys, so no prefix must be removed from it */
 static Quorum__Result *
-write_rows(Etcdserverpb__TxnRequest *txn, Quorum__KeysLocks *locks,
-		   bool skip_existing)
+write_rows(WriteMode mode, Etcdserverpb__TxnRequest *txn,
+		   Quorum__KeysLocks *locks, bool skip_existing)
 {
 	Quorum__Result *result;
 
 	add_prefix(txn, locks);
-	result = lock_and_write(txn, locks, skip_existing);
+	result = lock_and_write(mode, txn, locks, skip_existing);
 	if (result->error != STORE_OK || !result->txn->succeeded)
 		return result;
-	if (setting_commit_mode == COMMIT_ON_COMMIT)
+	if (mode == WRITE_PENDING)
 		row_locks_hold();
 	else
 		row_locks_release();
@@ -334,7 +349,8 @@ SQL_FUNCTION(quorum_write_keys)
 	sql_require_writable("write_keys");
 	sql_require_argument(fcinfo, 0, "request");
 	txn = unpack_request(PG_GETARG_DATUM(0), &locks);
-	result = write_rows(txn, locks, sql_arg_bool(fcinfo, 1));
+	result = write_rows(sql_call_mode(fcinfo), txn, locks,
+						sql_arg_bool(fcinfo, 1));
 	packed = pb_pack(&result->base, &len);
 	return bytes_datum(packed, len);
 }

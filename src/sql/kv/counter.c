@@ -26,7 +26,9 @@ SQL_FUNCTION(quorum_increment)
 	increment.key = sql_arg_key(fcinfo, 0);
 	increment.by = PG_ARGISNULL(1) ? 1 : PG_GETARG_INT64(1);
 
-	PG_RETURN_INT64(sql_write(sql_command(&increment.base))->number);
+	PG_RETURN_INT64(sql_write_row(sql_call_mode(fcinfo),
+								  sql_command(&increment.base),
+								  increment.key, 0)->number);
 }
 
 /* put_sequential(prefix, value, lease) */
@@ -44,7 +46,8 @@ put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 	put.lease = sql_arg_int64(fcinfo, 2);
 
 	key = prefix_remove(prefix_current(),
-						sql_write(sql_command(&put.base))->key);
+						sql_write(sql_call_mode(fcinfo),
+								  sql_command(&put.base))->key);
 	return sql_bytes_datum(&key, key_form);
 }
 KEY_VALUE_FORMS(put_sequential)

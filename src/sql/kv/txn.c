@@ -89,16 +89,14 @@ run_read_only(Quorum__Command *command)
 }
 
 /*
- * Is a transaction that only reads a matter for pending.c?  In either mode it
- * must see pending writes.  With commit_mode on_commit, its result must still
- * hold at the commit, even if nothing has been written yet.  On a standby, the
- * commit changes nothing that could rely on it.
+ * Is a transaction that only reads a matter for pending.c?  It must see pending
+ * writes.  And unless its mode says otherwise, its result must still hold at
+ * the commit, even if nothing has been written yet.
  */
 static bool
-reads_pending(void)
+reads_pending(WriteMode mode)
 {
-	return pending_exist() ||
-		(setting_commit_mode == COMMIT_ON_COMMIT && !RecoveryInProgress());
+	return pending_exist() || (mode == WRITE_PENDING && !XactReadOnly);
 }
 
 /* Note the ranges that a transaction has returned */
@@ -122,15 +120,52 @@ note_ranges(const Etcdserverpb__TxnRequest *txn,
 	}
 }
 
+static void refuse_no_revision(const Etcdserverpb__TxnRequest *txn);
+
+static void
+refuse_no_revision_in(Etcdserverpb__RequestOp *const *ops, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+	{
+		if (ops[i]->request_case ==
+			ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
+			refuse_no_revision(ops[i]->request_txn);
+		if (ops[i]->request_case ==
+			ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
+			sql_refuse_no_revision(ops[i]->request_range->revision, "revision");
+	}
+}
+
+/* Otherwise a loop that compares a pending key's revision would never end */
+static void
+refuse_no_revision(const Etcdserverpb__TxnRequest *txn)
+{
+	check_stack_depth();
+	for (size_t i = 0; i < txn->n_compare; i++)
+	{
+		const Etcdserverpb__Compare *compare = txn->compare[i];
+
+		if (compare->target_union_case ==
+			ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION)
+			sql_refuse_no_revision(compare->mod_revision, "mod_revision");
+		if (compare->target_union_case ==
+			ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION)
+			sql_refuse_no_revision(compare->create_revision, "create_revision");
+	}
+	refuse_no_revision_in(txn->success, txn->n_success);
+	refuse_no_revision_in(txn->failure, txn->n_failure);
+}
+
 static Quorum__Result *
-run_txn(Etcdserverpb__TxnRequest *request)
+run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
 {
 	Quorum__Command *command = sql_command(&request->base);
 	Quorum__Result *result;
 
+	refuse_no_revision(request);
 	if (store_txn_is_read_only(request))
 	{
-		result = reads_pending() ? pending_execute(command) :
+		result = reads_pending(mode) ? pending_execute(mode, command) :
 			run_read_only(command);
 		for (size_t i = 0; i < request->n_compare; i++)
 			reads_note(request->compare[i]->key, request->compare[i]->range_end,
@@ -139,9 +174,9 @@ run_txn(Etcdserverpb__TxnRequest *request)
 		return result;
 	}
 	sql_require_writable("txn");
-	result = sql_write(command);
+	result = sql_write(mode, command);
 	/* a trial has its own conditions; a statement only looks for duplicates */
-	if (setting_commit_mode == COMMIT_IMMEDIATE && !reads_in_statement())
+	if (mode != WRITE_PENDING && !reads_in_statement())
 		note_ranges(request, result->txn, result->revision);
 	return result;
 }
@@ -151,15 +186,15 @@ run_txn(Etcdserverpb__TxnRequest *request)
  * has the response.
  */
 Quorum__Result *
-sql_run_txn(Etcdserverpb__TxnRequest *request)
+sql_run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
 {
 	ProtobufCBinaryData prefix = prefix_current();
 	Quorum__Result *result;
 
 	if (prefix.len == 0)
-		return run_txn(request);
+		return run_txn(mode, request);
 	prefix_add_to_txn(prefix, request);
-	result = run_txn(request);
+	result = run_txn(mode, request);
 	prefix_remove_from_txn(prefix, result->txn);
 	return result;
 }
@@ -182,7 +217,8 @@ append_kv(StringInfo buf, const Mvccpb__KeyValue *kv, bool keys_only)
 	appendStringInfo(buf, ", \"create_revision\": " INT64_FORMAT
 					 ", \"mod_revision\": " INT64_FORMAT
 					 ", \"version\": " INT64_FORMAT ", \"lease\": " INT64_FORMAT "}",
-					 (int64) kv->create_revision, (int64) kv->mod_revision,
+					 sql_shown_revision(kv->create_revision),
+					 sql_shown_revision(kv->mod_revision),
 					 (int64) kv->version, (int64) kv->lease);
 }
 
@@ -287,13 +323,13 @@ quorum_txn(PG_FUNCTION_ARGS)
 	sql_arg_txn(fcinfo, 0, &request);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(&request));
-	result = sql_run_txn(&request);
+	result = sql_run_txn(sql_call_mode(fcinfo), &request);
 	session_after_call();
 
 	initStringInfo(&buf);
 	append_responses(&buf, &request, result->txn);
 	row_add(&row, BoolGetDatum(result->txn->succeeded));
-	row_add(&row, Int64GetDatum(result->revision));
+	row_add(&row, Int64GetDatum(sql_shown_revision(result->revision)));
 	row_add(&row, DirectFunctionCall1(jsonb_in, CStringGetDatum(buf.data)));
 	return row_result(fcinfo, &row);
 }
@@ -302,6 +338,46 @@ quorum_txn(PG_FUNCTION_ARGS)
  *	etcd's JSON
  * ----------------------------------------------------------------
  */
+
+static void
+show_revisions_of(Mvccpb__KeyValue *const *kvs, size_t n)
+{
+	for (size_t i = 0; i < n && kvs[i] != NULL; i++)
+	{
+		kvs[i]->create_revision = sql_shown_revision(kvs[i]->create_revision);
+		kvs[i]->mod_revision = sql_shown_revision(kvs[i]->mod_revision);
+	}
+}
+
+/* etcd's JSON would leave out the revision 0 of a pending write */
+static void
+show_revisions(const Etcdserverpb__TxnResponse *response)
+{
+	for (size_t i = 0; i < response->n_responses; i++)
+	{
+		const Etcdserverpb__ResponseOp *op = response->responses[i];
+
+		switch (op->response_case)
+		{
+			case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE:
+				show_revisions_of(op->response_range->kvs,
+								  op->response_range->n_kvs);
+				break;
+			case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_PUT:
+				show_revisions_of(&op->response_put->prev_kv, 1);
+				break;
+			case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE:
+				show_revisions_of(op->response_delete_range->prev_kvs,
+								  op->response_delete_range->n_prev_kvs);
+				break;
+			case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN:
+				show_revisions(op->response_txn);
+				break;
+			default:
+				break;
+		}
+	}
+}
 
 /* txn(request jsonb) returns jsonb */
 PG_FUNCTION_INFO_V1(quorum_txn_json);
@@ -321,14 +397,15 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 								 packed);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(request));
-	result = sql_run_txn(request);
+	result = sql_run_txn(sql_call_mode(fcinfo), request);
 	session_after_call();
 
 	member_get_status(&status);
 	header.cluster_id = status.cluster_id;
 	header.member_id = status.member_id;
 	header.raft_term = status.term;
-	header.revision = result->revision;
+	header.revision = sql_shown_revision(result->revision);
+	show_revisions(result->txn);
 	result->txn->header = &header;
 	PG_RETURN_JSONB_P(pbjson_to_jsonb(&result->txn->base, PBJSON_WIRE));
 }

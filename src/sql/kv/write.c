@@ -10,8 +10,7 @@
  * constants, so no types are looked up at run time.
  *
  * swap() and delete_returning() return previous keys and values.  If these are
- * not valid text, the text form fails after the write has been made.  Its
- * error message then says so.
+ * not valid text, the text form fails, and must do so before the write is made.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -35,36 +34,79 @@
 #include "sql/sql.h"
 #include "sql/pending.h"
 
+#include "store/command.h"
 #include "store/read/meta.h"
+#include "util/bytes.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* Interval at which a session checks the progress of compaction, in ms */
 #define COMPACTION_POLL_MS	20
 
-/*
- * Raise an error if a previous key or value must be returned as text but is
- * not valid text.  The write has been made by then.
- */
-static void
-require_text_answer(const Mvccpb__KeyValue *kv, SqlForm form, int64 revision)
+#define BYTEA_HINT	"Use the form of the function that takes and returns bytea."
+
+static bool
+is_text(const Mvccpb__KeyValue *kv)
 {
-	if (form != SQL_TEXT ||
-		(pbjson_is_text(kv->key.data, kv->key.len) &&
-		 pbjson_is_text(kv->value.data, kv->value.len)))
-		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
-			 errmsg("previous key or value is not text in the database encoding"),
-			 errdetail("The write was carried out, at revision %lld.",
-					   (long long) revision),
-			 errhint("Use the form of the function that takes and returns bytea.")));
+	return pbjson_is_text(kv->key.data, kv->key.len) &&
+		pbjson_is_text(kv->value.data, kv->value.len);
+}
+
+/* StoreKvVisit */
+static bool
+require_text(const Mvccpb__KeyValue *kv, void *arg)
+{
+	if (!is_text(kv))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
+				 errmsg("previous key or value is not text in the database encoding"),
+				 errhint(BYTEA_HINT)));
+	return true;
 }
 
 /*
- * put(key, value, lease, ignore_value, ignore_lease)
- *
- * The revision is null if the write is sent at the commit.
+ * Nothing undoes a write that is sent at once, so look first at what it will
+ * return.  Any other error is left to the write.
  */
+static void
+expect_text(WriteMode mode, SqlForm form, ProtobufCBinaryData key,
+			ProtobufCBinaryData range_end)
+{
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	StoreRangeInfo info;
+	Relation	store;
+
+	request.key = key;
+	request.range_end = range_end;
+	if (mode == WRITE_PENDING || form != SQL_TEXT ||
+		store_validate_range(&request) != STORE_OK)
+		return;
+	store = sql_begin_read(true);
+	(void) store_range(store, sql_caller(store), &request, false, require_text,
+					   NULL, &info);
+	sql_end_read(store);
+}
+
+/* The same after the write, which another one may have preceded */
+static void
+require_text_answer(WriteMode mode, SqlForm form, const Mvccpb__KeyValue *kv,
+					int64 revision)
+{
+	if (form != SQL_TEXT)
+		return;
+	if (mode == WRITE_PENDING)
+		(void) require_text(kv, NULL);
+	else if (!is_text(kv))
+		ereport(ERROR,
+				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
+				 errreason("result_lost"),
+				 errmsg("request was carried out, but its result is lost"),
+				 errdetail("A key or value before revision %lld is not text in the database encoding.",
+						   (long long) revision),
+				 errhint(BYTEA_HINT)));
+}
+
+/* put(key, value, lease, ignore_value, ignore_lease) */
 static Datum
 put_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 {
@@ -78,10 +120,8 @@ put_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	put.ignore_value = sql_arg_bool(fcinfo, 3);
 	put.ignore_lease = sql_arg_bool(fcinfo, 4);
 
-	revision = sql_write(sql_command(&put.base))->revision;
-	if (revision == 0)
-		PG_RETURN_NULL();
-	PG_RETURN_INT64(revision);
+	revision = sql_write(sql_call_mode(fcinfo), sql_command(&put.base))->revision;
+	PG_RETURN_INT64(sql_shown_revision(revision));
 }
 KEY_VALUE_FORMS(put)
 
@@ -92,6 +132,7 @@ swap_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
 	Quorum__Result *result;
 	const Mvccpb__KeyValue *previous;
+	WriteMode	mode;
 
 	sql_require_writable("swap");
 	put.key = sql_arg_key(fcinfo, 0);
@@ -99,20 +140,22 @@ swap_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	put.lease = sql_arg_int64(fcinfo, 2);
 	put.prev_kv = true;
 
-	result = sql_write(sql_command(&put.base));
+	mode = sql_call_mode(fcinfo);
+	expect_text(mode, key_form, put.key, bytes_of(NULL, 0));
+	result = sql_write_row(mode, sql_command(&put.base), put.key, put.lease);
 	previous = result->response_case == QUORUM__RESULT__RESPONSE_PUT ?
 		result->put->prev_kv : NULL;
 	if (previous == NULL)
 		PG_RETURN_NULL();
-	require_text_answer(previous, key_form, result->revision);
+	require_text_answer(mode, key_form, previous, result->revision);
 	return sql_kv_datum(fcinfo, previous, key_form);
 }
 KEY_VALUE_FORMS(swap)
 
 /* Put a key if one of its revisions is as expected; returns whether it was */
 static bool
-put_if(Etcdserverpb__Compare__CompareTarget target, int64 revision,
-	   Etcdserverpb__PutRequest *put)
+put_if(WriteMode mode, Etcdserverpb__Compare__CompareTarget target,
+	   int64 revision, Etcdserverpb__PutRequest *put)
 {
 	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
@@ -130,7 +173,8 @@ put_if(Etcdserverpb__Compare__CompareTarget target, int64 revision,
 	txn.compare = compares;
 	txn.n_success = 1;
 	txn.success = ops;
-	return sql_write(sql_command(&txn.base))->txn->succeeded;
+	return sql_write_row(mode, sql_command(&txn.base), put->key,
+						 put->lease)->txn->succeeded;
 }
 
 /* put_if_absent(key, value, lease) */
@@ -144,7 +188,8 @@ put_if_absent_form(FunctionCallInfo fcinfo, SqlForm key_form,
 	put.key = sql_arg_key(fcinfo, 0);
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
-	PG_RETURN_BOOL(put_if(ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE, 0,
+	PG_RETURN_BOOL(put_if(sql_call_mode(fcinfo),
+						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE, 0,
 						  &put));
 }
 KEY_VALUE_FORMS(put_if_absent)
@@ -160,51 +205,67 @@ cas_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	sql_require_argument(fcinfo, 1, "mod_revision");
 	put.value = sql_arg_value(fcinfo, 2, value_form);
 	put.lease = sql_arg_int64(fcinfo, 3);
-	PG_RETURN_BOOL(put_if(ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
+	PG_RETURN_BOOL(put_if(sql_call_mode(fcinfo),
+						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
 						  sql_arg_count(fcinfo, 1, "mod_revision"), &put));
 }
 KEY_VALUE_FORMS(cas)
 
-/* Delete a range; reads the arguments (key, range_end, prefix) */
-static Quorum__Result *
-delete_range(FunctionCallInfo fcinfo, bool prev_kv)
-{
-	Etcdserverpb__DeleteRangeRequest request =
-		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
-
-	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
-	request.prev_kv = prev_kv;
-	return sql_write(sql_command(&request.base));
-}
-
 /* delete(key, range_end, prefix) */
 SQL_FUNCTION(quorum_delete)
 {
+	Etcdserverpb__DeleteRangeRequest request =
+		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+	Quorum__Result *result;
+
 	sql_require_writable("delete");
-	PG_RETURN_INT64(delete_range(fcinfo, false)->delete_range->deleted);
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
+	result = sql_write(sql_call_mode(fcinfo), sql_command(&request.base));
+	PG_RETURN_INT64(result->delete_range->deleted);
 }
 
 /* delete_returning(key, range_end, prefix) */
 static Datum
 delete_returning_form(FunctionCallInfo fcinfo, SqlForm form)
 {
+	Etcdserverpb__DeleteRangeRequest request =
+		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
 	SqlRowSink	sink;
+	WriteMode	mode;
 	Quorum__Result *result;
 	Etcdserverpb__DeleteRangeResponse *response;
 	size_t		i;
 
 	sql_require_writable("delete_returning");
 	sql_sink_begin(&sink, fcinfo, form);
-	result = delete_range(fcinfo, true);
+	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
+	request.prev_kv = true;
+	mode = sql_call_mode(fcinfo);
+	expect_text(mode, form, request.key, request.range_end);
+	result = sql_write(mode, sql_command(&request.base));
 	response = result->delete_range;
 	for (i = 0; i < response->n_prev_kvs; i++)
-		require_text_answer(response->prev_kvs[i], form, result->revision);
+		require_text_answer(mode, form, response->prev_kvs[i],
+							result->revision);
 	for (i = 0; i < response->n_prev_kvs; i++)
 		sql_sink_kv(response->prev_kvs[i], &sink);
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }
 KEY_FORMS(delete_returning)
+
+/* last_commit_revision() */
+SQL_FUNCTION(quorum_last_commit_revision)
+{
+	sql_require_member();
+	if (pending_last_revision() == 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_revision"),
+				 errmsg("this session has not committed a change of a key"),
+				 errhint("quorum.revision() is at least as high as the revision of any commit.")));
+	PG_RETURN_INT64(pending_last_revision());
+}
 
 /* Has this member removed all data that was compacted up to this revision? */
 static bool

@@ -17,7 +17,6 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/pending.h"
-#include "sql/xact_end.h"
 
 #include "util/compat.h"
 #include "util/reason.h"
@@ -111,11 +110,13 @@ report_not_first(int64 token)
 }
 
 /*
+ * assert_token(name, token, capacity)
+ *
  * ERROR 40001 unless the key with this token holds the lock or leads the
  * election, or has its permits of a semaphore.  Only a key of acquire() tells
  * the capacity; for others it must be given.
  */
-PROXY_FUNCTION(static, check_token)
+SQL_FUNCTION(quorum_assert_token)
 {
 	ProtobufCBinaryData prefix = queue_arg_prefix(fcinfo, 0);
 	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
@@ -136,19 +137,7 @@ PROXY_FUNCTION(static, check_token)
 	if (state == TOKEN_STALE)
 		report_lost_token(token);
 	/* nobody else is admitted in its place as long as its key exists */
-	pending_require(key, token);
+	if (sql_call_mode(fcinfo) != WRITE_LONE)
+		pending_require(key, token);
 	PG_RETURN_INT64(token);
-}
-
-/* assert_token(name, token, capacity) */
-PG_FUNCTION_INFO_V1(quorum_assert_token);
-Datum
-quorum_assert_token(PG_FUNCTION_ARGS)
-{
-	Datum		token = check_token(fcinfo);
-
-	/* the proxy warns its own client */
-	if (!proxy_is_client())
-		xact_end_note_token();
-	return token;
 }

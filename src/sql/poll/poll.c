@@ -129,8 +129,7 @@ require_function(const char *function, bool writes)
 {
 	if (!may_execute(function))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, function);
-	/* a standby can be a proxy, and otherwise refuses the whole poll */
-	if (writes && XactReadOnly && !RecoveryInProgress())
+	if (writes && XactReadOnly)
 		refuse_if_read_only(psprintf("quorum.%s()", function));
 }
 
@@ -382,7 +381,7 @@ list_members(Quorum__PollResponse *response, const MemberStatus *status)
 static void
 serve_txn(Etcdserverpb__TxnRequest *txn, Quorum__PollResponse *response)
 {
-	Quorum__Result *result = sql_run_txn(txn);
+	Quorum__Result *result = sql_run_txn(WRITE_IMMEDIATE, txn);
 
 	response->txn = result->txn;
 	response->revision = result->revision;
@@ -468,25 +467,10 @@ Datum
 quorum_poll(PG_FUNCTION_ARGS)
 {
 	Poll		poll = {0};
-	int			guc_nest_level = 0;
-	Datum		result;
 
 	sql_require_argument(fcinfo, 0, "request");
 	init_poll(&poll, parse_request(PG_GETARG_DATUM(0)));
-
-	/* a poll's writes never wait for the end of the SQL transaction */
-	if (setting_commit_mode != COMMIT_IMMEDIATE)
-	{
-		guc_nest_level = NewGUCNestLevel();
-		(void) set_config_option("pg_quorum.commit_mode", "immediate",
-								 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
-								 true, 0, false);
-	}
 	if (proxy_is_on())
-		result = forward_to_member(fcinfo, &poll);
-	else
-		result = serve_on_member(&poll);
-	if (guc_nest_level > 0)
-		AtEOXact_GUC(true, guc_nest_level);
-	return result;
+		return forward_to_member(fcinfo, &poll);
+	return serve_on_member(&poll);
 }

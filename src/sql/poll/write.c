@@ -118,7 +118,7 @@ find_holder_key(const Quorum__PollWrite *write, ProtobufCBinaryData *key)
 static void
 run_txn(Etcdserverpb__TxnRequest *txn, Quorum__PollResponse *response)
 {
-	Quorum__Result *result = sql_run_txn(txn);
+	Quorum__Result *result = sql_run_txn(WRITE_IMMEDIATE, txn);
 
 	response->txn = result->txn;
 	response->revision = result->revision;
