@@ -267,7 +267,7 @@ run_all(1200,
 		[
 			"$option{dir}/load$_.log", "$cluster->{bin}/psql", '-X', '-q', '-v', 'ON_ERROR_STOP=1',
 			'-h', '127.0.0.1', '-p', $cluster->port(1), '-U', 'postgres', '-d', 'postgres', '-c',
-			"DO \$\$ DECLARE i bigint; BEGIN
+			"SET pg_quorum.commit_mode = immediate; DO \$\$ DECLARE i bigint; BEGIN
 			   FOR i IN $first..$last BY 100 LOOP
 			     PERFORM quorum.txn('{}'::quorum.compare[],
 			       (SELECT array_agg(quorum.op_put('@{[PREFIX]}' || lpad(k::text, 24, '0'), 'value'))

@@ -168,7 +168,8 @@ sub row
 	return;
 }
 
-$cluster->sql($leader, "SELECT count(quorum.put('put/' || i, 'x')) FROM generate_series(1, " . OTHER_KEYS . ') i');
+$cluster->sql($leader, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('put/' || i, 'x')) FROM generate_series(1, " . OTHER_KEYS . ') i');
 
 # Many sessions create leases and keys, while existing leases are renewed.
 my $from = time();

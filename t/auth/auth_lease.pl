@@ -26,7 +26,7 @@ Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('auth_lease', members => 1, gateway => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 $cluster->sql(1, "SELECT quorum.lease_grant('1 hour', id => 7), quorum.lease_grant('1 hour', id => 8)");
-$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT count(quorum.txn(NULL, ops))
 	FROM (SELECT array_agg(quorum.op_put('u/' || i, 'x', lease => 7)) AS ops FROM generate_series(1, 4000) i GROUP BY i / 100) t");
 $cluster->sql(1, "SELECT quorum.put('secret', 'x', lease => 8)");
 $cluster->sql(1, "SELECT quorum.user_add('root'), quorum.user_add('u'), quorum.role_add('u')");

@@ -74,13 +74,15 @@ SELECT count(t) FROM (
 	SELECT array_agg(quorum.op_put('k/' || i, repeat('v', i % 600))) AS ops FROM generate_series(1, $many) i GROUP BY i / 100
 ) s, quorum.txn(NULL::quorum.compare[], s.ops) t
 SQL
-$source->sql($leader, "SELECT quorum.put('k/' || i, 'again') FROM generate_series(1, 100) i");
+$source->sql($leader, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k/' || i, 'again') FROM generate_series(1, 100) i");
 $source->sql($leader, 'SELECT quorum.lease_grant(6000, 7), quorum.lease_grant(7000, 8)');
 $source->sql($leader, "SELECT quorum.put('leased', 'x', lease => 7), quorum.put('binary'::bytea, '\\x00ff'::bytea)");
 
 # Two keys that are always equal
 my $writer = $source->session($leader);
 $source->send_to($writer, <<'SQL');
+SET pg_quorum.commit_mode = immediate;
 DO $$
 BEGIN
 	FOR i IN 1 .. 1000000 LOOP
@@ -263,7 +265,8 @@ my @after_crash;
 for my $victim ('leader', 'all')
 {
 	$target->sql($t, "SELECT quorum.delete('', prefix => true)");
-	$target->sql($t, "SELECT quorum.put('old/' || i, 'x') FROM generate_series(1, 50) i");
+	$target->sql($t, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('old/' || i, 'x') FROM generate_series(1, 50) i");
 	my $old = $target->sql($t, $sum);
 	my $lead = $target->leader;
 	my $from = $victim eq 'leader' && $lead == $t ? $other : $t;

@@ -77,7 +77,8 @@ sub waits
 # In the middle
 # ---------------------------------------------------------------------------
 
-$cluster->sql($home, "SELECT quorum.put('k/' || i, 'old') FROM generate_series(1, 20) i");
+$cluster->sql($home, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k/' || i, 'old') FROM generate_series(1, 20) i");
 my $applied = $cluster->sql($home, 'SELECT max(index) FROM quorum.raft_log');
 $cluster->kill_postmaster($away);
 
@@ -88,7 +89,8 @@ $cluster->send_to($importer, $import);
 waits("wait_event = 'advisory'");
 
 is( $cluster->sql(
-		$home, "SELECT count(quorum.put('meanwhile/' || i, 'x')) FROM generate_series(1, 400) i"),
+		$home, "SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put('meanwhile/' || i, 'x')) FROM generate_series(1, 400) i"),
 	400,
 	'writes go on');
 is($cluster->sql($home, "SELECT quorum.get('k/1')"),

@@ -284,7 +284,8 @@ issue_certificate("$folder/server", subject => '/CN=member', days => 2, extensio
 my $gateway_port = PostgreSQL::Test::Cluster::get_free_port();
 my $secure = QuorumCluster->new('secure', members => 1,
 	conf => "pg_quorum.listen_client_urls = 'https://127.0.0.1:$gateway_port'\npg_quorum.cert_file = '$folder/server.crt'\npg_quorum.key_file = '$folder/server.key'")->start;
-$secure->sql(1, q{SELECT quorum.put('from/' || i, 'one of us') FROM generate_series(1, 500) AS i});
+$secure->sql(1, q{SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('from/' || i, 'one of us') FROM generate_series(1, 500) AS i});
 $secure->wait_until('the gateway', sub { defined IO::Socket::INET->new("127.0.0.1:$gateway_port") });
 ($state, $words) = import_it("'https://127.0.0.1:$gateway_port', replace => true, revision => 'bump'");
 is($state, '08006', 'a certificate that nobody vouches for is refused');

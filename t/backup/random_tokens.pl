@@ -65,7 +65,8 @@ sub write_keys
 {
 	my $count = $dice->one_of(1, 5, 30);
 	my $key = $dice->one_of("'k$serial'", "'k' || i % 3", "'k$serial-' || i");
-	return sql("SELECT count(quorum.put($key, '$serial')) FROM generate_series(1, $count) i");
+	return sql("SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put($key, '$serial')) FROM generate_series(1, $count) i");
 }
 
 sub back_up
@@ -185,7 +186,8 @@ check_token('recover');
 # So many revisions that the import must renumber them in blocks
 if ($ENV{PGQ_SOAK})
 {
-	sql(q{SELECT count(quorum.put('k' || i, '')) FROM generate_series(1, 400000) i});
+	sql(q{SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('k' || i, '')) FROM generate_series(1, 400000) i});
 	take(qw(import import));
 }
 

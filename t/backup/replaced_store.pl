@@ -21,7 +21,8 @@ plan skip_all => 'needs a build with FAULT_POINTS=1' unless $ENV{FAULT_POINTS};
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('replaced_store', conf => "pg_quorum.request_timeout = '2min'")->start;
-$cluster->sql(1, "SELECT (quorum.txn(NULL, array_agg(quorum.op_put('k/' || i, repeat('x', 1000))), NULL)).succeeded
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT (quorum.txn(NULL, array_agg(quorum.op_put('k/' || i, repeat('x', 1000))), NULL)).succeeded
 	FROM generate_series(1, 3000) i GROUP BY i / 100");
 $cluster->sql(1, "SELECT count(quorum.lease_grant('1 hour')) FROM generate_series(1, 1000)");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for $cluster->members;

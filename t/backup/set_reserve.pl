@@ -62,7 +62,8 @@ sub set_reserve
 }
 
 my $port = PostgreSQL::Test::Cluster::get_free_port();
-my $puts = "SELECT quorum.put('k' || i, repeat('x', 1000000)) FROM generate_series(1, 2) i";
+my $puts = "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k' || i, repeat('x', 1000000)) FROM generate_series(1, 2) i";
 my @restore = (qw(restore --replace --yes), "$folder/backup");
 must(qw(create --name n1 --address 127.0.0.1 --bin), $bin, '--port', $port);
 must('psql', '-c', $puts);

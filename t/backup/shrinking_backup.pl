@@ -45,6 +45,7 @@ sub read_files
 
 # Sparse leaves and long values up to the end of the store, and the log's last entries at the end of its file
 sql(<<'SQL');
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.txn(NULL, ops)) FROM (
 	SELECT array_agg(quorum.op_put(CASE i % 3 WHEN 0 THEN 'kept/' ELSE 'gone/' END || i,
 		repeat(md5(i::text), CASE i % 50 WHEN 0 THEN 2000 ELSE 30 END))) AS ops

@@ -29,7 +29,8 @@ use constant BYTES  => 40_000_000;    # of the values in the store
 
 $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('slow_snapshots', members => 1, gateway => 1)->start;
-$cluster->sql(1, "SELECT count(quorum.put('k' || i, repeat(md5(i::text), 3125))) FROM generate_series(1, @{[BYTES / 100_000]}) AS i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('k' || i, repeat(md5(i::text), 3125))) FROM generate_series(1, @{[BYTES / 100_000]}) AS i");
 
 sub request
 {

@@ -23,6 +23,7 @@ my $digest = "SELECT sum(hashtext(quorum.get('k/' || i))) FROM generate_series(1
 $host->create;
 $host->sql(<<'SQL');
 SET pg_quorum.request_timeout = '2min';
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put('k/' || i, noise || i))
 FROM (SELECT string_agg(md5(j::text), '') FROM generate_series(1, 15000) j) n (noise), generate_series(1, 230) i
 SQL
@@ -57,6 +58,7 @@ $reader->send_line("BEGIN; SELECT 'locked', count(*) FROM quorum.raft_log;");
 $reader->hear(qr/locked/);
 $host->sql(<<'SQL');
 SET pg_quorum.request_timeout = '2min';
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put('more', quorum.get('k/' || i))) FROM generate_series(1, 50) i;
 CHECKPOINT
 SQL

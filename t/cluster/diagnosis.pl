@@ -237,7 +237,8 @@ says(3, 'true 1', 'until it is taken away');
 # ---------------------------------------------------------------------------
 
 $cluster->sql(1,
-	"SELECT count(quorum.put('large', repeat(i::text, 300000))) FROM generate_series(1, 9) i");
+	"SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('large', repeat(i::text, 300000))) FROM generate_series(1, 9) i");
 my $size = $cluster->sql(1, 'SELECT size_in_use FROM quorum.status');
 configure('pg_quorum.quota_bytes', int($size * 1.15));
 $diagnosis = says(1, 'true 1 quota', 'the store is near its quota');

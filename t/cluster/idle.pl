@@ -120,7 +120,8 @@ is($xmin, 0, 'no worker and no waiting client holds backend_xmin');
 # A put costs no xid either, while nobody listens for it.
 my ($other) = $cluster->followers;
 my $before = $cluster->sql($other, $what{xid});
-$cluster->sql($other, "SELECT quorum.put('else/where', 'x') FROM generate_series(1, 20)");
+$cluster->sql($other, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('else/where', 'x') FROM generate_series(1, 20)");
 is($cluster->sql($other, $what{xid}), $before, 'puts that nobody watches burn no xid');
 
 # The ones that wait do get what they wait for.

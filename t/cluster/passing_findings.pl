@@ -42,7 +42,8 @@ prevent_elections($cluster, leader => 1, timeout => '50s');
 $cluster->set_links('freeze', $cluster->links_from([1], [3]));
 my @sessions = map { $cluster->session(1) } 1 .. 10;
 $cluster->send_to($_,
-	"SELECT count(quorum.put('a', 'b')) || ' written' FROM generate_series(1, 1010);")
+	"SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('a', 'b')) || ' written' FROM generate_series(1, 1010);")
   for @sessions;
 $cluster->hear($_, qr/1010 written/) for @sessions;
 $cluster->close_session($_) for @sessions;

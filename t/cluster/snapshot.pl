@@ -30,6 +30,7 @@ sub write_much
 	my ($tag, $keys, $size) = @_;
 	my $leader = $cluster->leader;
 	$cluster->sql($leader, "
+		SET pg_quorum.commit_mode = immediate;
 		DO \$\$ BEGIN
 		  FOR i IN 1..$keys BY 5 LOOP
 		    PERFORM quorum.txn('{}'::quorum.compare[],

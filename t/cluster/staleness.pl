@@ -35,6 +35,7 @@ sub start_writer
 	my ($i) = @_;
 	my $session = $cluster->session($i);
 	$cluster->send_to($session, <<'SQL');
+SET pg_quorum.commit_mode = immediate;
 DO $$
 DECLARE
 	now float8;

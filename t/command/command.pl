@@ -246,7 +246,8 @@ works('restore', 'restore', '--name', 'n3', '--replace', "$folder/copy");
 is(sql(1, "SELECT quorum.get('a')"), 1, 'the copy is back');
 
 # An import may take longer than other calls.
-sql(1, "SELECT (quorum.txn(NULL, array_agg(quorum.op_put('many/' || n, 'x')), NULL)).succeeded FROM generate_series(1, 3000) n GROUP BY n / 100");
+sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT (quorum.txn(NULL, array_agg(quorum.op_put('many/' || n, 'x')), NULL)).succeeded FROM generate_series(1, 3000) n GROUP BY n / 100");
 works('backup of many keys', 'backup', '--name', 'n2', "$folder/many");
 sql(3, "ALTER SYSTEM SET pg_quorum.request_timeout = '10ms'");
 sql(3, 'SELECT pg_reload_conf()');

@@ -104,7 +104,8 @@ like(
 	on(qw(n1 history 10 revisions)),
 	qr/^0: .*keeps the history of the last 10 revisions/s,
 	'it can be a number');
-sql('n1', q{SELECT count(quorum.put('counter', n::text)) FROM generate_series(1, 1020) n});
+sql('n1', q{SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('counter', n::text)) FROM generate_series(1, 1020) n});
 eventually('the leader follows it',
 	sub { sql('n1', 'SELECT quorum.compacted_revision() >= 1000') eq 't' });
 like(on(qw(n1 history 2w)), qr/last 14 days/, 'or a time');

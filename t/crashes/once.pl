@@ -184,7 +184,8 @@ is($cluster->try_sql(1, "SELECT quorum.put('garbled', '') > 0"), 't', 'and does 
 
 # 36 MB, more than the shared memory for results
 $pid = $cluster->worker_pid(1, 'pg_quorum raft');
-$cluster->sql(1, "SELECT quorum.put('large/' || n, repeat('x', 900000)) FROM generate_series(1, 40) n");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('large/' || n, repeat('x', 900000)) FROM generate_series(1, 40) n");
 ($state, $message) = $cluster->sql_error(1, "SELECT count(*) FROM quorum.delete_returning('large/', prefix => true)");
 is($state, '08007', 'a command whose result is too large for shared memory is answered');
 like($message, qr/was carried out, but its result is lost/, 'as carried out');

@@ -103,7 +103,8 @@ my %fault = (
 	lose_packets => sub { $cluster->set_links('freeze', $cluster->links_between([ $_[0] ], [ others($_[0]) ])) },
 	full_disk => sub { set_on($_[0], "SET pg_quorum.disk_reserve = '1000TB'") },
 	quota     => sub { set_on($_[0], "SET pg_quorum.quota_bytes = '1kB'") },
-	much      => sub { $cluster->try_sql($_[0], "SELECT count(quorum.put('much/' || i, repeat('x', 500))) FROM generate_series(1, 300) i") },
+	much      => sub { $cluster->try_sql($_[0], "SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('much/' || i, repeat('x', 500))) FROM generate_series(1, 300) i") },
 	move_leader => sub { $cluster->try_sql($_[0], "SELECT quorum.move_leader('n$_[0]')") });
 
 # What ends them, except for members that are to stay down.

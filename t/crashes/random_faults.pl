@@ -56,7 +56,8 @@ my %fault = (
 	heal     => sub { $cluster->heal },
 	put_much => sub {
 		my ($i) = @_;
-		$cluster->try_sql($i, "SELECT quorum.put('much/' || i, repeat('x', 100)) FROM generate_series(1, 100) i")
+		$cluster->try_sql($i, "SET pg_quorum.commit_mode = immediate;
+			SELECT quorum.put('much/' || i, repeat('x', 100)) FROM generate_series(1, 100) i")
 		  if $cluster->is_running($i);
 	});
 

@@ -123,7 +123,8 @@ for my $i (others($sick))
 		"n$i knows about it");
 }
 my ($healthy) = others($sick);
-$cluster->sql($healthy, "SELECT count(quorum.put('many', i::text)) FROM generate_series(1, 400) i");
+$cluster->sql($healthy, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('many', i::text)) FROM generate_series(1, 400) i");
 ok($cluster->wait_until('a shorter log', sub {
 		$cluster->sql($healthy, 'SELECT count(*) < 100 FROM quorum.raft_log') eq 't' }),
 	'the others do not keep their logs for it');
@@ -132,6 +133,7 @@ ok($cluster->wait_until('a shorter log', sub {
 # must not be lost with the entries that it does not receive.
 my @early = map { $cluster->session($sick) } 1 .. 8;
 $cluster->send_to($early[$_], <<"SQL") for 0 .. $#early;
+SET pg_quorum.commit_mode = immediate;
 DO \$\$
 BEGIN
 	LOOP

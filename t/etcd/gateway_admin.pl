@@ -219,7 +219,7 @@ refused('nothing to cancel', 9, 'no inflight downgrade job', 1, '/maintenance/do
 # Hashes
 # ---------------------------------------------------------------------------
 
-$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT count(quorum.txn(NULL, ops))
 	FROM (SELECT array_agg(quorum.op_put('many/' || i, repeat(i::text, 50))) AS ops FROM generate_series(1, 1000) i GROUP BY i / 4) t");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 my %hashes = map { my $h = done("hash of n$_", $_, '/maintenance/hashkv'); ("$h->{hash} $h->{hash_revision} $h->{compact_revision}" => 1) } @members;
@@ -295,7 +295,7 @@ isnt($? >> 8, 0, 'and fails');
 
 # one that takes long is not overtaken by a compaction, and holds nobody up
 {
-	$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT count(quorum.txn(NULL, ops))
 		FROM (SELECT array_agg(quorum.op_put('long/' || i, repeat(i::text, 2000))) AS ops FROM generate_series(1601, 2000) i GROUP BY i / 100) t");
 	my $ended = sub { return join(' ', page(1, '/metrics') =~ /^grpc_server_handled_total\{grpc_code="\w+",grpc_method="Snapshot".* (\d+)$/mg) || die 'no metric' };
 	my $ended_before = $ended->();

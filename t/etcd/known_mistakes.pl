@@ -46,7 +46,8 @@ use constant PUTS => 100;
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 # How many of PUTS puts, one after the other, are answered.
-sub puts { return sql("SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k") }
+sub puts { return sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('rate/' || k, 'x')) FROM generate_series(1, @{[PUTS]}) k") }
 
 # Four sessions that repeat a statement, and count that in a sequence.
 sub start_repeating
@@ -74,10 +75,10 @@ sub end_repeating
 # ---------------------------------------------------------------------------
 
 # A watch from a revision to come heard of revisions before it.
-sql("SELECT quorum.put('future', n::text) FROM generate_series(1, 3) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('future', n::text) FROM generate_series(1, 3) n");
 my $revision = sql('SELECT quorum.revision()');
 my $watchers = Watchers->new($conninfo, 1, 'SELECT quorum.watch(\'future\', start_revision => ' . ($revision + 4) . ')');
-sql("SELECT quorum.put('future', 'later ' || n) FROM generate_series(1, 6) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('future', 'later ' || n) FROM generate_series(1, 6) n");
 is($watchers->settles_at(3), 3, 'etcd 20221: a watch from a future revision');
 is(join(' ', map { $_->{mod_revision} - $revision } $watchers->events), '4 5 6', 'etcd 20221: hears nothing before it');
 $watchers->finish;
@@ -108,7 +109,7 @@ $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('behind/', prefix =
 sql("SELECT quorum.put('behind/1', 'heard')");
 is($watchers->settles_at(1), 1, 'etcd 17529: a watcher');
 $cluster->stop_asleep(1, $notifier);
-sql("SELECT quorum.put('behind/' || n, 'x') FROM generate_series(1, 50) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('behind/' || n, 'x') FROM generate_series(1, 50) n");
 sql('SELECT quorum.compact(quorum.revision(), physical => true)');
 kill('CONT', $notifier);
 $watchers->heard_until(sub { grep { /COMPACTED/ } $watchers->payloads });
@@ -135,7 +136,8 @@ $cluster->send_to($idle, "SELECT 'on' FROM quorum.watch('slow/', prefix => true)
 $cluster->hear($idle, qr/stays/);
 my @backends = split(/\n/, sql("SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'"));
 my $before = own_memory($notifier);
-sql("SELECT quorum.put('slow/' || n, repeat('s', 20000)) FROM generate_series(1, 3000) n");
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('slow/' || n, repeat('s', 20000)) FROM generate_series(1, 3000) n");
 $cluster->wait_until('full sockets', sub { sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'ClientWrite'") == 3 });
 $cluster->wait_until('the notifier', sub { sql('SELECT min(told_revision) = quorum.revision() FROM quorum.watches WHERE channel IS NOT NULL') eq 't' });
 cmp_ok(own_memory($notifier) - $before, '<', 32, 'etcd 16839: 60 MB of events cost the notifier little memory');
@@ -187,7 +189,7 @@ sql("SELECT quorum.user_add('root', 'root'), quorum.user_add('hashed', '$verifie
 sql("SELECT quorum.user_grant_role('root', 'root')");
 sql('SELECT quorum.auth_enable()');
 my $hashers = start_repeating('hashes', "SELECT 1 / quorum.user_check_password('hashed', 'secret')::int");
-my $beside = sql("SELECT count(DISTINCT hashes) FROM
+my $beside = sql("SET pg_quorum.commit_mode = immediate; SELECT count(DISTINCT hashes) FROM
 	(SELECT quorum.put('rate/' || k, 'x'), pg_sequence_last_value('hashes') AS hashes FROM generate_series(1, @{[PUTS]}) k) t");
 cmp_ok($beside, '<', 0.9 * PUTS, "etcd 14692, 11735: a put does not wait for a hash (one has ended during $beside of @{[PUTS]} puts)");
 ok(end_repeating($hashers), 'etcd 14692, 11735: and the hashing went on');
@@ -198,7 +200,8 @@ sql('SELECT quorum.auth_disable()');
 # ---------------------------------------------------------------------------
 
 # A restart rebuilt the index from the whole store.
-sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put('many/' || n, repeat('m', 200))), NULL)).succeeded
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put('many/' || n, repeat('m', 200))), NULL)).succeeded
 	FROM generate_series(1, 50000) n GROUP BY n / 100) t");
 sql('CREATE EXTENSION pg_buffercache');
 $cluster->stop_immediately(1);

@@ -27,7 +27,8 @@ my $endpoint = $cluster->endpoint(1);
 
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('root')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root')");
-$cluster->sql(1, "SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 40) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 40) i");
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 
 sub post

@@ -32,7 +32,8 @@ my $tls      = $cluster->serve_tls(1, $folder);
 my $endpoint = $cluster->endpoint(1);
 my $pid;
 
-$cluster->sql(1, "SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 10) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 10) i");
 
 # Bytes that the worker has of its own, and those that it has counted for clients
 sub taken { my ($kb) = slurp_file("/proc/$pid/status") =~ /^RssAnon:\s+(\d+) kB/m; return 1024 * $kb }

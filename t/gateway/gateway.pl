@@ -228,7 +228,8 @@ subtest 'HTTP/1.1: connections' => sub {
 	my $client = RawClient->new($endpoint);
 	my $request = "POST /v3/kv/range HTTP/1.1\r\nContent-Length: %d\r\n\r\n%s";
 	my @keys = map { "pipelined$_" } 1 .. 300;
-	$cluster->sql(1, "SELECT quorum.put('$_', '$_') FROM generate_series(1, 1)") for @keys[ 0 .. 4 ];
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('$_', '$_') FROM generate_series(1, 1)") for @keys[ 0 .. 4 ];
 	my $bytes = join('', map { my $body = '{"key":"' . encode_base64($_, '') . '"}'; sprintf($request, length $body, $body) } @keys);
 	$client->send($bytes);
 	my @found = map { [ response($client) ]->[2] // '' } @keys;
@@ -499,7 +500,8 @@ subtest 'floods' => sub {
 };
 
 subtest 'slow readers' => sub {
-	$cluster->sql(1, q{SELECT quorum.put('big' || i, repeat('x', 100000)) FROM generate_series(1, 20) i});
+	$cluster->sql(1, q{SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('big' || i, repeat('x', 100000)) FROM generate_series(1, 20) i});
 	my $before = memory();
 	my @slow = map { RawClient->http2($endpoint, 4 => 0) } 1 .. 5;
 	for my $client (@slow)

@@ -49,7 +49,8 @@ my $endpoint = $cluster->endpoint(1);
 # Who calls is asked, so that wrong tokens are wrong.
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.role_add('root')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('root', 'root')");
-$cluster->sql(1, "SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 50) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('big/' || i, repeat('x', 100000)) FROM generate_series(1, 50) i");
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 
 sub post
@@ -127,7 +128,8 @@ my $big   = field(1, 'big/') . field(2, 'big0');
 		$client->frame(DATA, 0, 1, message(field(1, $big . varint_field(3, 2))));
 		push @clients, $client;
 	}
-	$cluster->sql(1, "SELECT quorum.put('big/' || (i % 50 + 1), repeat('y', 100000)) FROM generate_series(1, 5) i") for 1 .. 6;
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('big/' || (i % 50 + 1), repeat('y', 100000)) FROM generate_series(1, 5) i") for 1 .. 6;
 	unharmed('readers that do not read');
 	undef @clients;
 }
@@ -323,7 +325,8 @@ sub spoilt
 # ---------------------------------------------------------------------------
 
 {
-	$cluster->sql(1, "SELECT count(quorum.txn('{}'::quorum.compare[], ops, '{}'::quorum.op[]))
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.txn('{}'::quorum.compare[], ops, '{}'::quorum.op[]))
 		FROM (SELECT array_agg(quorum.op_put('many/' || i, 'x')) AS ops FROM generate_series(1, 10000) i GROUP BY i / 100) t");
 	my $many = field(1, 'many/') . field(2, 'many0');
 	my $local = varint_field(7, 1);    # serializable, so that the raft worker has no part in the order

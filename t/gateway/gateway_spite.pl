@@ -107,7 +107,8 @@ for my $kind ([ 'SETTINGS', SETTINGS, 0, 0, pack('nN', 4, 70_000) ], [ 'GOAWAY',
 # A large revision, of which each watcher in JSON gets a copy of its own
 {
 	$cluster->sql(1, 'SELECT quorum.auth_disable()');
-	$cluster->sql(1, "SELECT quorum.put('a' || i, repeat('x', 1000000)) FROM generate_series(1, 10) i");
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('a' || i, repeat('x', 1000000)) FROM generate_series(1, 10) i");
 	my @watchers = map { RawClient->new($endpoint, small => 1) } 1 .. 16;
 	$_->send(post('/v3/watch', '{"create_request":{"key":"YQ==","range_end":"Yg==","prev_kv":true}}')) for @watchers;
 	$_->read_until(qr/"created":true/) for @watchers;

@@ -157,7 +157,8 @@ subtest 'large messages' => sub {
 	ok(index($answer, $value) > 0, 'it is read');
 	is($client->farewell, 1000, 'and is whole');
 
-	sql("SELECT quorum.put('many/' || i, repeat('x', 100000)) FROM generate_series(1, 30) i");
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('many/' || i, repeat('x', 100000)) FROM generate_series(1, 30) i");
 	$client = ws('/v3/kv/range');
 	$client->text('{"key":"' . b64('many/') . '","range_end":"' . b64('many0') . '"}');
 	$answer = $client->message;
@@ -360,7 +361,8 @@ subtest 'clients that mean harm' => sub {
 		$client->send("\x81");
 		push @clients, $client;
 	}
-	sql("SELECT quorum.put('many/' || i, repeat('y', 100000)) FROM generate_series(1, 30) i") for 1 .. 5;
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('many/' || i, repeat('y', 100000)) FROM generate_series(1, 30) i") for 1 .. 5;
 	alive('floods');
 	my $kb = memory() - $calm;
 	cmp_ok($kb, '<', 160 * 1024, 'memory is bounded');
@@ -382,7 +384,8 @@ subtest 'clients that mean harm' => sub {
 	my $slow = ws('/v3/watch');
 	$slow->text(create('slow/', 'slow0'));
 	$slow->message;
-	sql("SELECT quorum.put('slow/' || i, repeat('z', 50000)) FROM generate_series(1, 100) i");
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('slow/' || i, repeat('z', 50000)) FROM generate_series(1, 100) i");
 	sleep(1);
 	$slow->frame(PING_FRAME, 'still there');
 	my $events = 0;

@@ -50,7 +50,8 @@ sub leads
 	return;
 }
 
-$cluster->sql(1, "SELECT count(quorum.put('old/' || i, 'x')) FROM generate_series(1, 100) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('old/' || i, 'x')) FROM generate_series(1, 100) i");
 $cluster->sql(1, "SELECT quorum.user_add('somebody', 'secret')");
 my $first = $cluster->sql(1, "SELECT quorum.put('history', 'first')");
 my ($state, $message) = $cluster->sql_error($survivor, 'SELECT quorum.new_cluster()');
@@ -146,7 +147,8 @@ $cluster->node($_)->stop('fast') for $leader, $other;
 # An entry begins on one of these pages, since each takes 13.
 my $broken = $new[0];
 my $node = $cluster->node($broken);
-$cluster->sql($survivor, "SELECT count(quorum.put('fill', repeat('x', 100000))) FROM generate_series(1, 15)");
+$cluster->sql($survivor, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('fill', repeat('x', 100000))) FROM generate_series(1, 15)");
 is($cluster->differences($survivor, @new), '', 'equal before the damage');
 my $file = $node->data_dir . '/' . $cluster->sql($broken, "SELECT pg_relation_filepath('quorum.raft_log')");
 $cluster->node($new[1])->stop('fast');
@@ -172,7 +174,8 @@ $cluster->stop;
 # was brought up by a snapshot, so its log has no entry.
 $cluster = SteadyCluster->new('survivors', plain => [ 1 .. 5 ], members => 5, conf => 'pg_quorum.catchup_entries = 100')->start;
 $cluster->node($_)->stop('fast') for 4, 5;
-$cluster->sql(1, "SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('k', repeat('x', i))) FROM generate_series(1, 200) i");
 
 # The leader keeps more for a follower until it misses it.
 $cluster->wait_until('a shorter log', sub {

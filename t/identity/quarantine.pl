@@ -103,7 +103,8 @@ sub fill
 {
 	my ($tag) = @_;
 	my $leader = $cluster->leader(among => \@others);
-	$cluster->sql($leader, "SELECT quorum.put('fill/$tag/' || i, 'x') FROM generate_series(1, 50) i");
+	$cluster->sql($leader, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('fill/$tag/' || i, 'x') FROM generate_series(1, 50) i");
 	return;
 }
 

@@ -24,7 +24,7 @@ Psql::keep_all_sessions();
 # With few buffers, some pages are written after the last checkpoint, and others are not.  Autovacuum
 # would let the reset damage PostgreSQL's own catalogs too.
 my $cluster = QuorumCluster->new('reset', plain => [ 1 .. 3 ], conf => "autovacuum = off\nshared_buffers = '1MB'\ncheckpoint_timeout = '1h'\nmax_wal_size = '4GB'\npg_quorum.catchup_entries = 10")->start;
-my $change = q{DO $$ BEGIN
+my $change = q{SET pg_quorum.commit_mode = immediate; DO $$ BEGIN
 	FOR i IN 1 .. 300 LOOP
 		PERFORM quorum.txn(NULL, ARRAY[quorum.op_put('k/' || (random() * 3000)::int, repeat('v', (random() * 3000)::int)),
 			quorum.op_delete('k/' || (3001 + (random() * 3000)::int)), quorum.op_put('l/' || i % 100, repeat('w', 9000))], NULL);

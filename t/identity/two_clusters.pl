@@ -75,7 +75,8 @@ $left->node(3)->stop('fast');
 my ($next) = $left->followers;
 make_leader($left, $next);
 $left->sql(1, "SELECT quorum.member_update('n3', '" . $right->peer_conninfo(1, 3) . "')");
-$left->sql(1, "SELECT quorum.put('left/' || i, 'x') FROM generate_series(4, 20) i");
+$left->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('left/' || i, 'x') FROM generate_series(4, 20) i");
 ok( $left->wait_until('a refusal',
 		sub { grep { slurp_file($left->node($_)->logfile) =~ /could not talk to member "n3": message (?:from another cluster|for another instance)/ } 1, 2 }),
 	'the log of the left cluster says that the address is wrong');

@@ -26,7 +26,8 @@ append_to_file($cluster->node(1)->data_dir . '/fault.one_round', 'wanted');
 # The worker revokes these leases.  Meanwhile, requests use the memory of its turns.
 $cluster->sql(1, "SELECT count(quorum.lease_grant('2s')) FROM generate_series(1, 3000)");
 happens_within(300, sub {
-		$cluster->try_sql(1, "SELECT count(quorum.put('key' || i, repeat('x', i * 40))) FROM generate_series(1, 200) i");
+		$cluster->try_sql(1, "SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put('key' || i, repeat('x', i * 40))) FROM generate_series(1, 200) i");
 		return ($cluster->try_sql(1, 'SELECT count(*) FROM quorum.leases') // '0') eq '0';
 	}, first_pause => 0, last_pause => 0);
 is($cluster->try_sql(1, 'SELECT count(*) FROM quorum.leases'), '0', 'all leases have expired');

@@ -91,7 +91,7 @@ sub listed { my ($i) = @_; return join(' ', map { $_->{ID} } @{ $grpc{$i}->done(
 
 	# more keys than are read at a time
 	grant(TTL => 600, ID => 1235);
-	$cluster->sql(1, "SELECT count(quorum.txn(NULL, ops))
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT count(quorum.txn(NULL, ops))
 		FROM (SELECT array_agg(quorum.op_put('l/' || i, '', lease => 1235)) AS ops FROM generate_series(10000, 13071) i GROUP BY i / 100) t");
 	is(join(' ', map { unb64($_) } @{ ttl(1235, keys => $true)->{keys} }), join(' ', map { "l/$_" } 10000 .. 13071), 'a lease with many keys');
 	any()->done('Lease/LeaseRevoke', { ID => 1235 });

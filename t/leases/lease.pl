@@ -127,6 +127,7 @@ is(keepalive($_, 12345, $renewed{$_}), '{NULL,NULL}', "n$_: there is nothing to 
 # The keys of a lease go with it, all in one revision, and nothing else does (etcd 9935, 10686).
 my $many = $cluster->sql($leader, <<'SQL');
 SELECT quorum.lease_grant('600s') AS id \gset
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put('mine/' || i, 'x', lease => :id)) FROM generate_series(1, 50) i \g /dev/null
 SELECT quorum.put('mine/moved', 'x', lease => :id) \g /dev/null
 SELECT quorum.put('mine/moved', 'y') \g /dev/null

@@ -59,6 +59,7 @@ sub fill_store
 	my ($cluster, $member) = @_;
 	$cluster->sql($member, <<'SQL');
 SELECT count(quorum.lease_grant(6000 + i, i)) FROM generate_series(1, 500) i;
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.txn(NULL, ops)) FROM (
 	SELECT array_agg(quorum.op_put('k/' || i % 400, repeat('v', i % 300), lease => CASE WHEN i % 7 = 0 THEN i % 500 + 1 ELSE 0 END)) AS ops
 	FROM generate_series(1, 3000) i GROUP BY i / 5 ORDER BY i / 5) t;

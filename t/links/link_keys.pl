@@ -55,7 +55,8 @@ for my $step ([ 1, $release->{name} // 'a member with long-lived keys' ], [ 2, '
 
 	my $before = renewals();
 	$cluster->sql(1,
-		"SELECT quorum.put('k/' || n, repeat('$i', n * 10000)) FROM generate_series(1, 20) n");
+		"SET pg_quorum.commit_mode = immediate;
+			SELECT quorum.put('k/' || n, repeat('$i', n * 10000)) FROM generate_series(1, 20) n");
 	is( $cluster->sql(
 			2,
 			"SELECT count(*) FROM generate_series(1, 20) n WHERE quorum.get('k/' || n) = repeat('$i', n * 10000)"
@@ -79,7 +80,8 @@ $cluster->wait_until(
 	180) or die "no link\n";
 my $before = renewals();
 is( $cluster->sql(
-		1, "SELECT count(quorum.put('k', repeat('x', 10000))) FROM generate_series(1, 80)"),
+		1, "SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put('k', repeat('x', 10000))) FROM generate_series(1, 80)"),
 	80,
 	'a relayed link carries the values');
 cmp_ok(renewals() - $before, '>=', 15, 'under many keys');

@@ -44,7 +44,8 @@ sub works
 	$peers->{login} = $login->($peers);
 	$peers->start;
 	$peers->sql(1,
-		"SELECT count(quorum.put('k' || i, repeat('v', 10000))) FROM generate_series(1, 50) AS i");
+		"SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put('k' || i, repeat('v', 10000))) FROM generate_series(1, 50) AS i");
 
 	my $leader = $peers->leader;
 	$peers->add_members($leader, 3);

@@ -161,7 +161,8 @@ ok(!IO::Select->new($socket)->can_read(0), 'nor do pieces of batches that do not
 # Half a message holds nobody up, and neither does a connection that says nothing.
 my @open = map { stream($victim) } 1 .. 5;
 syswrite($_, substr(frame('d', head() . 'x' x 100000), 0, 50000)) for @open[ 0 .. 2 ];
-$cluster->sql($leader, "SELECT quorum.put('k' || n, 'v') FROM generate_series(1, 200) n");
+$cluster->sql($leader, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k' || n, 'v') FROM generate_series(1, 200) n");
 is($cluster->sql($victim, "SELECT quorum.get('k200')"), 'v', 'half messages hold nobody up');
 close($_) for @open, $socket;
 
@@ -205,7 +206,8 @@ my $secure = SteadyCluster->new('secure', members => 3,
 ok($secure->node(1)->poll_query_until('postgres',
 	"SELECT count(*) >= 4 AND bool_and(s.ssl) FROM pg_stat_activity a JOIN pg_stat_ssl s USING (pid) WHERE application_name LIKE 'pg_quorum/%'"),
 	'members talk by TLS');
-$secure->sql(2, "SELECT quorum.put('k' || n, repeat('v', 1000)) FROM generate_series(1, 500) n");
+$secure->sql(2, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k' || n, repeat('v', 1000)) FROM generate_series(1, 500) n");
 $secure->sql(1, "SELECT quorum.put('large', repeat('v', 1000000))");
 is($secure->sql(3, "SELECT quorum.count('k', prefix => true)"), 500, 'writes arrive');
 is($secure->sql(3, "SELECT length(quorum.get('large'))"), 1000000, 'large ones too');

@@ -49,7 +49,8 @@ sub await_sleep
 }
 
 my $lease = sql("SELECT quorum.lease_grant('1h')");
-sub fill { my ($name, $n) = @_; sql("SELECT count(quorum.put('$name/' || i, '', lease => $lease)) FROM generate_series(1, $n) i"); return }
+sub fill { my ($name, $n) = @_; sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('$name/' || i, '', lease => $lease)) FROM generate_series(1, $n) i"); return }
 
 # Of the keys that the waiter has seen before its own, only the one in the middle stays.
 for my $n (3, 601)

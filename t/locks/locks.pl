@@ -104,7 +104,8 @@ my $asleep_since = time();
 my %before = map { ($_ => sleeps($waiters[$_])) } 0 .. $#waiters;
 for my $i ($cluster->members)
 {
-	$cluster->sql($i, "SELECT quorum.put('elsewhere/' || n % 10, n::text) FROM generate_series(1, 100) n");
+	$cluster->sql($i, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('elsewhere/' || n % 10, n::text) FROM generate_series(1, 100) n");
 	$cluster->sql($i, "$lasting SELECT quorum.lock('other'), quorum.unlock('other') FROM generate_series(1, 30)");
 }
 my $woken = 0;

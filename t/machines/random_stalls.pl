@@ -59,7 +59,8 @@ sub make_world
 sub stop_the_worker
 {
 	my ($world) = @_;
-	my $put = "SELECT quorum.put('bulk/' || n, repeat('x', 100000)) FROM generate_series(1, 10) n";
+	my $put = "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('bulk/' || n, repeat('x', 100000)) FROM generate_series(1, 10) n";
 	$world->{sound}->try_sql($put) for 1 .. 10;
 	return;
 }

@@ -33,7 +33,8 @@ sub post
 
 # A slow flush is left to the flusher.  The raft worker then goes on until the store must grow:
 # a large log grows in large steps, and so has room for longer.
-$others[0]->sql("SELECT quorum.delete(repeat('x', 2500)) FROM generate_series(1, 1000)");
+$others[0]->sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.delete(repeat('x', 2500)) FROM generate_series(1, 1000)");
 $stalled->delay_flushes(600);
 $others[0]->sql("SELECT quorum.put('small', '')");
 
@@ -43,7 +44,8 @@ $bed->wait_until('a slow flush',
 	sub { $stalled->sql('SELECT fsync_time > 600 FROM quorum.pg_stat_quorum') eq 't' });
 $stalled->stall_disk;
 $others[0]
-  ->sql("SELECT quorum.put('key/' || n, repeat('x', 16000)) FROM generate_series(1, 200) n");
+  ->sql("SET pg_quorum.commit_mode = immediate;
+  	SELECT quorum.put('key/' || n, repeat('x', 16000)) FROM generate_series(1, 200) n");
 
 $bed->wait_until('the raft worker to stop',
 	sub { $stalled->must([qw(curl -s -m 60 http://127.0.0.1:2379/health)]) =~ /not responded/ });

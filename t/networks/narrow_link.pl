@@ -24,7 +24,8 @@ my $host = $cluster->host($away);
 my $missing = 15_000_000;
 $host->pg_quorum('stop');
 $cluster->sql($other,
-	"SELECT count(quorum.put('k' || i, repeat('v', $missing / 150))) FROM generate_series(1, 150) i"
+	"SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('k' || i, repeat('v', $missing / 150))) FROM generate_series(1, 150) i"
 );
 my $revision = $cluster->sql($other, 'SELECT quorum.revision()');
 

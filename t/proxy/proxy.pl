@@ -43,7 +43,7 @@ is($cluster->sql(2, "SELECT quorum.get('a')"), '1', 'the members have it');
 is(px("SELECT quorum.get('a')"), '1', 'get');
 is(px("SET datestyle = 'German'; SELECT quorum.put(k, v) > 1, quorum.put('d', date '2026-12-24') > 1, quorum.get('b'), quorum.get('d') FROM (VALUES ('b', true)) t (k, v)"),
 	't|t|true|24.12.2026', 'values of other types');
-px("SELECT quorum.put('k/' || i, repeat('v', i)) FROM generate_series(1, 50) i");
+px("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k/' || i, repeat('v', i)) FROM generate_series(1, 50) i");
 for my $query (
 	"SELECT * FROM quorum.range('k/', prefix => true)",
 	"SELECT quorum.count('', prefix => true)",

@@ -38,6 +38,7 @@ sub round_trips
 
 # A third of the items has no key in the store, and some have the same one.
 $cluster->sql(1, q{SET pg_quorum.commit_mode = on_commit;
+	SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('k/' || i, i)) FROM generate_series(1, 3000) i WHERE i % 3 <> 0;
 	SELECT quorum.put('\xff'::bytea, 'binary')});
 px(q{CREATE TABLE copy AS SELECT * FROM quorum.keys; CREATE INDEX ON copy (key); CREATE INDEX ON copy (key_bytes);
@@ -98,7 +99,8 @@ is(px("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('k/
 is(px("BEGIN; DECLARE c CURSOR FOR SELECT value $join WHERE id > 0 ORDER BY id; FETCH c; SELECT quorum.put('k/700', 'later') > 0; MOVE 65 c; FETCH c"),
 	"7\nt\n700", 'a later batch has the same revision');
 
-$cluster->sql(1, "SELECT count(quorum.put('large/' || i, repeat(i::text, 30000))) FROM generate_series(1, 100) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('large/' || i, repeat(i::text, 30000))) FROM generate_series(1, 100) i");
 my $large = "SELECT count(*) FROM generate_series(1, 100) i JOIN quorum.keys ON key = 'large/' || i AND value = repeat(i::text, 30000)";
 is(px("SET work_mem = '64kB'; $large"), 100, 'values that exceed work_mem');
 cmp_ok(round_trips($large, "SET work_mem = '64kB';"), '>', 90, 'are fetched one by one');

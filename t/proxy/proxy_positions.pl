@@ -165,13 +165,15 @@ put('k') for 1 .. 2;
 is(heard($watch, 1), $revision + 2, 'a watch may start in the future');
 
 # entries of the log that have no revision
-sql("SELECT quorum.delete('nothing') FROM generate_series(1, 50)");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.delete('nothing') FROM generate_series(1, 50)");
 $watch = listener("SELECT quorum.watch('k')");
-replace_cluster('', "SELECT quorum.put('other', 'x') FROM generate_series(1, 10)");
+replace_cluster('', "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('other', 'x') FROM generate_series(1, 10)");
 is(heard($watch, 1), 'COMPACTED', 'a cluster with a higher revision ends a watch if its log is shorter');
 
 $watch = listener("SELECT quorum.watch('k')");
-replace_cluster("pg_quorum.initial_cluster_token = 'another'", "SELECT quorum.put('other', 'x') FROM generate_series(1, 50)");
+replace_cluster("pg_quorum.initial_cluster_token = 'another'", "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('other', 'x') FROM generate_series(1, 50)");
 is(heard($watch, 1), 'COMPACTED', 'or if it has another id');
 
 $proxy->stop;

@@ -84,7 +84,8 @@ sub write_revisions
 {
 	my ($revisions, $events) = @_;
 	$cluster->sql(1, 'SET pg_quorum.commit_mode = on_commit;'
-		  . "SELECT count(quorum.put('k/' || i, repeat('v', 900))) FROM generate_series(1, $events) i;" x $revisions);
+		  . "SET pg_quorum.commit_mode = immediate;
+		  	SELECT count(quorum.put('k/' || i, repeat('v', 900))) FROM generate_series(1, $events) i;" x $revisions);
 	$written += $revisions * $events;
 	return;
 }
@@ -100,7 +101,7 @@ my $relay = $proxy->safe_psql('postgres', "SELECT pid FROM pg_stat_activity WHER
 my $connection = "SELECT string_agg(pid::text, ' ' ORDER BY pid) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
 my $first = $cluster->sql(1, $connection) or die 'the relay has no session';
 kill('STOP', $relay);
-$cluster->sql(1, "SELECT quorum.put('other', '') FROM generate_series(1, 3)");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT quorum.put('other', '') FROM generate_series(1, 3)");
 write_revisions(1, 30 * EVENTS);
 kill('CONT', $relay);
 ok(hears_all(), 'a revision arrives that takes longer than a statement may');
@@ -165,7 +166,7 @@ $both->finish;
 # History is compacted while the link is down, but none that a watch lacks
 set_mode('fast');
 $both = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('busy'), quorum.watch('quiet')");
-$cluster->sql(1, "SELECT quorum.put('busy', '') FROM generate_series(1, 3)");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT quorum.put('busy', '') FROM generate_series(1, 3)");
 $both->heard_until(sub { $both->payloads >= 3 });
 cut_link();
 $cluster->sql(1, "SELECT quorum.compact(quorum.revision())");
@@ -177,7 +178,8 @@ $both->settles_at(4);
 is(kinds_heard($both), 'busy busy busy quiet', 'a quiet watch is as far as a busy one');
 
 cut_link();
-$cluster->sql(1, "SELECT quorum.put('other', '') FROM generate_series(1, 3); SELECT quorum.compact(quorum.revision())");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('other', '') FROM generate_series(1, 3); SELECT quorum.compact(quorum.revision())");
 set_mode('fast');
 my $current = $cluster->sql(1, 'SELECT quorum.revision()');
 $proxy->poll_query_until('postgres', "SELECT coalesce(min(told_revision) >= $current, true) FROM quorum.watches");
@@ -186,7 +188,8 @@ $both->settles_at(5);
 is(kinds_heard($both), 'busy busy busy quiet quiet', 'watches outlast a compaction of changes to other keys');
 
 cut_link();
-$cluster->sql(1, "SELECT quorum.put('busy', '') FROM generate_series(1, 3); SELECT quorum.compact(quorum.revision())");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('busy', '') FROM generate_series(1, 3); SELECT quorum.compact(quorum.revision())");
 set_mode('fast');
 $both->heard_until(sub { $both->payloads >= 6 });
 $cluster->sql(1, "SELECT quorum.put('quiet', '')");

@@ -104,7 +104,8 @@ px("SELECT pg_terminate_backend(pid) FROM ($relay) r");
 await_events();
 $load->signal('ALRM');    # tells pgbench that its time is over
 $load->finish;
-sql("SELECT quorum.put(format('w/%s/end', n), 'end') FROM generate_series(0, " . (PREFIXES - 1) . ') n');
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put(format('w/%s/end', n), 'end') FROM generate_series(0, " . (PREFIXES - 1) . ') n');
 
 my $complete = 0;
 my $total = 0;
@@ -144,7 +145,8 @@ my $behind = Watchers->new($conninfo, 1, "LISTEN another; SELECT quorum.watch('n
 my $log_end = -s $proxy->logfile;
 $since = sql('SELECT quorum.revision()');
 chmod(0, $proxy->data_dir . '/pg_notify');
-sql("SELECT count(quorum.put('n/' || i, repeat('x', 3000))) FROM generate_series(1, 320) i");
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('n/' || i, repeat('x', 3000))) FROM generate_series(1, 320) i");
 ok($cluster->wait_until('errors', sub { slurp_file($proxy->logfile, $log_end) =~ /could not open file "pg_notify/i }),
 	'notifications fail');
 chmod(0700, $proxy->data_dir . '/pg_notify');
@@ -181,7 +183,8 @@ for my $case (
 	my $worker = $cluster->worker_pid($silent, 'pg_quorum raft');
 	($healthy) = grep { $_ != $silent } $cluster->members;
 	my $writer = $cluster->session($healthy);
-	$cluster->send_to($writer, "SELECT quorum.put('m/' || i, 'x'), pg_sleep(0.02) FROM generate_series(1, 100) i;\n\\echo written");
+	$cluster->send_to($writer, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('m/' || i, 'x'), pg_sleep(0.02) FROM generate_series(1, 100) i;\n\\echo written");
 	$begin->($silent, $worker);
 	ok($cluster->wait_until('its state', sub { $cluster->sql($silent, 'SELECT role FROM quorum.status') eq 'suspended' }), "$what: its member");
 	$cluster->hear($writer, qr/written/);

@@ -30,6 +30,7 @@ sub answer
 # The keys before "z" fill several pages, so a cursor has not copied its page.
 $cluster->sql(1, q{
 	CREATE ROLE app IN ROLE quorum_reader;
+	SET pg_quorum.commit_mode = immediate;
 	SELECT quorum.put('a' || i, repeat('v', 1000)) FROM generate_series(1, 30) i;
 	SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root');
 	SELECT quorum.user_add('app'), quorum.role_add('r'), quorum.user_grant_role('app', 'r');

@@ -24,7 +24,8 @@ use Time::HiRes qw(sleep time);
 my $cluster = QuorumCluster->new('ddl', conf => "pg_quorum.request_timeout = '60s'")->start;
 my $leader = $cluster->leader;
 my $node = $cluster->node($leader);
-$cluster->sql($leader, "SELECT quorum.put('k/' || i, repeat('v', i * 10)) FROM generate_series(1, 300) i");
+$cluster->sql($leader, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k/' || i, repeat('v', i * 10)) FROM generate_series(1, 300) i");
 my $hash = $cluster->current_sql($leader, 'SELECT hash FROM quorum.hash_kv()');
 
 # After each of these the store is what it was, and works.

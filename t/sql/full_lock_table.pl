@@ -19,7 +19,8 @@ use Elections 'prevent_elections';
 use Test::More;
 
 my $cluster = QuorumCluster->new('full', members => 2, conf => "pg_quorum.request_timeout = '60s'")->start;
-my $write = "SELECT 'written ' || max(quorum.put('key/' || i, repeat(md5(i::text), 200))) FROM generate_series(1, 100) i;";
+my $write = "SET pg_quorum.commit_mode = immediate;
+	SELECT 'written ' || max(quorum.put('key/' || i, repeat(md5(i::text), 200))) FROM generate_series(1, 100) i;";
 
 my $leader = prevent_elections($cluster, timeout => '50s');
 

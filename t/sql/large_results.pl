@@ -30,7 +30,8 @@ my $too_large = '8 etcdserver: request was applied, but its response is too larg
 my $all       = "quorum.op_range('big/', prefix => true)";
 
 # 10 MB of keys
-$cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('x', 1000000))) FROM generate_series(1, 10) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('big/' || i, repeat('x', 1000000))) FROM generate_series(1, 10) i");
 
 # 1.2 GB of ranges in a transaction of 8 kB, by SQL and by gRPC
 for my $i ($ENV{PGQ_SOAK} ? @members : ($cluster->followers)[0])
@@ -60,7 +61,8 @@ is($cluster->sql(2, "SELECT length(responses::text) > 40000000 FROM quorum.txn(N
 	't', 'a result of 40 MB is returned');
 
 # a delete that returns more than fits
-$cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(11, 72) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(11, 72) i");
 my ($state, $message) = $cluster->sql_error(2, "SELECT count(*) FROM quorum.delete_returning('big/', prefix => true)");
 is($state, '54000', 'a delete with a large result');
 like($message, qr/request was carried out, but its result is too large/, 'says that it was carried out');

@@ -92,7 +92,8 @@ my ($follower) = $cluster->followers;
 my $session = lock_out($follower, 'quorum.mvcc');
 $cluster->wait_until('the follower to say so',
 	sub { $cluster->sql($follower, "SELECT coalesce(reason, '') LIKE '%locked%' FROM quorum.status") eq 't' });
-cmp_ok($cluster->sql($leader, "SELECT max(quorum.put('c/' || i, 'v')) FROM generate_series(1, 100) i"), '>', 1,
+cmp_ok($cluster->sql($leader, "SET pg_quorum.commit_mode = immediate;
+	SELECT max(quorum.put('c/' || i, 'v')) FROM generate_series(1, 100) i"), '>', 1,
 	'writes go on with a follower locked');
 is($cluster->leader, $leader, 'and the leader stays');
 $cluster->send_to($session, 'ROLLBACK;');

@@ -28,7 +28,8 @@ my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
 my (@took, @revisions);
 for my $round (1 .. 10)
 {
-	$cluster->sql(1, "SELECT quorum.put('k/' || i, repeat('v', 100)) FROM generate_series(1, $round) i");
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('k/' || i, repeat('v', 100)) FROM generate_series(1, $round) i");
 	$cluster->sql(1, 'DROP EXTENSION pg_quorum');
 	my $from = time();
 	$cluster->sql(1, 'CREATE EXTENSION pg_quorum');

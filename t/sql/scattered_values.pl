@@ -25,6 +25,7 @@ my $cluster = QuorumCluster->new('scattered', members => 1)->start;
 $cluster->sql(1, <<"SQL");
 SELECT setseed(1.0 / (1 + $seed));
 CREATE TABLE changes (key text COLLATE "C", revision bigint, value text);
+SET pg_quorum.commit_mode = immediate;
 DO \$\$
 DECLARE
 	key text;

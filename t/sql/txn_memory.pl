@@ -60,7 +60,8 @@ $leaf = { success => [ ($range) x 40 ] };
 bounded('ranges that filter a large value', { success => [ put_of('a', value => b64('1')), map { { request_txn => $leaf } } 1 .. 10 ] });
 
 # each put copies a large value
-$cluster->sql(1, "SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 180) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 180) i");
 $calm = peak();
 my $n = 0;
 my $puts = { success => [ map { { request_txn => { success => [ map { put_of('large/' . ++$n, ignore_value => JSON::PP::true) } 1 .. 60 ] } } } 1 .. 3 ] };

@@ -39,6 +39,7 @@ sub fault_file { return $cluster->node(1)->data_dir . "/fault.$_[0]" }
 sub put_keys
 {
 	$cluster->sql(1, qq{
+		SET pg_quorum.commit_mode = immediate;
 		SELECT count(t.revision) FROM generate_series(1, @{[KEYS]}, 100) AS f,
 			LATERAL quorum.txn(NULL,
 				(SELECT array_agg(quorum.op_put('k/' || lpad(k::text, 5, '0'), 'v')) FROM generate_series(f, f + 99) AS k), NULL) AS t});

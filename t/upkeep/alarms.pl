@@ -51,7 +51,8 @@ my ($state, $message) = ('', '');
 while ($written < 40)
 {
 	($state, $message) = $cluster->sql_error($follower,
-		"SELECT count(quorum.put('fill/$written/' || i, repeat('x', 1000))) FROM generate_series(1, 100) AS i");
+		"SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put('fill/$written/' || i, repeat('x', 1000))) FROM generate_series(1, 100) AS i");
 	last if $state ne '';
 	$written++;
 }
@@ -86,13 +87,15 @@ ok($cluster->wait_until('free space',
 is($cluster->sql($leader, "SELECT quorum.alarm_disarm('n$follower', 'NOSPACE')"), '1', 'the alarm is disarmed');
 is($cluster->sql($follower, q{SELECT quorum.put('more', 'x') > 0}), 't', 'and writes are possible again');
 my $size = $cluster->sql($follower, 'SELECT size FROM quorum.status');
-$cluster->sql($follower, q{SELECT count(quorum.put('again/' || i, repeat('x', 1000))) FROM generate_series(1, 400) AS i});
+$cluster->sql($follower, q{SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('again/' || i, repeat('x', 1000))) FROM generate_series(1, 400) AS i});
 is($cluster->sql($follower, 'SELECT size FROM quorum.status'), $size, 'in the space that was given back');
 
 # the same without a pause, so that the put comes before the member measures its store again
 for my $round (1 .. 5)
 {
-	$cluster->sql_error($follower, q{SELECT count(quorum.put('fill/' || i, repeat('x', 300000))) FROM generate_series(1, 4) AS i});
+	$cluster->sql_error($follower, q{SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('fill/' || i, repeat('x', 300000))) FROM generate_series(1, 4) AS i});
 	$cluster->wait_until('a full store',
 		sub { ($cluster->sql_error($follower, q{SELECT quorum.put('fill/last', repeat('x', 20000))}))[0] eq '53100' });
 	($state) = $cluster->sql_error($follower,
@@ -164,6 +167,7 @@ is($cluster->sql($other, 'SELECT proposals, proposals_forwarded FROM quorum.pg_s
 # A leader that cannot read a page of its own is judged like any other member
 set_on($_, 'pg_quorum.corrupt_check_interval', '0') for $cluster->members;
 $cluster->sql($leader, q{SET pg_quorum.commit_mode = on_commit;
+	SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('cold/' || i, repeat('a-page-to-lose ', 20))) FROM generate_series(1, 1000) AS i});
 is($cluster->differences, '', 'members are equal before the damage');
 my $victim = $cluster->leader;

@@ -50,7 +50,8 @@ $writer->sql("SELECT quorum.put('k', '')");
 eventually('it follows', \&has_all);
 $slow->write_file($hold, '');
 $writer->sql(
-	"SELECT count(quorum.put('k' || i, repeat('x', 1000000))) FROM generate_series(1, 80) i");
+	"SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('k' || i, repeat('x', 1000000))) FROM generate_series(1, 80) i");
 eventually('it takes some entries', sub { backlog() >= 8 });
 cmp_ok(backlog(), '<', 40, 'but not all that the leader has committed');
 

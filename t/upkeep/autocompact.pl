@@ -56,7 +56,8 @@ sub pass_time
 }
 
 # What was written goes after the retention, and not before.
-$cluster->sql($leader, q{SELECT count(quorum.put('a', i::text)) FROM generate_series(1, 49) AS i});
+$cluster->sql($leader, q{SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('a', i::text)) FROM generate_series(1, 49) AS i});
 my $written = time();
 my ($revision, $at_once) = split(/\n/, $cluster->sql($leader, q{SELECT quorum.put('a', '50'); SELECT compacted_revision FROM quorum.status}));
 ok($at_once < $revision, 'nothing is compacted at once');
@@ -75,7 +76,8 @@ pass_time() for 1 .. 17;
 is($cluster->sql($leader, 'SELECT commit_index FROM quorum.status'), $index, 'nothing happens at rest');
 
 # Another leader goes on, with what it has noted itself.
-$cluster->sql($leader, q{SELECT count(quorum.put('b', i::text)) FROM generate_series(1, 50) AS i});
+$cluster->sql($leader, q{SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('b', i::text)) FROM generate_series(1, 50) AS i});
 $revision = revision($leader);
 pass_time() for 1 .. 3;
 $cluster->node($leader)->stop('fast');
@@ -125,7 +127,8 @@ SKIP:
 configure_all(auto_compaction_retention => 0);
 $leader = $cluster->leader;
 my $before = compacted($leader);
-$cluster->sql($leader, q{SELECT count(quorum.put('c', i::text)) FROM generate_series(1, 50) AS i});
+$cluster->sql($leader, q{SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('c', i::text)) FROM generate_series(1, 50) AS i});
 pass_time() for 1 .. 20;
 is(compacted($leader), $before, 'without a retention nothing is compacted');
 is($cluster->differences, '', 'all members are equal');

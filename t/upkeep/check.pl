@@ -30,6 +30,7 @@ pg_quorum.request_timeout = '120s'
 $node->start;
 $node->safe_psql('postgres', q{
 	CREATE EXTENSION pg_quorum;
+	SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('key/' || i, repeat('v', i % 700))) FROM generate_series(1, 3000) AS i;
 	SELECT quorum.put('large', repeat('x', 300000));
 });

@@ -47,7 +47,8 @@ sub defragment
 sub write_40_mb
 {
 	return $cluster->sql(1,
-		q{SELECT count(quorum.cas('k', 1, repeat('v', 1 << 20))) FROM generate_series(1, 40)});
+		q{SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.cas('k', 1, repeat('v', 1 << 20))) FROM generate_series(1, 40)});
 }
 
 $cluster->node(3)->stop;

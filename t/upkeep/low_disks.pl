@@ -81,6 +81,7 @@ my $reader = $cluster->session(1);
 $cluster->send_to($reader, "BEGIN; SELECT 'locked', count(*) FROM quorum.raft_log;");
 $cluster->hear($reader, qr/locked/);
 $cluster->sql(1, <<'SQL');
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put('large', repeat('x', 1000000))) FROM generate_series(1, 8);
 SELECT count(quorum.put('small', '')) FROM generate_series(1, 64)
 SQL

@@ -27,7 +27,8 @@ $cluster->sql(1, "SELECT quorum.put('key', 'old cluster')");
 $cluster->node($_)->stop('fast') for 1, 2;
 $cluster->wait_until('loss of the leader', sub { ($cluster->try_sql(3, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
 $cluster->sql(3, 'SELECT quorum.new_cluster()');
-$cluster->sql(3, "SELECT count(quorum.put('key', 'new cluster')) FROM generate_series(1, 100)");
+$cluster->sql(3, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('key', 'new cluster')) FROM generate_series(1, 100)");
 
 # They would stop if they met it before they have a quorum.
 $cluster->node(3)->stop('fast');

@@ -55,12 +55,13 @@ sub pages
 
 sql("SELECT quorum.lease_grant(3600, 1), quorum.lease_grant(3600, 2), quorum.put('q/1', 'leads', 1)"
 );
-sql("SELECT quorum.put('q/' || n, 'v', 1) FROM generate_series(2, 5) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('q/' || n, 'v', 1) FROM generate_series(2, 5) n");
 my %young = map { ($_ => pages($_)) } @reads;
 
 # Lease 1 loses its keys, lease 2 is granted anew, and the others end.  A hundred rounds fill over 200 leaves.
 my $rounds = $ENV{PGQ_SOAK} ? 1000 : 100;
 sql(<<"SQL");
+SET pg_quorum.commit_mode = immediate;
 DO \$\$ BEGIN FOR round IN 1 .. $rounds LOOP
 	PERFORM quorum.lease_grant(3600, 100 + round);
 	PERFORM quorum.txn(NULL, array_agg(quorum.op_put(key, 'v', (ARRAY[1, 2, 100 + round])[n % 3 + 1]))),

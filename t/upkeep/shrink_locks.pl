@@ -55,7 +55,8 @@ sub replay
 
 sub bloat
 {
-	sql("SELECT count(quorum.put('gone/' || i, repeat('x', 100000))) FROM generate_series(1, 60) i"
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('gone/' || i, repeat('x', 100000))) FROM generate_series(1, 60) i"
 	);
 	sql("SELECT quorum.delete('gone/', prefix => true); SELECT quorum.compact(quorum.put('k', ''), physical => true)"
 	);

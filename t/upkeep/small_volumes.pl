@@ -117,7 +117,8 @@ sub statements
 		my $count = int(4 * MB / $size) + 1;
 		$model{$key} = "substr(bytes, $count, $size)";
 		$sql .=
-		  "SELECT count(quorum.put('$key'::bytea, substr(bytes, i, $size))) FROM noise, generate_series(1, $count) i;"
+		  "SET pg_quorum.commit_mode = immediate;
+		  	SELECT count(quorum.put('$key'::bytea, substr(bytes, i, $size))) FROM noise, generate_series(1, $count) i;"
 		  . 'SELECT quorum.compact(quorum.revision(), physical => true);';
 	}
 	return $sql;
@@ -229,7 +230,8 @@ my %faults = (
 		resize($_, size_mb($smallest) + 64)
 		  for grep { size_mb($_) < size_mb($smallest) + 64 } others($smallest);
 		my $grow = sub {
-			"SELECT count(quorum.put(('grown/$_[0]/' || i)::bytea, substr(bytes, i, $_[0]))) FROM noise, generate_series(1, 9999) i";
+			"SET pg_quorum.commit_mode = immediate;
+				SELECT count(quorum.put(('grown/$_[0]/' || i)::bytea, substr(bytes, i, $_[0]))) FROM noise, generate_series(1, 9999) i";
 		};
 		my @jobs = map {
 			$_->start(
@@ -253,7 +255,8 @@ my %faults = (
 		my %size = map { $_->name => size_mb($_) } @hosts;
 		resize($_, size_mb($_) - free_mb($_) + RESERVE + 160) for @hosts;
 		$bed->leader->sql(
-			"SELECT count(quorum.put(('freed/' || i)::bytea, substr(bytes, i, 1000000))) FROM noise, generate_series(1, 80) i;"
+			"SET pg_quorum.commit_mode = immediate;
+				SELECT count(quorum.put(('freed/' || i)::bytea, substr(bytes, i, 1000000))) FROM noise, generate_series(1, 80) i;"
 			  . "SELECT quorum.delete('freed/', prefix => true);"
 			  . 'SELECT quorum.compact(quorum.revision(), physical => true)');
 		all_agree('after the deletion');

@@ -56,7 +56,8 @@ sub write_until
 	while (position() < $file * FILE_BYTES + $mb * MB)
 	{
 		$acknowledged += $host->sql(
-			"SELECT count(quorum.put(int4send($acknowledged + i), substr(bytes, i * 800, $size)))
+			"SET pg_quorum.commit_mode = immediate;
+				SELECT count(quorum.put(int4send($acknowledged + i), substr(bytes, i * 800, $size)))
 			 FROM noise, generate_series(1, $count) i");
 	}
 	return;

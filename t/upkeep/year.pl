@@ -163,6 +163,7 @@ sub work
 SELECT FROM quorum.watch('services/', prefix => true);
 SELECT FROM generate_series(1, 15) WHERE quorum.release('job', quorum.acquire('job', 'worker', ttl => '1h'));
 SELECT quorum.lock('session/$shift'), quorum.unlock('session/$shift');
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put('services/$shift/' || i, repeat('x', 2000), quorum.lease_grant(3600))) FROM generate_series(1, 5) i;
 SELECT quorum.lease_revoke(lease) FROM quorum.range('services/$shift/1');
 SELECT quorum.put('config/@{[ int(rand(5)) ]}', '$shift');

@@ -51,7 +51,8 @@ sub told
 # that it has read, so a watch that needs a part of this batch cannot join.
 {
 	my $fault = $cluster->node(1)->data_dir . '/fault.hub_untold';
-	my @revision = split(/\n/, sql("SELECT quorum.put('key', '<<' || i || '>>') FROM generate_series(0, 9) i"));
+	my @revision = split(/\n/, sql("SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('key', '<<' || i || '>>') FROM generate_series(0, 9) i"));
 
 	my @starts = ((0) x 18, 1, 2);
 	append_to_file($fault, '');
@@ -86,7 +87,8 @@ sub response
 # A revision of 70 MB, with the previous values
 {
 	sql("SELECT quorum.put('large/', '<<old>>'), quorum.put('large/z', '<<old>>')");
-	sql("SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 50) i");
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('large/' || i, repeat('x', 1400000))) FROM generate_series(1, 50) i");
 	my $prev_kv = varint_field(6, 1);
 	my $all = watch('large/', 0, field(2, 'large0') . $prev_kv);
 	my $exact = watch('large/1', 0, field(2, 'large/8') . $prev_kv);

@@ -146,7 +146,8 @@ my $large = watch();
 create($large, 'large/', range_end => 'large0', fragment => \1);
 create($large, 'large/', range_end => 'large0');
 $large->response for 1 .. 2;
-sql(q{SELECT quorum.put('large/' || n, repeat('x', 700000)) FROM generate_series(1, 5) n});
+sql(q{SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('large/' || n, repeat('x', 700000)) FROM generate_series(1, 5) n});
 $large->await(sub { my $n = 0; $n += @{ $_->{events} } for @{ $large->{responses} }; $n == 10 });
 @{ $large->{responses} } = ();
 my $back = watch();
@@ -180,7 +181,7 @@ is($progress->{header}{revision}, $at - 1, 'up to there');
 sql("SELECT quorum.put('x', 'in time')");
 says($future, '0 PUT x=in time', 'and then what happens');
 
-sql("SELECT quorum.put('c', n::text) FROM generate_series(1, 5) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('c', n::text) FROM generate_series(1, 5) n");
 my $compacted = revision() - 2;
 sql("SELECT quorum.compact($compacted)");
 my $old = watch();
@@ -236,7 +237,8 @@ my $memory = sub {
 	return $anon;
 };
 my $anon = $memory->();
-sql("SELECT quorum.put('slow/' || n, repeat('x', 40000)) FROM generate_series(1, 200) n");
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('slow/' || n, repeat('x', 40000)) FROM generate_series(1, 200) n");
 my $told = 0;
 ok($fast->await(sub { $told = 0; $told += @{ $_->{events} } for @{ $fast->{responses} }; $told == 200 }),
 	'others are told everything meanwhile');
@@ -254,7 +256,8 @@ my $many = watch();
 create($many, 'many/', range_end => 'many0') for 1 .. 40;
 $many->response for 1 .. 40;
 $many->pause;
-sql("SELECT quorum.put('many/' || n, repeat('z', $size)) FROM generate_series(1, $values) n");
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('many/' || n, repeat('z', $size)) FROM generate_series(1, $values) n");
 $many->resume;
 %heard = ();
 ok($many->await(sub {
@@ -272,7 +275,8 @@ my $overtaken = RawClient->http2($endpoint);
 $overtaken->open_stream(1, '/etcdserverpb.Watch/Watch');
 $overtaken->frame(DATA, 0, 1, message("\x0a\x03\x0a\x01o"));
 $overtaken->await(DATA, 1);
-sql("SELECT quorum.delete('slow/', prefix => true); SELECT quorum.put('o', repeat('y', 100000)) FROM generate_series(1, 50)");
+sql("SELECT quorum.delete('slow/', prefix => true); SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('o', repeat('y', 100000)) FROM generate_series(1, 50)");
 $compacted = revision();
 sql("SELECT quorum.compact($compacted)");
 $overtaken->frame(WINDOW_UPDATE, 0, $_, pack('N', 1 << 30)) for 0, 1;
@@ -296,7 +300,8 @@ for my $member ($cluster->members)
 my $writes_to = $cluster->leader;
 my @sessions = map { $cluster->session($writes_to) } 1 .. 8;
 $cluster->send_to($sessions[$_],
-	"SELECT count(quorum.txn(NULL, ARRAY[quorum.op_put('burst/$_/a', i::text), quorum.op_put('burst/$_/b', i::text)])) FROM generate_series(1, $burst / 8) i;")
+	"SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.txn(NULL, ARRAY[quorum.op_put('burst/$_/a', i::text), quorum.op_put('burst/$_/b', i::text)])) FROM generate_series(1, $burst / 8) i;")
   for 0 .. 7;
 for my $member ($cluster->members)
 {
@@ -355,7 +360,8 @@ my $puts = 0;
 while ($first <= $last + 1 && $puts < 40)
 {
 	$puts++;
-	$cluster->sql($others[0], "SELECT quorum.put('cut', 'put $puts'); SELECT quorum.put('fill/' || n, repeat('f', 500)) FROM generate_series(1, 150) n");
+	$cluster->sql($others[0], "SELECT quorum.put('cut', 'put $puts'); SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('fill/' || n, repeat('f', 500)) FROM generate_series(1, 150) n");
 	($first) = $bounds->($cluster->leader);
 }
 cmp_ok($first, '>', $last + 1, 'the log has forgotten what the member needs');

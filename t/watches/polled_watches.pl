@@ -118,7 +118,8 @@ cmp_ok($spared, '>', 50, 'and many go on');
 
 my $overrun = watch('shop/overrun');
 put('shop/overrun');
-sql("SELECT count(quorum.txn('{}', array(SELECT quorum.op_put('shop/many/' || k, i::text) FROM generate_series(1, 128) AS k)))
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.txn('{}', array(SELECT quorum.op_put('shop/many/' || k, i::text) FROM generate_series(1, 128) AS k)))
 	FROM generate_series(1, 130) AS i");
 compact();
 is(outcome($overrun), '72000',

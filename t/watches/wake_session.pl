@@ -190,7 +190,7 @@ like(error_of(sub { $session->result }), qr/57014/, 'and can be canceled');
 $session->result;
 
 my $position = subscribe($session, watch_of('k'))->{items}[0]{position};
-$admin->sql("SELECT quorum.put('k' || n, '') FROM generate_series(1, 100) n");
+$admin->sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k' || n, '') FROM generate_series(1, 100) n");
 my $revision = $admin->sql('SELECT quorum.revision()');
 dispatched();
 $admin->sql("SELECT quorum.compact($revision)");
@@ -209,7 +209,8 @@ my @places = map {
 } 1 .. MANY;
 my $lease = $admin->sql("SELECT quorum.lease_grant('1h')");
 $admin->sql(
-	"SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/holder', '', lease => $lease)))
+	"SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/holder', '', lease => $lease)))
 	FROM generate_series(1, ${\ MANY}) n GROUP BY n / 100");
 for (my @new = @places; @new;)
 {

@@ -83,7 +83,8 @@ SELECT quorum.delete('w/' || :a || '/', prefix => true);
 \endif
 SQL
 $node->command_ok([ 'pgbench', '-n', '-f', $script, '-c', '6', '-j', '2', '-t', '150', 'postgres' ], 'load');
-sql("SELECT quorum.put(format('w/%s/end', n), 'end') FROM generate_series(0, " . (PREFIXES - 1) . ') n');
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put(format('w/%s/end', n), 'end') FROM generate_series(0, " . (PREFIXES - 1) . ') n');
 
 my $wrong = 0;
 my $total = 0;
@@ -117,7 +118,7 @@ ok($node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'
 # Where a watch begins.
 # ---------------------------------------------------------------------------
 
-sql("SELECT quorum.put('s/' || n, n::text) FROM generate_series(1, 5) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('s/' || n, n::text) FROM generate_series(1, 5) n");
 my $rev = sql('SELECT quorum.revision()');
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('s/', prefix => true, start_revision => " . ($rev - 2) . ')');
 is($watchers->settles_at(3), 3, 'from a revision in the past');
@@ -125,7 +126,7 @@ is(($watchers->events)[0]{mod_revision}, $rev - 2, 'that one included');
 $watchers->finish;
 
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('s/', prefix => true, start_revision => " . ($rev + 3) . ')');
-sql("SELECT quorum.put('s/' || n, n::text) FROM generate_series(1, 4) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('s/' || n, n::text) FROM generate_series(1, 4) n");
 is($watchers->settles_at(2), 2, 'from a revision in the future');
 is(($watchers->events)[0]{mod_revision}, $rev + 3, 'and not before it');
 $watchers->finish;
@@ -200,7 +201,7 @@ $watchers = Watchers->new($conninfo, 1, <<'SQL');
 SELECT quorum.watch('f/', prefix => true, events => 'DELETE'); SELECT quorum.watch('f/1');
 SELECT quorum.watch('\x662f31'::bytea, range_end => '\x662f33'::bytea, events => 'put')
 SQL
-sql("SELECT quorum.put('f/' || n, 'x') FROM generate_series(0, 4) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('f/' || n, 'x') FROM generate_series(0, 4) n");
 sql("SELECT quorum.put('f/11', 'x'), quorum.delete('f/1')");
 is($watchers->settles_at(6), 6, 'filters and ranges');
 my $kinds = join(' ', sort map { "$_->{type}:$_->{key}" } $watchers->events);
@@ -217,7 +218,8 @@ $$
 SQL
 $since = sql('SELECT quorum.revision()');
 $watchers = Watchers->new($conninfo, 80, 'SELECT quorum.watch(k, range_end => e) FROM range_of(%d)');
-sql("SELECT quorum.put(substr(md5((n * 7)::text), 1, 1 + n % 4), n::text) FROM generate_series(1, 600) n");
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put(substr(md5((n * 7)::text), 1, 1 + n % 4), n::text) FROM generate_series(1, 600) n");
 sql("SELECT quorum.put('\\xffff'::bytea, 'last'::bytea)");
 my @want = split(/\n/, sql(<<"SQL"), -1);
 SELECT (SELECT coalesce(string_agg(mod_revision::text, ' ' ORDER BY mod_revision), '')
@@ -239,7 +241,8 @@ $watchers->finish;
 # A revision that is too large for one batch comes in parts, each event once.  It has more than
 # 10,000 events, and their notifications have more than 8 MB.
 $watchers = Watchers->new($conninfo, 2, "SELECT quorum.watch('big/%d/', prefix => true)");
-sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('big/%s/%s/%s', n % 3, n, repeat('k', 1000)), 'v')), NULL)).succeeded
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('big/%s/%s/%s', n % 3, n, repeat('k', 1000)), 'v')), NULL)).succeeded
 	FROM generate_series(1, 12000) n GROUP BY n / 100) t");
 is($watchers->settles_at(4000, $_), 4000, "session $_ heard of all puts") for 0, 1;
 
@@ -269,7 +272,7 @@ sql("SELECT quorum.create_watch('named_r', 'c/', prefix => true, payload => 'rev
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true); LISTEN named_c; LISTEN named_r");
 $pid = notifier();
 $cluster->stop_asleep(1, $pid);
-sql("SELECT quorum.put('c/1', n::text) FROM generate_series(1, 10) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('c/1', n::text) FROM generate_series(1, 10) n");
 my $compacted = sql('SELECT quorum.revision()');
 sql("SELECT quorum.compact($compacted)");
 kill('CONT', $pid);
@@ -306,7 +309,7 @@ sql("ALTER SYSTEM SET pg_quorum.notify_interval = '10s'");
 sql('SELECT pg_reload_conf()');
 $node->poll_query_until('postgres', 'SHOW pg_quorum.notify_interval', '10s') or die 'no reload';
 my $xid = sql('SELECT pg_snapshot_xmax(pg_current_snapshot())');
-sql("SELECT quorum.put('t/' || n, 'x') FROM generate_series(1, 100) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('t/' || n, 'x') FROM generate_series(1, 100) n");
 $cluster->advance_clock(10);
 is($watchers->settles_at(100), 100, 'a hundred puts in a window');
 cmp_ok(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())') - $xid, '<=', 4, 'cost few transactions');
@@ -329,10 +332,10 @@ sql("SELECT quorum.create_watch('named', 'n/', prefix => true)");
 $watchers = Watchers->new($conninfo, 2, "SELECT quorum.watch('n/', prefix => true); LISTEN named");
 for my $round (1 .. 3)
 {
-	sql("SELECT quorum.put('n/' || n, 'x') FROM generate_series(1, 50) n");
+	sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('n/' || n, 'x') FROM generate_series(1, 50) n");
 	$pid = notifier();
 	sql("SELECT pg_terminate_backend($pid)");
-	sql("SELECT quorum.put('n/' || n, 'y') FROM generate_series(1, 50) n");
+	sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('n/' || n, 'y') FROM generate_series(1, 50) n");
 	ok($cluster->worker_came_back(1, 'pg_quorum notifier', $pid), 'the notifier comes back');
 }
 for my $s (0, 1)

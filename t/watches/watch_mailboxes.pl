@@ -46,7 +46,8 @@ my @expected = map { [] } 1 .. SESSIONS;
 sub all_heard
 {
 	my ($name) = @_;
-	sql(    "SELECT quorum.put('s/' || n || '/last', '') FROM generate_series(0, "
+	sql(    "SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('s/' || n || '/last', '') FROM generate_series(0, "
 		  . (SESSIONS - 1)
 		  . ') n');
 	for my $s (0 .. SESSIONS - 1)
@@ -69,7 +70,8 @@ sub put_many
 {
 	my ($count, $length) = @_;
 	return sql(
-		"SELECT quorum.put('s/' || n % 5 || '/' || n % 7, repeat('v', $length)) FROM generate_series(1, $count) n"
+		"SET pg_quorum.commit_mode = immediate;
+			SELECT quorum.put('s/' || n % 5 || '/' || n % 7, repeat('v', $length)) FROM generate_series(1, $count) n"
 	);
 }
 
@@ -96,7 +98,7 @@ ok(by_mail(), 'no stream reads the store, for its own events or those of others'
 put_many(150, 'CASE WHEN n % 11 = 0 THEN 40000 WHEN n % 3 = 0 THEN 9000 ELSE n END');
 all_heard('values that fit in a mailbox, and others between them');
 
-sql("SELECT quorum.put('s/1/many/' || n, 'v') FROM generate_series(1, 400) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('s/1/many/' || n, 'v') FROM generate_series(1, 400) n");
 sql("SELECT quorum.delete('s/', prefix => true)");
 all_heard('a revision that is larger than a mailbox');
 

@@ -66,7 +66,8 @@ $damage->snapshot($victim, $cluster->node($victim)->basedir . '/volume');
 make_leader($cluster, $member);
 
 $cluster->set_links('cut', $cluster->links_between([$cut], [ $member, $victim ]));
-$cluster->sql($member, "SELECT count(quorum.put('w/old', i::text)) FROM generate_series(1, 100) i");
+$cluster->sql($member, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('w/old', i::text)) FROM generate_series(1, 100) i");
 my $revision = $cluster->sql($member, 'SELECT quorum.revision()');
 hears($_, '.*value\W+100\W.*', "channel $_ tells the last change") for 'events', $channel;
 hears('revisions', "..revision.. $revision.", 'the channel for revisions tells the last one');

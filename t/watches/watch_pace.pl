@@ -34,7 +34,8 @@ my $cluster = QuorumCluster->new('pace', members => 1,
 my $node = $cluster->node(1);
 my $notifier = $cluster->wait_until('the notifier', sub { $cluster->worker_pid(1, 'pg_quorum notifier') });
 
-sub put_pages { return $cluster->sql(1, "SELECT quorum.put('k/' || n, repeat('v', 7000)) FROM generate_series(1, $_[0]) n") }
+sub put_pages { return $cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('k/' || n, repeat('v', 7000)) FROM generate_series(1, $_[0]) n") }
 sub times_not_waited { return scalar(() = slurp_file($node->logfile) =~ /notifier goes on without/g) }
 
 # PostgreSQL wakes a listener of another database only when it is four pages behind.

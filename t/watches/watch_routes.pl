@@ -42,7 +42,8 @@ sub put
 {
 	my ($key, $count, $size) = @_;
 	my $revisions = $writer->sql(
-		"SELECT string_agg(quorum.put('$key', repeat('v', $size))::text, ' ') FROM generate_series(1, $count)"
+		"SET pg_quorum.commit_mode = immediate;
+			SELECT string_agg(quorum.put('$key', repeat('v', $size))::text, ' ') FROM generate_series(1, $count)"
 	);
 	for my $channel (map { values %{ $_->{channels} } } @clients)
 	{

@@ -120,7 +120,8 @@ sub told
 	return "$events events, $ends ends";
 }
 
-sub put_keys { return sql("SELECT count(quorum.put('many/' || n, 'x')) FROM generate_series(1, 36) n") }
+sub put_keys { return sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('many/' || n, 'x')) FROM generate_series(1, 36) n") }
 
 my $greedy = watch_on_proxy('greedy', 36);
 my $modest = watch_on_proxy('modest', 3);
@@ -144,7 +145,8 @@ $proxy->stop;
 # Watches that start in the past share one reader
 # ---------------------------------------------------------------------------
 
-sql("SELECT count(quorum.put('past', repeat('x', 7000))) FROM generate_series(1, 500)");
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('past', repeat('x', 7000))) FROM generate_series(1, 500)");
 my $revision = sql("SELECT quorum.put('wanted', 'x')");
 sql("ALTER SYSTEM SET pg_quorum.notify_interval = '50ms'; SELECT pg_reload_conf()");
 my $again = $cluster->session(1);

@@ -94,7 +94,8 @@ my $rev = sql('SELECT quorum.revision()');
 # ---------------------------------------------------------------------------
 
 my ($words, @events) = stream_events("'x/', prefix => true, prev_value => true", 7, sub {
-	sql("SELECT quorum.put('x/' || n, repeat(chr(96 + n), n * 20000)) FROM generate_series(1, 5) n");
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('x/' || n, repeat(chr(96 + n), n * 20000)) FROM generate_series(1, 5) n");
 	sql("SELECT quorum.put('y', 'no')");
 	sql("SELECT quorum.put('x/bin'::bytea, '\\xfe'::bytea)");
 	sql("SELECT quorum.delete('x/1')");
@@ -111,13 +112,14 @@ is(join(' ', map { $_->{mod_revision} - $rev } @events), '1 2 3 4 5 7 8', 'in or
 is(scalar @events, 7, 'from a revision in the past, puts alone');
 is("$events[0]{channel} $events[0]{value}", 'mine before', 'on a channel of choice');
 ($words, @events) = stream_events("'\\x782f30'::bytea, start_revision => " . ($rev + 100), 4, sub {
-	sql("SELECT quorum.put('x/0', n::text) FROM generate_series(1, 95) n");
+	sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('x/0', n::text) FROM generate_series(1, 95) n");
 });
 is(join(' ', map { $_->{mod_revision} - $rev } @events), join(' ', 100 .. 103), 'from one in the future');
 
 # A revision that is larger than a batch: more than 10,000 events, and more than 8 MB
 my $many = Watchers->new($conninfo, 1, "CALL quorum.watch_stream('many/', prefix => true)");
-sql("SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('many/%s/%s', n, repeat('k', 700)), 'v')), NULL)).succeeded
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT count(*) FROM (SELECT (quorum.txn(NULL, array_agg(quorum.op_put(format('many/%s/%s', n, repeat('k', 700)), 'v')), NULL)).succeeded
 	FROM generate_series(1, 12000) n GROUP BY n / 100) t");
 sql("SELECT quorum.delete('many/', prefix => true)");
 $many->settles_at(24000);
@@ -220,7 +222,7 @@ $cluster->send_to($stream, "CALL quorum.watch_stream('idle/', prefix => true);")
 my $watching = "FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier' OR state = 'idle' AND query LIKE '%''idle/%'";
 $node->poll_query_until('postgres', "SELECT count(*) $watching", 5) or die 'no stream';
 my @idle = split(/\n/, sql("SELECT pid $watching"));
-sql("SELECT quorum.put('else', n::text) FROM generate_series(1, 20) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('else', n::text) FROM generate_series(1, 20) n");
 
 # The progress of the named watch is saved once.  It would be again every ten seconds.
 $cluster->advance_clock(10);

@@ -253,7 +253,7 @@ sub load_keys
 		  [
 			"$self->{dir}/load$job.log", "$self->{bin}/psql", '-X', '-q', '-v', 'ON_ERROR_STOP=1',
 			'-h', '127.0.0.1', '-p', $self->port($leader), '-U', 'postgres', '-d', 'postgres', '-c',
-			"DO \$\$ DECLARE i bigint; BEGIN
+			"SET pg_quorum.commit_mode = immediate; DO \$\$ DECLARE i bigint; BEGIN
 			   FOR i IN $first..$last BY 100 LOOP
 			     PERFORM quorum.txn('{}'::quorum.compare[],
 			       (SELECT array_agg(quorum.op_put(($base + (k - $from)::bigint * $stride % $count)::text, '$value'::text))

@@ -53,7 +53,8 @@ sub new
 		}) or croak 'the cluster is not complete';
 	$self->{family} = $first->cluster;
 	$first->host->sql(
-		qq{SELECT quorum.put('k/old' || i, 'value of k/old' || i) FROM generate_series(1, $args{keys}) i}
+		qq{SET pg_quorum.commit_mode = immediate;
+			SELECT quorum.put('k/old' || i, 'value of k/old' || i) FROM generate_series(1, $args{keys}) i}
 	);
 	$self->ledger->acknowledge($first->cluster, map { "k/old$_" } 1 .. $args{keys});
 	$self->look;

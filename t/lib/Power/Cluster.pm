@@ -26,7 +26,8 @@ sub damage_page
 	my ($cuts) = @_;
 	my $host = $cuts->host;
 	$host->sql(
-		"SELECT count(quorum.put('a/' || i, repeat('DOOMED', 100))) FROM generate_series(1, 100) i"
+		"SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put('a/' || i, repeat('DOOMED', 100))) FROM generate_series(1, 100) i"
 	);
 	my $file = $host->data_dir . '/' . $host->sql("SELECT pg_relation_filepath('quorum.mvcc')");
 	$host->pg_quorum('stop');

@@ -22,6 +22,7 @@ use constant DAY => 86_400;
 use constant FILL_AND_EMPTY => <<'SQL';
 SET pg_quorum.request_timeout = '2min';
 CREATE TEMP TABLE IF NOT EXISTS noise AS SELECT string_agg(sha512(int4send(i)), NULL) AS bytes FROM generate_series(1, 3200) i;
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put(convert_to('junk/' || i, 'UTF8'), bytes)) FROM noise, generate_series(1, 40) i;
 SELECT quorum.delete('junk/', prefix => true);
 SELECT quorum.compact(quorum.revision(), physical => true);

@@ -277,7 +277,8 @@ sub rewrites_values
 	my $at = $self->sql(1, 'SELECT quorum.revision()');
 	my $before = $self->sql(1, sprintf($values, $at));
 	$self->sql(1,
-		q{SELECT count(quorum.put(key, value, lease => 7)) FROM quorum.range('drawn/'::bytea, prefix => true)}
+		q{SET pg_quorum.commit_mode = immediate;
+			SELECT count(quorum.put(key, value, lease => 7)) FROM quorum.range('drawn/'::bytea, prefix => true)}
 	);
 	is($self->sql($_, sprintf($values, $at)),
 		$before, "$self->{title}, n$_: old values are read beside new ones")
