@@ -192,13 +192,6 @@ sql_sink_end(SqlRowSink *sink)
 	MemoryContextDelete(sink->row_context);
 }
 
-/* Has the result fewer rows than max_rows? */
-static bool
-sink_wants_more(const SqlRowSink *sink)
-{
-	return sink->max_rows == 0 || sink->rows < sink->max_rows;
-}
-
 bool
 sql_sink_kv(const Mvccpb__KeyValue *kv, void *arg)
 {
@@ -211,7 +204,7 @@ sql_sink_kv(const Mvccpb__KeyValue *kv, void *arg)
 	sql_sink_row(sink, values, isnull);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sink->row_context);
-	return sink_wants_more(sink);
+	return true;
 }
 
 bool
@@ -226,5 +219,5 @@ sql_sink_event(const Mvccpb__Event *event, void *arg)
 	sql_sink_row(sink, values, isnull);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sink->row_context);
-	return sink_wants_more(sink);
+	return true;
 }

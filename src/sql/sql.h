@@ -185,7 +185,6 @@ typedef struct SqlRowSink
 	SqlForm		form;
 	bool		keys_only;
 	int64		rows;			/* rows added so far */
-	int64		max_rows;		/* 0: no limit */
 } SqlRowSink;
 
 extern void sql_sink_begin(SqlRowSink *sink, FunctionCallInfo fcinfo,
