@@ -94,3 +94,10 @@ COMMENT ON FUNCTION quorum.last_commit_revision
 IS 'revision of the last change of keys that this session has committed';
 GRANT EXECUTE ON FUNCTION quorum.last_commit_revision
 TO quorum_writer, quorum_admin;
+
+COMMENT ON FUNCTION quorum.scan_keys
+IS 'all live keys; quorum.keys reads only those that a query needs';
+COMMENT ON FOREIGN TABLE quorum.keys IS 'all live keys';
+COMMENT ON FUNCTION quorum.scan_leases IS 'all leases';
+COMMENT ON VIEW quorum.leases IS 'all leases';
+COMMENT ON VIEW quorum.locks IS 'locks, elections and semaphores';

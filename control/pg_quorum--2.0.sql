@@ -1026,7 +1026,7 @@ RETURNS SETOF quorum.kv_bytes
 AS 'MODULE_PATHNAME', 'quorum_scan_keys'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 10000;
 COMMENT ON FUNCTION quorum.scan_keys
-IS 'all live keys, as this member has applied them; quorum.keys reads only those that a query needs';
+IS 'all live keys; quorum.keys reads only those that a query needs';
 GRANT EXECUTE ON FUNCTION quorum.scan_keys
 TO quorum_reader, quorum_writer, quorum_admin;
 
@@ -1620,7 +1620,7 @@ CREATE FOREIGN TABLE quorum.keys (
 	key_bytes bytea NOT NULL,
 	value_bytes bytea NOT NULL
 ) SERVER pg_quorum;
-COMMENT ON FOREIGN TABLE quorum.keys IS 'all live keys, as this member has applied them';
+COMMENT ON FOREIGN TABLE quorum.keys IS 'all live keys';
 COMMENT ON COLUMN quorum.keys.key IS 'key as text; null if it is not text';
 COMMENT ON COLUMN quorum.keys.value IS 'value as text; null if it is not text';
 COMMENT ON COLUMN quorum.keys.value_json IS 'value as jsonb; null if it is not JSON';
@@ -1761,7 +1761,7 @@ RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'quorum_scan_leases'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
 COMMENT ON FUNCTION quorum.scan_leases
-IS 'all leases, as this member has applied them';
+IS 'all leases';
 GRANT EXECUTE ON FUNCTION quorum.scan_leases
 TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
 
@@ -1772,7 +1772,7 @@ SELECT
 	l.remaining,
 	l.keys
 FROM quorum.scan_leases() AS l;
-COMMENT ON VIEW quorum.leases IS 'all leases, as this member has applied them';
+COMMENT ON VIEW quorum.leases IS 'all leases';
 COMMENT ON COLUMN quorum.leases.id IS 'the lease';
 COMMENT ON COLUMN quorum.leases.granted IS 'TTL of the lease';
 COMMENT ON COLUMN quorum.leases.remaining IS 'remaining time, from the leader; null if no leader is known';
@@ -2367,7 +2367,7 @@ SELECT
 	l.name AS name_bytes,
 	quorum.as_jsonb(quorum.recode(l.value)) ->> 'holder' AS holder_name
 FROM quorum.scan_locks() AS l;
-COMMENT ON VIEW quorum.locks IS 'locks, elections and semaphores, as this member has applied them';
+COMMENT ON VIEW quorum.locks IS 'locks, elections and semaphores';
 COMMENT ON COLUMN quorum.locks.name IS 'name as text; null if it is not text';
 COMMENT ON COLUMN quorum.locks.holder IS 'lease of the holder';
 COMMENT ON COLUMN quorum.locks.token IS 'fencing token of the holder, which is the create_revision of its key';

@@ -40,12 +40,13 @@ sub interactive_psql
 
 # Returns the command line of psql for this program, with @options at its end.  Its queries must
 # not find functions that other roles have created, nor get the quorum.prefix of the database or
-# the server.
+# the server.  The views must answer without a quorum.
 sub psql
 {
 	my ($self, @options) = @_;
-	my $conninfo =
-	  "dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='";
+	my $settings =
+	  '-csearch_path=pg_catalog -cquorum.prefix= -cpg_quorum.keys_consistency=serializable';
+	my $conninfo = "dbname=postgres connect_timeout=30 options='$settings'";
 	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', $conninfo, @options);
 }
 

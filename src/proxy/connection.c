@@ -220,6 +220,7 @@ greeting(void)
 					" CASE WHEN NOT unsupported AND"
 					" current_setting('" GENERATION_SETTING "', true) IS NOT NULL THEN"
 					" set_config('pg_quorum.commit_mode', 'immediate', false) ||"
+					" set_config('pg_quorum.keys_consistency', 'linearizable', false) ||"
 					" set_config('" GENERATION_SETTING "', '%s', false) ||"
 					" set_config('" PROXY_LOCK_TIMEOUT_SETTING "', '0', false) END"
 					" FROM pg_extension, (%s) AS member (unsupported)"

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * session.c
- *	  Gives the member's session the prefix of this one, and its role.
+ *	  Gives the member's session the prefix of this one, its role, and
+ *	  pg_quorum.keys_consistency.
  *
  * The member adds and removes the prefix, as for a session of its own.  Only
  * quorum.pull() takes the keys of the store, since it serves all watches.
@@ -29,6 +30,7 @@ static bool login_has_prefix;	/* there, before this session has set any */
 /* What the member's session has; NULL if that is not known */
 static char *prefix_there = NULL;
 static Oid	role_there;
+static int	consistency_there;
 
 static void
 note_prefix(const char *prefix)
@@ -46,6 +48,7 @@ proxy_session_begins(const char *prefix)
 	login_has_prefix = prefix[0] != '\0';
 	note_prefix(prefix);
 	role_there = InvalidOid;
+	consistency_there = KEYS_LINEARIZABLE;	/* the greeting has set it */
 }
 
 char *
@@ -55,6 +58,7 @@ proxy_session_change(void)
 	char	   *set;
 
 	if (likely(prefix_there != NULL && strcmp(prefix_there, prefix) == 0 &&
+			   consistency_there == setting_keys_consistency &&
 			   (!proxy_loopback || role_there == GetUserId())))
 		return NULL;
 	/* to remove it would let this session out of the keys that it was given */
@@ -66,7 +70,11 @@ proxy_session_change(void)
 				 errhint("Set \"%s\" on the proxy, not on the members.",
 						 PREFIX_SETTING)));
 	note_prefix(NULL);
-	set = psprintf("SET " PREFIX_SETTING " = %s", quote_literal_cstr(prefix));
+	set = psprintf("SET " PREFIX_SETTING " = %s;"
+				   " SET pg_quorum.keys_consistency = %s",
+				   quote_literal_cstr(prefix),
+				   setting_keys_consistency == KEYS_LINEARIZABLE ?
+				   "linearizable" : "serializable");
 	if (!proxy_loopback)
 		return set;
 
@@ -86,4 +94,5 @@ proxy_session_changed(void)
 	if (!proxy_is_open())
 		note_prefix((const char *) prefix_current().data);
 	role_there = GetUserId();
+	consistency_there = setting_keys_consistency;
 }

@@ -99,7 +99,7 @@ int			setting_watch_progress_notify_interval;
 int			setting_max_client_watches;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_ON_COMMIT;
-int			setting_keys_consistency = KEYS_SERIALIZABLE;
+int			setting_keys_consistency = KEYS_LINEARIZABLE;
 int			setting_proxy_lock_timeout = -1;
 static int	shown_require_leader = REQUIRE_LEADER_OFF;
 char	   *setting_keys_snapshot = "";
@@ -863,8 +863,8 @@ settings_define(void)
 							 commit_modes,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("pg_quorum.keys_consistency",
-							 "Sets whether a query on quorum.keys includes all acknowledged writes.",
-							 NULL, &setting_keys_consistency, KEYS_SERIALIZABLE,
+							 "Sets whether quorum.keys and the views of the store's contents include all acknowledged writes.",
+							 NULL, &setting_keys_consistency, KEYS_LINEARIZABLE,
 							 keys_consistencies,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("pg_quorum.require_leader",

@@ -57,7 +57,8 @@ is(read_standby("(quorum.txn('{}', ARRAY[quorum.op_range('b', serializable => tr
 	3, 'a transaction of serializable reads');
 is($standby->safe_psql('postgres', q{SET pg_quorum.commit_mode = on_commit;
 	SELECT succeeded FROM quorum.txn('{}', ARRAY[quorum.op_range('b', serializable => true)])}), 't', 'also with commit_mode on_commit');
-is(read_standby("count(*) FROM quorum.keys"), 391, 'quorum.keys');
+is($standby->safe_psql('postgres', 'SET pg_quorum.keys_consistency = serializable; SELECT count(*) FROM quorum.keys'),
+	391, 'quorum.keys');
 is(read_standby("count(*) FROM quorum.mvcc"), 504 + 111, 'quorum.mvcc');
 is(read_standby("count(*) > 500 FROM quorum.raft_log WHERE request ? 'put'"), 't', 'quorum.raft_log');
 is(read_standby("role, keys, quarantined FROM quorum.status"), 'standby|391|', 'quorum.status');
@@ -73,6 +74,7 @@ is(read_standby("hash, revision, compacted_revision FROM quorum.hash_kv()"),
 for my $case (
 	[ "quorum.get('a')",                                     '55000', 'linearizable reads are not possible' ],
 	[ "quorum.range('a')",                                   '55000', 'linearizable reads are not possible' ],
+	(map { [ "FROM quorum.$_",                               '55000', 'linearizable reads are not possible' ] } qw(keys locks leases)),
 	[ "quorum.revision()",                                   '55000', 'linearizable reads are not possible' ],
 	[ "quorum.read_barrier()",                               '55000', 'linearizable reads are not possible' ],
 	[ "quorum.txn('{}', ARRAY[quorum.op_range('a')])",       '55000', 'linearizable reads are not possible' ],

@@ -35,7 +35,7 @@ sub new
 	my ($class, $cluster, $conninfo) = @_;
 	my $session = $cluster->session_on($conninfo, '-v', 'VERBOSITY=sqlstate');
 	my $self = bless { cluster => $cluster, session => $session }, $class;
-	$self->run('SET pg_quorum.keys_consistency = linearizable');
+	$self->run('SET pg_quorum.keys_consistency = linearizable');   # for servers of earlier releases
 	return $self;
 }
 

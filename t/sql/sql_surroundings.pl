@@ -173,9 +173,9 @@ for my $case (
 is( run(q{BEGIN; SET LOCAL quorum.commit_mode = on_commit; SHOW pg_quorum.commit_mode; SHOW quorum.commit_mode;
 	SELECT quorum.put('lost', 'v') IS NULL; ROLLBACK; SELECT quorum.count('lost');
 	SET quorum.request_timeout = '1m30s'; SHOW pg_quorum.request_timeout;
-	SET quorum.keys_consistency = linearizable; RESET quorum.keys_consistency; SHOW pg_quorum.keys_consistency;
+	SET quorum.keys_consistency = serializable; RESET quorum.keys_consistency; SHOW pg_quorum.keys_consistency;
 	SELECT set_config('quorum.commit_mode', 'on_commit', true); SET quorum.of_the_user = 1}),
-	'on_commit on_commit t 0 90s serializable 22023',
+	'on_commit on_commit t 0 90s linearizable 22023',
 	'a setting under the name of the schema works, or is refused');
 is( run(q{SELECT quorum.confirm('seen', 'me', 5, '1h'); SELECT quorum.wait_confirmed('seen', 5); SELECT quorum.wait_confirmed('sen', 5)},
 		$_),

@@ -370,9 +370,9 @@ for (@places)
 
 	my $twice =
 	  "SELECT count(*) FROM quorum.keys UNION ALL SELECT count(*) FROM quorum.keys WHERE key = 'a'";
-	is(barriers($twice), 0, "$place: a query does not ask the cluster");
-	is(barriers("SET pg_quorum.keys_consistency = linearizable; $twice"),
-		1, 'a linearizable one asks once');
+	is(barriers("SET pg_quorum.keys_consistency = serializable; $twice"),
+		0, "$place: a serializable query does not ask the cluster");
+	is(barriers($twice), 1, 'by default it asks once');
 	is(barriers("DELETE FROM quorum.keys WHERE key = 'none'"), 1, 'and so does a change');
 }
 

@@ -307,10 +307,16 @@ SQL_FUNCTION(quorum_auth_disable)
 	return execute(&request.base);
 }
 
-/* auth_status(): (enabled, auth_revision) in this member's state */
+static Relation
+begin_read(void)
+{
+	return sql_begin_read(setting_keys_consistency == KEYS_SERIALIZABLE);
+}
+
+/* auth_status(): (enabled, auth_revision) */
 SQL_FUNCTION(quorum_auth_status)
 {
-	Relation	store = sql_begin_read(true);
+	Relation	store = begin_read();
 	uint64		auth_revision;
 	SqlRow		row = {0};
 
@@ -328,7 +334,7 @@ SQL_FUNCTION(quorum_auth_status)
 static void
 read_auth(StoreAuthList *list)
 {
-	Relation	store = sql_begin_read(true);
+	Relation	store = begin_read();
 	StoreError	error = store_read_auth(store, sql_caller(store), list);
 
 	sql_end_read(store);

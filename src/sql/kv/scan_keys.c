@@ -50,7 +50,7 @@ SQL_FUNCTION(quorum_scan_keys)
 	prefix_add_to_range(prefix_current(), &request.key, &request.range_end);
 
 	sql_sink_begin(&keys.sink, fcinfo, SQL_BYTES);
-	store = sql_begin_read(true);
+	store = sql_begin_read(setting_keys_consistency == KEYS_SERIALIZABLE);
 	error = store_permissions(store, sql_caller(store), &keys.permissions);
 	if (error == STORE_OK)
 		error = pending_range(store, NULL, &request, false, add_if_permitted,

@@ -276,10 +276,10 @@ leader_is_known(void)
 /*
  * scan_leases(): the rows of quorum.leases
  *
- * Shows the leases in this member's state of which the caller may read all
- * keys.  Leases without keys are shown to root only: whoever knows the id of
- * one can attach a key, and then the owner of the lease cannot use it any
- * more.  The store is not locked while the leader is asked.
+ * Shows the leases of which the caller may read all keys.  Leases without keys
+ * are shown to root only: whoever knows the id of one can attach a key, and
+ * then the owner of the lease cannot use it any more.  The store is not locked
+ * while the leader is asked.
  */
 SQL_FUNCTION(quorum_scan_leases)
 {
@@ -289,6 +289,7 @@ SQL_FUNCTION(quorum_scan_leases)
 	int64	   *ids;
 	int64	   *keys;
 	MemberLeaseTime *times;
+	bool		serializable = setting_keys_consistency == KEYS_SERIALIZABLE;
 	bool		ask = false;
 	int64		after = 0;
 	int			read;
@@ -304,7 +305,7 @@ SQL_FUNCTION(quorum_scan_leases)
 
 	do
 	{
-		Relation	store = sql_begin_read(true);
+		Relation	store = sql_begin_read(serializable);
 		const StoreCaller *caller = sql_caller(store);
 		StorePermissions *permissions;
 		StoreError	error = store_permissions(store, caller, &permissions);
@@ -333,6 +334,7 @@ SQL_FUNCTION(quorum_scan_leases)
 				n++;
 		}
 		sql_end_read(store);
+		serializable = true;	/* one read barrier serves all batches */
 
 		ask = n > 0 && leader_is_known();
 		if (ask)

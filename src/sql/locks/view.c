@@ -152,7 +152,7 @@ SQL_FUNCTION(quorum_scan_locks)
 	scan.entries = palloc(scan.max_entries * sizeof(LockEntry));
 
 	sql_sink_begin(&sink, fcinfo, SQL_BYTES);
-	scan.store = sql_begin_read(true);
+	scan.store = sql_begin_read(setting_keys_consistency == KEYS_SERIALIZABLE);
 	store_scan_leases(scan.store, 0, add_lease, &scan);
 	for (i = 0; i < scan.nleases; i++)
 	{
