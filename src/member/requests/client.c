@@ -588,6 +588,12 @@ member_await_detached(void)
 	await_detached(my_slot(), SLOT_COMMAND, setting_request_timeout);
 }
 
+bool
+member_try_await_detached(int timeout_ms)
+{
+	return !is_detached(my_slot()) || await_answer(my_slot(), timeout_ms);
+}
+
 void
 member_read_barrier(int timeout_ms)
 {
@@ -613,7 +619,7 @@ member_try_read_barrier(int timeout_ms)
 	if (owner_check(&request) != MEMBER_CALL_DONE)
 		return false;
 	member_prepare_requests();
-	if (is_detached(slot) && !await_answer(slot, timeout_ms))
+	if (!member_try_await_detached(timeout_ms))
 		return false;
 	if (submit(slot, &request) != MEMBER_CALL_DONE)
 		return false;
@@ -669,7 +675,7 @@ member_try_leader(QuestionKind kind, int timeout_ms, char **answer,
 	if (owner_check(&request) != MEMBER_CALL_DONE)
 		return true;
 	member_prepare_requests();
-	if (is_detached(slot) && !await_answer(slot, timeout_ms))
+	if (!member_try_await_detached(timeout_ms))
 		return false;
 	if (submit(slot, &request) != MEMBER_CALL_DONE)
 		return true;

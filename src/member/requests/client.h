@@ -56,6 +56,9 @@ extern bool member_execute_detached(Quorum__Command *command);
  */
 extern void member_await_detached(void);
 
+/* The same, but returns false in place of that error */
+extern bool member_try_await_detached(int timeout_ms);
+
 /*
  * Wait until this member has applied everything that was committed when the
  * call began (read index; thesis, section 6.4).  timeout_ms < 0 means

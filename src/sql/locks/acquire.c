@@ -28,8 +28,10 @@
 
 #include "util/bytes.h"
 #include "util/fault.h"
+#include "sql/leases/give_up.h"
 #include "sql/locks/attempt.h"
 #include "sql/locks/leased.h"
+#include "sql/pending.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
 #include "util/reason.h"
@@ -242,7 +244,7 @@ SQL_FUNCTION(quorum_renew)
 	ttl = sql_arg_ttl(fcinfo, 2, 0);
 	do
 	{
-		if (!find_held(fcinfo, "renew", &place) ||
+		if (!find_held(fcinfo, "renew", &place) || give_up_has(&place) ||
 			!renew_place(&place, ttl, true))
 			PG_RETURN_NULL();
 		left_ms = time_left(&place);
@@ -250,6 +252,17 @@ SQL_FUNCTION(quorum_renew)
 	left = palloc0(sizeof(Interval));
 	left->time = left_ms * 1000;
 	PG_RETURN_INTERVAL_P(left);
+}
+
+/* Returns false if the key has gone meanwhile */
+static bool
+release_place(const Contender *place)
+{
+	if (!pending_exist())
+		return leased_delete(place->key, place->lease, place->token);
+	if (!give_up_has(place))
+		give_up_leased_key(place);
+	return true;
 }
 
 /*
@@ -263,8 +276,7 @@ SQL_FUNCTION(quorum_release)
 	Contender	place;
 
 	sql_require_writable("release");
-	if (find_held(fcinfo, "release", &place) &&
-		leased_delete(place.key, place.lease, place.token))
+	if (find_held(fcinfo, "release", &place) && release_place(&place))
 		PG_RETURN_BOOL(true);
 	PG_RETURN_BOOL(member_was_released(place.prefix, place.token));
 }

@@ -18,6 +18,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
+#include "sql/leases/give_up.h"
 #include "sql/locks/queue.h"
 #include "member/member.h"
 #include "settings/prefix.h"
@@ -254,5 +255,8 @@ queue_has_room(ProtobufCBinaryData prefix, int64 capacity)
 	queue_scan_init(&scan, prefix, QUEUE_END, capacity);
 	read_queue(&scan, true, NULL);
 	queue_require_leases(&scan.seen.foreign, "lock");
-	return queue_deletions_needed(&scan, 1) == 0;
+	if (queue_deletions_needed(&scan, 1) == 0)
+		return true;
+	give_up_refuse_queue(prefix);
+	return false;
 }
