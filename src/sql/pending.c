@@ -33,6 +33,7 @@
 #include "util/fault.h"
 #include "transaction/local_commit.h"
 #include "transaction/open_commits.h"
+#include "transaction/sequential_calls.h"
 #include "member/member.h"
 #include "transaction/lone.h"
 #include "member/process/sent_write.h"
@@ -66,6 +67,7 @@ typedef struct Savepoint
 {
 	SubTransactionId id;
 	StoreTrialMark mark;
+	int			sequential_calls;
 } Savepoint;
 
 #define LIMIT_HINT \
@@ -119,6 +121,7 @@ enter_subtransaction(void)
 	savepoint = palloc(sizeof(Savepoint));
 	savepoint->id = id;
 	savepoint->mark = store_trial_mark(trial);
+	savepoint->sequential_calls = sequential_calls_count();
 	savepoints = lcons(savepoint, savepoints);
 }
 
@@ -185,14 +188,8 @@ try_out(Quorum__Command *command, bool depends, bool must_hold)
 {
 	Quorum__Result *result;
 
-	if (command->op_case == QUORUM__COMMAND__OP_PUT_SEQUENTIAL)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("put_sequential() is not possible with \"pg_quorum.commit_mode\" = \"on_commit\""),
-				 errdetail("The name of the key contains the revision, which is not known before the commit."),
-				 errhint("Use SET LOCAL pg_quorum.commit_mode = immediate, or a name of your own.")));
-
 	validate(command);
+	sequential_calls_check_command(command);
 	result = collect(command, depends, must_hold);
 	if (result->error == STORE_TOO_MANY_OPS &&
 		command->op_case == QUORUM__COMMAND__OP_DELETE_RANGE)
@@ -226,7 +223,8 @@ pending_execute(WriteMode mode, Quorum__Command *command)
 static void
 check_operations(size_t tolerated)
 {
-	size_t		operations = store_trial_operations(trial);
+	size_t		operations = store_trial_operations(trial) +
+		sequential_calls_count();
 
 	if (operations > tolerated)
 		ereport(ERROR,
@@ -263,15 +261,32 @@ current_mark(void)
 	return trial != NULL ? store_trial_mark(trial) : (StoreTrialMark) {0};
 }
 
+/* The trial checks the permissions and the lease, but cannot create the key. */
+static Quorum__Result *
+collect_sequential(Quorum__Command *command)
+{
+	Quorum__Result *result = try_out(command,
+									 command->put_sequential->lease != 0, false);
+	Relation	store = sql_begin_read(true);
+
+	sequential_calls_add(store, command->put_sequential, pending_writes());
+	sql_end_read(store);
+	return result;
+}
+
 static Quorum__Result *
 write_at_commit(Quorum__Command *command, bool depends)
 {
 	Quorum__Result *result;
 
 	reads_note_write();
-	result = try_out(command, depends, true);
+	if (command->op_case == QUORUM__COMMAND__OP_PUT_SEQUENTIAL)
+		result = collect_sequential(command);
+	else
+		result = try_out(command, depends, true);
 	check_operations(MAX_COLLECTED_OPERATIONS);
-	if (store_trial_exceeds(trial, MAX_COLLECTED_BYTES))
+	if (store_trial_exceeds(trial, MAX_COLLECTED_BYTES) ||
+		sequential_calls_bytes() > MAX_COLLECTED_BYTES)
 		raise_too_large();
 	if (!is_declined(command, result) && wrote_in == InvalidSubTransactionId)
 		wrote_in = GetCurrentSubTransactionId();
@@ -447,8 +462,12 @@ pending_range(Relation store, const StoreCaller *caller,
 		error = store_range(store, caller, request, need_count, visit, arg,
 							info);
 	else
+	{
+		sequential_calls_check_range(request->key, request->range_end,
+									 pending_writes());
 		error = store_trial_range(trial, store, caller, request, need_count,
 								  visit, arg, info);
+	}
 	if (error == STORE_OK && counts)
 		note_range(request, last.key, info);
 	return error;
@@ -466,6 +485,7 @@ pending_range_at(Relation store, const Etcdserverpb__RangeRequest *request,
 				 StoreRangeInfo *info)
 {
 	Assert(writes > 0 && writes <= pending_writes());
+	sequential_calls_check_range(request->key, request->range_end, writes);
 	return store_trial_range_at(trial, store, request, writes, visit, arg,
 								info);
 }
@@ -567,6 +587,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 
 	command.txn = txn;
 	command.op_case = QUORUM__COMMAND__OP_TXN;
+	sequential_calls_attach(&command);
 	store_trial_name_auth(trial, &command);
 	check_operations(MAX_OPERATIONS);
 	if (quorum__command__get_packed_size(&command) >
@@ -583,7 +604,8 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 				 errmsg("could not commit, because users or roles of the store have changed"),
 				 errhint("Run the transaction again.")));
 	require_success(result);
-	open_commit_applied(result->revision);
+	/* the result does not name the earlier revisions of sequential keys */
+	open_commit_applied(command.n_sequential > 1 ? 0 : result->revision);
 	if (result->changed)
 		last_revision = result->revision;
 }
@@ -607,9 +629,11 @@ settle(void)
 
 	fences_require_in(trial);
 	txn = store_trial_request(trial);
-	if (txn != NULL && txn->n_success > 0)
+	if (sequential_calls_count() > 0 || (txn != NULL && txn->n_success > 0))
 	{
-		send_writes(txn);
+		Etcdserverpb__TxnRequest empty = ETCDSERVERPB__TXN_REQUEST__INIT;
+
+		send_writes(txn != NULL ? txn : &empty);
 		return;
 	}
 	if (txn != NULL && needs_conditions())
@@ -642,6 +666,7 @@ pending_end_transaction(XactEvent event)
 			/* the memory goes with the transaction */
 			trial = NULL;
 			savepoints = NIL;
+			sequential_calls_truncate(0);
 			fences_forget();
 			wrote_in = InvalidSubTransactionId;
 			break;
@@ -664,6 +689,7 @@ pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
 	if (event == SUBXACT_EVENT_ABORT_SUB)
 	{
 		store_trial_rewind(trial, savepoint->mark);
+		sequential_calls_truncate(savepoint->sequential_calls);
 		if (wrote_in >= id)
 			wrote_in = InvalidSubTransactionId;
 		savepoints = list_delete_first(savepoints);

@@ -31,12 +31,17 @@ SQL_FUNCTION(quorum_increment)
 								  increment.key, 0)->number);
 }
 
-/* put_sequential(prefix, value, lease) */
+/*
+ * put_sequential(prefix, value, lease)
+ *
+ * The key is null if the write is sent at the commit.
+ */
 static Datum
 put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 					SqlForm value_form)
 {
 	Quorum__PutSequentialRequest put = QUORUM__PUT_SEQUENTIAL_REQUEST__INIT;
+	Quorum__Result *result;
 	ProtobufCBinaryData key;
 
 	sql_require_writable("put_sequential");
@@ -45,9 +50,10 @@ put_sequential_form(FunctionCallInfo fcinfo, SqlForm key_form,
 	put.value = sql_arg_value(fcinfo, 1, value_form);
 	put.lease = sql_arg_int64(fcinfo, 2);
 
-	key = prefix_remove(prefix_current(),
-						sql_write(sql_call_mode(fcinfo),
-								  sql_command(&put.base))->key);
+	result = sql_write(sql_call_mode(fcinfo), sql_command(&put.base));
+	if (result->response_case != QUORUM__RESULT__RESPONSE_KEY)
+		PG_RETURN_NULL();
+	key = prefix_remove(prefix_current(), result->key);
 	return sql_bytes_datum(&key, key_form);
 }
 KEY_VALUE_FORMS(put_sequential)
