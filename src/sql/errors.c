@@ -20,7 +20,6 @@
 
 #include "settings/settings.h"
 #include "store/mvcc/txn.h"
-#include "store/trial.h"
 #include "util/reason.h"
 
 /* Which number the error's detail reports */
@@ -338,10 +337,9 @@ report_detail(DetailKind kind, int64 revision, int64 compacted_revision)
 			return errdetail("The limit is %d operations.",
 							 setting_max_txn_ops);
 		case DETAIL_CONDITION_LIMITS:
-			return errdetail("The limits are %d keys and %lld bytes, and with on_commit %d keys in a range.",
+			return errdetail("The limits are %d keys and %lld bytes.",
 							 STORE_MAX_TXN_KEYS,
-							 (long long) STORE_MAX_TXN_BYTES,
-							 TRIAL_MAX_KEYS_OF_RANGE);
+							 (long long) STORE_MAX_TXN_BYTES);
 		case DETAIL_TTL_LIMIT:
 			return errdetail("The limit is %lld seconds.",
 							 (long long) STORE_MAX_LEASE_TTL);

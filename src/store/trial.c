@@ -13,11 +13,8 @@
  * of that, so their revisions are made up, beginning at TRIAL_FIRST_REVISION.
  * view.tree_latest keeps the two apart.
  *
- * A result that depends on something it has read is right only if that has not
- * changed when the transaction is executed.  Therefore each key that a command
- * reads becomes a condition: it must have the same modification revision, or
- * still not exist.  For a range there is one more condition: no key in it has a
- * newer modification revision.
+ * What the commands read becomes a condition of the final transaction; see
+ * trial_conditions.c.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -29,30 +26,24 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "utils/hsearch.h"
 #include "utils/memutils.h"
 
 #include "util/bytes.h"
 #include "util/fault.h"
-#include "util/secret_hash.h"
 #include "store/auth/auth.h"
 #include "store/command.h"
 #include "store/read/read.h"
 #include "store/store_int.h"
 #include "store/trial.h"
-
-/* Far above all real revisions */
-#define TRIAL_FIRST_REVISION	(INT64CONST(1) << 62)
+#include "store/trial_conditions.h"
 
 struct StoreTrial
 {
 	MemoryContext context;
 	Store	   *store;
 	int64		revision;		/* last one that was made up */
-	HTAB	   *distinct;		/* has the conditions; NULL before the first */
-	Etcdserverpb__Compare **conditions; /* in the order of their addition */
-	int			nconditions;
-	int			max_conditions;
+	int64		rewind_to;		/* see overlay_of(); 0: no rewind is due */
+	TrialConditions conditions;
 	/* when the first command was permitted; the revision is 0 before */
 	uint64		auth_revision;
 	bool		auth_enabled;
@@ -70,306 +61,38 @@ store_trial_create(Relation tree)
 	trial->context = context;
 	trial->store = store_open_trial(tree);
 	trial->revision = TRIAL_FIRST_REVISION;
-	trial->max_conditions = 8;
-	trial->conditions = palloc(trial->max_conditions *
-							   sizeof(Etcdserverpb__Compare *));
+	conditions_init(&trial->conditions, trial->store->overlay);
 	MemoryContextSwitchTo(old_context);
 	return trial;
 }
 
-/* ----------------------------------------------------------------
- *	Conditions
- * ----------------------------------------------------------------
- */
-
-static int64
-number_of(const Etcdserverpb__Compare *compare)
-{
-	if (compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
-		return compare->create_revision;
-	return compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD ?
-		compare->mod_revision : compare->version;
-}
-
-static uint32
-hash_condition(const void *key, Size size)
-{
-	const Etcdserverpb__Compare *compare = key;
-
-	return secret_hash(compare->key.data, compare->key.len);
-}
-
-static int
-match_conditions(const void *left, const void *right, Size size)
-{
-	const Etcdserverpb__Compare *a = left;
-	const Etcdserverpb__Compare *b = right;
-
-	return a->target != b->target || number_of(a) != number_of(b) ||
-		!bytes_same(a->key, b->key) || !bytes_same(a->range_end, b->range_end);
-}
-
 /*
- * Add a condition, unless the trial has it.  A single key must have this
- * number; all keys of a range must have smaller ones.
+ * The writes of the trial.  A rewind is carried out only now, because it may
+ * read a file, and the abort of a subtransaction must not fail.
  */
-static void
-add_condition(StoreTrial *trial, ProtobufCBinaryData key,
-			  ProtobufCBinaryData range_end,
-			  Etcdserverpb__Compare__CompareTarget target, int64 number)
+static Overlay *
+overlay_of(StoreTrial *trial)
 {
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
-	MemoryContext old_context;
-
-	compare.key = key;
-	compare.range_end = range_end;
-	compare.result = range_end.len > 0 ?
-		ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS :
-		ETCDSERVERPB__COMPARE__COMPARE_RESULT__EQUAL;
-	compare.target = target;
-	if (target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE)
-	{
-		compare.target_union_case =
-			ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION;
-		compare.create_revision = number;
-	}
-	else if (target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD)
-	{
-		compare.target_union_case =
-			ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
-		compare.mod_revision = number;
-	}
-	else
-	{
-		compare.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VERSION;
-		compare.version = number;
-	}
-
-	old_context = MemoryContextSwitchTo(trial->context);
-	if (trial->distinct == NULL)
-	{
-		HASHCTL		control = {.keysize = sizeof(compare),
-			.entrysize = sizeof(compare), .hash = hash_condition,
-		.match = match_conditions, .hcxt = trial->context};
-
-		trial->distinct = hash_create("quorum trial conditions", 8, &control,
-									  HASH_ELEM | HASH_FUNCTION | HASH_COMPARE |
-									  HASH_CONTEXT);
-	}
-	if (hash_search(trial->distinct, &compare, HASH_FIND, NULL) == NULL)
-	{
-		compare.key = bytes_copy(key.data, key.len);
-		compare.range_end = bytes_copy(range_end.data, range_end.len);
-		trial->conditions = array_grow(trial->conditions, trial->nconditions,
-									   &trial->max_conditions, sizeof(void *));
-		trial->conditions[trial->nconditions] =
-			hash_search(trial->distinct, &compare, HASH_ENTER, NULL);
-		trial->nconditions++;
-	}
-	MemoryContextSwitchTo(old_context);
+	if (trial->rewind_to != 0)
+		overlay_rewind(trial->store->overlay, trial->rewind_to);
+	trial->rewind_to = 0;
+	return trial->store->overlay;
 }
 
+/* Let the store's view show the trial on top of what is published now */
 static void
-add_key_condition(StoreTrial *trial, const void *key, size_t len,
-				  Etcdserverpb__Compare__CompareTarget target, int64 number)
+refresh(StoreTrial *trial, Relation tree)
 {
-	add_condition(trial, bytes_of(key, len), bytes_of("", 0), target, number);
-}
-
-static bool
-has_condition(const StoreTrial *trial, const void *key, size_t len)
-{
-	int			i;
-
-	for (i = 0; i < trial->nconditions; i++)
-	{
-		const Etcdserverpb__Compare *compare = trial->conditions[i];
-
-		if (compare->range_end.len == 0 &&
-			bytes_same(compare->key, bytes_of(key, len)))
-			return true;
-	}
-	return false;
-}
-
-/*
- * A command reads a key that this transaction has written.  If it was written
- * without being read, there is no condition yet.  What the command sees of the
- * key depends on the version that the first write has found: its create
- * revision, and the number of versions.  A key that was deleted first depends
- * on nothing.
- */
-static void
-require_own_key(StoreTrial *trial, const OverlayKey *own)
-{
-	const OverlayVersion *first = own->newest;
-	bool		is_new;
-
-	while (first->older != NULL)
-		first = first->older;
-	if (first->version.tombstone ||
-		has_condition(trial, own->key, own->key_len))
-		return;
-	is_new = first->version.create_revision >= TRIAL_FIRST_REVISION;
-	add_key_condition(trial, own->key, own->key_len,
-					  ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE,
-					  is_new ? 0 : first->version.create_revision);
-	if (!is_new)
-		add_key_condition(trial, own->key, own->key_len,
-						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION,
-						  first->version.version - 1);
-}
-
-/* The key must have this modification revision; 0: it must not exist */
-static void
-require_key(StoreTrial *trial, const void *key, size_t len, int64 mod_revision)
-{
-	const OverlayKey *own = overlay_find(trial->store->overlay, key, len);
-
-	if (own != NULL)
-		require_own_key(trial, own);
-	else
-		add_key_condition(trial, key, len,
-						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
-						  mod_revision);
+	overlay_evict_replaced(overlay_of(trial));
+	lease_edits_reset(trial->store->lease_edits);
+	store_refresh_trial(trial->store, tree, trial->revision);
 }
 
 void
 store_trial_require(StoreTrial *trial, ProtobufCBinaryData key,
 					int64 create_revision)
 {
-	add_key_condition(trial, key.data, key.len,
-					  ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE,
-					  create_revision);
-}
-
-/* Add the conditions for a range that a command reads */
-static StoreError
-require_range(StoreTrial *trial, StoreView *published,
-			  const ProtobufCBinaryData *key,
-			  const ProtobufCBinaryData *range_end)
-{
-	KeyRange	range;
-	KeyVersion	version;
-	ViewScan   *scan;
-	int			n = 0;
-
-	if (range_end == NULL || range_end->len == 0)
-	{
-		bool		exists = view_lookup(published, (const char *) key->data,
-										 key->len, published->latest, false,
-										 &version);
-
-		require_key(trial, key->data, key->len, exists ? version.revision : 0);
-		return STORE_OK;
-	}
-
-	key_range_set(&range, (const char *) key->data, key->len,
-				  (const char *) range_end->data, range_end->len);
-	scan = view_scan_begin(published, &range, published->latest);
-	while (n <= TRIAL_MAX_KEYS_OF_RANGE &&
-		   view_scan_next(scan, false, &version))
-	{
-		require_key(trial, version.key, version.key_len, version.revision);
-		n++;
-	}
-	view_scan_end(scan);
-	if (n > TRIAL_MAX_KEYS_OF_RANGE)
-		return STORE_TXN_TOO_LONG;
-
-	add_condition(trial, *key, *range_end,
-				  ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
-				  published->latest + 1);
-	return STORE_OK;
-}
-
-static bool
-put_reads(const Etcdserverpb__PutRequest *put)
-{
-	return put->prev_kv || put->ignore_value || put->ignore_lease;
-}
-
-static StoreError require_txn(StoreTrial *trial, StoreView *published,
-							  const Etcdserverpb__TxnRequest *txn);
-
-static StoreError
-require_op(StoreTrial *trial, StoreView *published,
-		   const Etcdserverpb__RequestOp *op)
-{
-	switch (op->request_case)
-	{
-		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE:
-			/* an old revision does not change */
-			if (op->request_range->revision > 0)
-				return STORE_OK;
-			return require_range(trial, published, &op->request_range->key,
-								 &op->request_range->range_end);
-		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT:
-			if (!put_reads(op->request_put))
-				return STORE_OK;
-			return require_range(trial, published, &op->request_put->key, NULL);
-		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
-			/* the response says how many keys there were */
-			return require_range(trial, published,
-								 &op->request_delete_range->key,
-								 &op->request_delete_range->range_end);
-		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN:
-			return require_txn(trial, published, op->request_txn);
-		default:
-			return STORE_OK;
-	}
-}
-
-/*
- * Both branches count, also the one that is not executed.  That can only cause
- * a needless conflict.  The depth has been checked by validation.
- */
-static StoreError
-require_txn(StoreTrial *trial, StoreView *published,
-			const Etcdserverpb__TxnRequest *txn)
-{
-	StoreError	error = STORE_OK;
-	size_t		i;
-
-	for (i = 0; i < txn->n_compare && error == STORE_OK; i++)
-		error = require_range(trial, published, &txn->compare[i]->key,
-							  &txn->compare[i]->range_end);
-	for (i = 0; i < txn->n_success && error == STORE_OK; i++)
-		error = require_op(trial, published, txn->success[i]);
-	for (i = 0; i < txn->n_failure && error == STORE_OK; i++)
-		error = require_op(trial, published, txn->failure[i]);
-	return error;
-}
-
-bool
-store_trial_depends(const Quorum__Command *command)
-{
-	/* the lease must exist */
-	return command->op_case != QUORUM__COMMAND__OP_PUT ||
-		put_reads(command->put) || command->put->lease != 0;
-}
-
-static StoreError
-require_reads(StoreTrial *trial, StoreView *published,
-			  const Quorum__Command *command)
-{
-	switch (command->op_case)
-	{
-		case QUORUM__COMMAND__OP_TXN:
-			return require_txn(trial, published, command->txn);
-		case QUORUM__COMMAND__OP_INCREMENT:
-			return require_range(trial, published, &command->increment->key,
-								 NULL);
-		case QUORUM__COMMAND__OP_PUT:
-			return !put_reads(command->put) ? STORE_OK :
-				require_range(trial, published, &command->put->key, NULL);
-		case QUORUM__COMMAND__OP_DELETE_RANGE:
-			return !command->delete_range->prev_kv ? STORE_OK :
-				require_range(trial, published, &command->delete_range->key,
-							  &command->delete_range->range_end);
-		default:
-			return STORE_INVALID_REQUEST;
-	}
+	conditions_add_creation(&trial->conditions, key, create_revision);
 }
 
 /* ----------------------------------------------------------------
@@ -388,9 +111,9 @@ range_of(ProtobufCBinaryData key, ProtobufCBinaryData range_end)
 }
 
 static bool
-has_written_in(const StoreTrial *trial, const KeyRange *range)
+has_written_in(StoreTrial *trial, const KeyRange *range)
 {
-	Overlay    *overlay = trial->store->overlay;
+	Overlay    *overlay = overlay_of(trial);
 	int			i = overlay_seek(overlay, range->start, range->start_len);
 
 	return i < overlay->nkeys &&
@@ -399,29 +122,13 @@ has_written_in(const StoreTrial *trial, const KeyRange *range)
 }
 
 static bool
-has_condition_in(const StoreTrial *trial, const KeyRange *range)
-{
-	int			i;
-
-	for (i = 0; i < trial->nconditions; i++)
-	{
-		KeyRange	required = range_of(trial->conditions[i]->key,
-										trial->conditions[i]->range_end);
-
-		if (key_range_contains(range, required.start, required.start_len) ||
-			key_range_contains(&required, range->start, range->start_len))
-			return true;
-	}
-	return false;
-}
-
-static bool
 range_collides(StoreTrial *trial, ProtobufCBinaryData key,
 			   ProtobufCBinaryData range_end)
 {
 	KeyRange	range = range_of(key, range_end);
 
-	return has_written_in(trial, &range) || has_condition_in(trial, &range);
+	return has_written_in(trial, &range) ||
+		conditions_concern(&trial->conditions, &range);
 }
 
 static bool
@@ -485,9 +192,9 @@ store_trial_collides(StoreTrial *trial, const Quorum__Command *command)
 }
 
 bool
-store_trial_has_written(const StoreTrial *trial, ProtobufCBinaryData key)
+store_trial_has_written(StoreTrial *trial, ProtobufCBinaryData key)
 {
-	return overlay_find(trial->store->overlay, (const char *) key.data,
+	return overlay_find(overlay_of(trial), (const char *) key.data,
 						key.len) != NULL;
 }
 
@@ -572,7 +279,7 @@ refusal(StoreError error, const StoreView *published)
 	return result;
 }
 
-/* The deletions of a transaction are limited by require_range() */
+/* The deletions of a transaction are limited by its conditions */
 static bool
 deletes_too_many(StoreView *published, const Quorum__Command *command)
 {
@@ -604,7 +311,7 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	StoreError	error;
 
 	read_view(published, tree);
-	store_refresh_trial(store, tree, trial->revision);
+	refresh(trial, tree);
 	/* the conditions must describe the very state that the command sees */
 	published->current = published->latest = store->view.current;
 	published->compacted = store->view.compacted;
@@ -620,7 +327,7 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	if (error == STORE_OK)
 		error = auth_permit_trial(store, command);
 	if (error == STORE_OK && must_hold)
-		error = require_reads(trial, published, command);
+		error = conditions_add_reads(&trial->conditions, published, command);
 	if (error == STORE_OK && deletes_too_many(published, command))
 		error = STORE_TOO_MANY_OPS;
 	if (error != STORE_OK)
@@ -634,6 +341,9 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 		published->latest : 0;
 	trial->revision = store->meta->revision;
 	store->view.tree = NULL;
+	/* nothing is carried out before the commit */
+	if (result->error == STORE_DONE_RESULT_TOO_LARGE)
+		result->error = STORE_RESULT_TOO_LARGE;
 	hide_in_result(result);
 	return result;
 }
@@ -712,7 +422,7 @@ store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	if (error != STORE_OK)
 		return error;
 
-	store_refresh_trial(trial->store, tree, trial->revision);
+	refresh(trial, tree);
 	info->revision = view->current;
 	info->compacted_revision = view->compacted;
 	(void) view_range(view, request, need_count, 0,
@@ -725,29 +435,17 @@ store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 }
 
 size_t
-store_trial_operations(const StoreTrial *trial)
+store_trial_operations(StoreTrial *trial)
 {
-	size_t		changed = trial->store->overlay->nkeys;
+	size_t		changed = overlay_of(trial)->nkeys;
 
-	return changed > 0 ? changed + trial->nconditions : 0;
+	return changed > 0 ? changed + trial->conditions.count : 0;
 }
 
 bool
-store_trial_exceeds(const StoreTrial *trial, size_t max_bytes)
+store_trial_exceeds(StoreTrial *trial, size_t max_bytes)
 {
-	const Overlay *overlay = trial->store->overlay;
-	size_t		bytes = 0;
-
-	/* overlay->bytes also counts the values that were overwritten */
-	if (overlay->bytes <= max_bytes)
-		return false;
-	for (int i = 0; i < overlay->nkeys; i++)
-	{
-		const KeyVersion *last = &overlay->keys[i]->newest->version;
-
-		bytes += last->key_len + last->value_len;
-	}
-	return bytes > max_bytes;
+	return overlay_of(trial)->newest_bytes > max_bytes;
 }
 
 int64
@@ -773,7 +471,7 @@ store_trial_range_at(StoreTrial *trial, Relation tree,
 	if (error != STORE_OK)
 		return error;
 
-	view.overlay = trial->store->overlay;
+	view.overlay = overlay_of(trial);
 	at.revision = TRIAL_FIRST_REVISION + writes;
 	(void) view_range(&view, &at, false, 0, visit_hiding, &hiding,
 					  &info->count, &info->more);
@@ -792,46 +490,33 @@ store_trial_mark(const StoreTrial *trial)
 	StoreTrialMark mark;
 
 	mark.revision = trial->revision;
-	mark.conditions = trial->nconditions;
+	mark.conditions = trial->conditions.count;
 	return mark;
 }
 
 void
 store_trial_rewind(StoreTrial *trial, StoreTrialMark mark)
 {
-	Store	   *store = trial->store;
-	MemoryContext old_context = MemoryContextSwitchTo(store->context);
-	Overlay    *old = store->overlay;
-	int			i;
+	int64		revision = Max(mark.revision, TRIAL_FIRST_REVISION);
 
-	store->overlay = overlay_create();
-	for (i = 0; i < old->nversions; i++)
-	{
-		if (old->versions[i]->version.revision <= mark.revision)
-			overlay_add(store->overlay, &old->versions[i]->version);
-	}
-	overlay_destroy(old);
-	lease_edits_reset(store->lease_edits);
-	while (trial->nconditions > mark.conditions)
-		(void) hash_search(trial->distinct,
-						   trial->conditions[--trial->nconditions], HASH_REMOVE,
-						   NULL);
-	MemoryContextSwitchTo(old_context);
+	if (trial->rewind_to == 0 || revision < trial->rewind_to)
+		trial->rewind_to = revision;
+	conditions_truncate(&trial->conditions, mark.conditions);
 }
 
 Etcdserverpb__TxnRequest *
 store_trial_request(StoreTrial *trial)
 {
-	const Overlay *overlay = trial->store->overlay;
+	const Overlay *overlay = overlay_of(trial);
 	Etcdserverpb__TxnRequest *txn;
 	int			i;
 
-	if (overlay->nkeys == 0 && trial->nconditions == 0)
+	if (overlay->nkeys == 0 && trial->conditions.count == 0)
 		return NULL;
 	txn = palloc(sizeof(*txn));
 	etcdserverpb__txn_request__init(txn);
-	txn->compare = trial->conditions;
-	txn->n_compare = trial->nconditions;
+	txn->compare = trial->conditions.compares;
+	txn->n_compare = trial->conditions.count;
 	txn->success = palloc((overlay->nkeys + 1) * sizeof(*txn->success));
 	for (i = 0; i < overlay->nkeys; i++)
 	{

@@ -21,13 +21,16 @@
  * is written.  In the end, store_trial_request() has one transaction with the
  * same effect.
  */
-/* Keys that one range may add as conditions */
-#define TRIAL_MAX_KEYS_OF_RANGE	1000
-
-/* A deletion of more keys fails with STORE_TOO_MANY_OPS, before it takes memory */
-#define TRIAL_MAX_OPERATIONS	100000
-
 typedef struct StoreTrial StoreTrial;
+
+/* Limit for the writes and conditions of a commit: larger ones delay others */
+#define TRIAL_MAX_OPERATIONS	10000
+
+/*
+ * A trial can shrink, as by a rollback to a savepoint, and one that only reads
+ * sends nothing.  So until the commit it may have this many.
+ */
+#define TRIAL_MAX_COLLECTED		100000
 
 /* Create a trial in a new context below the current one */
 extern StoreTrial *store_trial_create(Relation tree);
@@ -39,6 +42,7 @@ extern StoreTrial *store_trial_create(Relation tree);
  * made up are 0.
  *
  * The caller's permissions are checked as for a read, in the published state.
+ * STORE_TOO_MANY_OPS: the command deletes or reads more than the limits allow.
  */
 extern Quorum__Result *store_trial_execute(StoreTrial *trial, Relation tree,
 										   const StoreCaller *caller,
@@ -53,7 +57,7 @@ extern bool store_trial_collides(StoreTrial *trial,
 								 const Quorum__Command *command);
 
 /* Has the trial put or deleted this key? */
-extern bool store_trial_has_written(const StoreTrial *trial,
+extern bool store_trial_has_written(StoreTrial *trial,
 									ProtobufCBinaryData key);
 
 /*
@@ -73,10 +77,10 @@ extern StoreError store_trial_range(StoreTrial *trial, Relation tree,
 									void *arg, StoreRangeInfo *info);
 
 /* The writes and conditions that a commit would send; 0 if no key is changed */
-extern size_t store_trial_operations(const StoreTrial *trial);
+extern size_t store_trial_operations(StoreTrial *trial);
 
 /* Do the changed keys and their last values have more bytes than this? */
-extern bool store_trial_exceeds(const StoreTrial *trial, size_t max_bytes);
+extern bool store_trial_exceeds(StoreTrial *trial, size_t max_bytes);
 
 /* The number of commands that have written, with those that were rewound */
 extern int64 store_trial_writes(const StoreTrial *trial);

@@ -70,6 +70,7 @@ struct ViewScan
 	ValueBatch *value_batch;	/* for other keys; may be NULL */
 
 	int			overlay_position;
+	const KeyVersion *overlay_version;	/* at that position; NULL: unknown */
 
 	int			items;			/* number of items since the last view_poll() */
 	bool		stop_is_due;	/* the time of the slice is over */
@@ -162,12 +163,12 @@ view_lookup(StoreView *view, const char *key, uint32 key_len, int64 revision,
 
 		if (overlay_key != NULL)
 		{
-			const OverlayVersion *found = overlay_version_at(overlay_key,
-															 revision);
+			const KeyVersion *found = overlay_version_at(view->overlay,
+														 overlay_key, revision);
 
 			if (found != NULL)
 			{
-				*version = found->version;
+				*version = *found;
 				return !version->tombstone;
 			}
 		}
@@ -212,6 +213,7 @@ view_scan_begin(StoreView *view, const KeyRange *range, int64 revision)
 	scan->far_values = 0;
 	scan->value_batch = NULL;
 	scan->overlay_position = -1;
+	scan->overlay_version = NULL;
 	scan->items = 0;
 	scan->stop_is_due = false;
 	scan->stopped = false;
@@ -474,7 +476,7 @@ view_scan_stopped(const ViewScan *scan, const char **key, uint32 *key_len)
 }
 
 /* The next version in the overlay as of the revision; NULL at the end */
-static const OverlayVersion *
+static const KeyVersion *
 peek_overlay(ViewScan *scan)
 {
 	Overlay    *overlay = scan->view->overlay;
@@ -488,14 +490,15 @@ peek_overlay(ViewScan *scan)
 	while (scan->overlay_position < overlay->nkeys)
 	{
 		const OverlayKey *key = overlay->keys[scan->overlay_position];
-		const OverlayVersion *found;
 
 		if (key_range_ends_before(&scan->range, key->key, key->key_len) ||
 			!view_may_read(scan->view, 1))
 			break;
-		found = overlay_version_at(key, scan->revision);
-		if (found != NULL)
-			return found;
+		if (scan->overlay_version == NULL)
+			scan->overlay_version = overlay_version_at(overlay, key,
+													   scan->revision);
+		if (scan->overlay_version != NULL)
+			return scan->overlay_version;
 		scan->overlay_position++;
 	}
 	return NULL;
@@ -507,7 +510,7 @@ scan_range(ViewScan *scan, bool want_value, KeyVersion *version)
 {
 	for (;;)
 	{
-		const OverlayVersion *overlay_version = peek_overlay(scan);
+		const KeyVersion *overlay_version = peek_overlay(scan);
 
 		if (!scan->tree_pending && !scan->tree_ended)
 			advance_tree(scan, want_value);
@@ -517,18 +520,19 @@ scan_range(ViewScan *scan, bool want_value, KeyVersion *version)
 			int			cmp = -1;
 
 			if (scan->tree_pending)
-				cmp = bytes_compare(overlay_version->version.key,
-									overlay_version->version.key_len,
+				cmp = bytes_compare(overlay_version->key,
+									overlay_version->key_len,
 									scan->tree_version.key,
 									scan->tree_version.key_len);
 			if (cmp <= 0)
 			{
 				scan->overlay_position++;
+				scan->overlay_version = NULL;
 				if (cmp == 0)
 					scan->tree_pending = false;
-				if (overlay_version->version.tombstone)
+				if (overlay_version->tombstone)
 					continue;
-				*version = overlay_version->version;
+				*version = *overlay_version;
 				return true;
 			}
 		}
