@@ -38,8 +38,15 @@ static int64 session = 0;		/* random; 0 before the first lock */
 /* See HOLD_SERIAL */
 static int64 serial = 0;
 
-/* The numbers of the lasting claims that are granted, ascending */
-static int64 *held = NULL;
+/* A claim that is made again keeps its number, but gets a new serial */
+typedef struct Grant
+{
+	int64		number;
+	int64		serial;
+} Grant;
+
+/* The lasting claims that are granted, ascending */
+static Grant *held = NULL;
 static int	nheld = 0;
 static int	max_held = 0;
 
@@ -66,7 +73,38 @@ own_entry(void)
 int64
 row_claim_last_held(void)
 {
-	return nheld > 0 ? held[nheld - 1] : 0;
+	return nheld > 0 ? held[nheld - 1].number : 0;
+}
+
+int64
+row_claim_last_grant(void)
+{
+	Assert(nheld > 0);
+	return held[nheld - 1].serial;
+}
+
+static int
+compare_grants(const void *left, const void *right)
+{
+	int64		a = ((const Grant *) left)->serial;
+	int64		b = ((const Grant *) right)->serial;
+
+	return (a > b) - (a < b);
+}
+
+bool
+row_claim_holds_grant(int64 grant)
+{
+	Grant		wanted = {.serial = grant};
+
+	return nheld > 0 &&
+		bsearch(&wanted, held, nheld, sizeof(Grant), compare_grants) != NULL;
+}
+
+int64
+row_claim_hash(ProtobufCBinaryData key)
+{
+	return (int64) hash_bytes_extended(key.data, (int) key.len, 0);
 }
 
 void
@@ -93,8 +131,8 @@ make_room_for_one(void)
 
 	if (nheld < max_held)
 		return;
-	held = held != NULL ? repalloc(held, size * sizeof(int64)) :
-		MemoryContextAlloc(TopMemoryContext, size * sizeof(int64));
+	held = held != NULL ? repalloc(held, size * sizeof(Grant)) :
+		MemoryContextAlloc(TopMemoryContext, size * sizeof(Grant));
 	max_held = size;
 }
 
@@ -115,7 +153,7 @@ remember_grant(int64 number, uint64 term, ClockTime sent)
 	in_time = term >= entry->reclaimed_in;
 	if (in_time)
 	{
-		held[nheld++] = number;
+		held[nheld++] = (Grant) {number, serial};
 		entry->session = session;
 		entry->serial = serial;
 		entry->last = number;
@@ -176,10 +214,7 @@ put_locks(Claim *claim, const RowLock *locks)
 		lease_put_word(modes, i, session);
 	for (int i = 0; i < claim->nkeys; i++)
 	{
-		ProtobufCBinaryData key = locks[i].key;
-
-		put_claim_word(claim, CLAIM_KEYS + i,
-					   (int64) hash_bytes_extended(key.data, (int) key.len, 0));
+		put_claim_word(claim, CLAIM_KEYS + i, row_claim_hash(locks[i].key));
 		put_mode(modes, i, locks[i].mode);
 	}
 }

@@ -30,4 +30,11 @@ extern void row_claim_forget_from(int64 claim);
 /* The same, and tell the leader, without waiting for it */
 extern void row_claim_end_from(int64 number);
 
+/* Names the last lasting claim as it was granted; and is such a grant held? */
+extern int64 row_claim_last_grant(void);
+extern bool row_claim_holds_grant(int64 grant);
+
+/* By which the leader knows a row */
+extern int64 row_claim_hash(ProtobufCBinaryData key);
+
 #endif							/* PGQ_MEMBER_ROW_CLAIM_H */

@@ -24,6 +24,7 @@
 
 #include "member/process/sent_write.h"
 #include "member/requests/client.h"
+#include "member/rows/held_keys.h"
 #include "member/rows/row_claim.h"
 #include "member/rows/row_lock_cycle.h"
 #include "member/rows/row_locks.h"
@@ -197,13 +198,19 @@ begin_claim(void)
 bool
 row_locks_acquire(const RowLockList *rows, int options)
 {
+	if (!in_statement && held_keys_cover(rows))
+		return true;
 	begin_claim();
 	if ((options & (ROW_LOCK_LASTING | ROW_LOCK_FOR_PROXY)) == ROW_LOCK_LASTING)
 		row_lock_cycle_note_holder();
-	if (row_claim_make(number, rows, options))
-		return true;
-	row_locks_release();
-	return false;
+	if (!row_claim_make(number, rows, options))
+	{
+		row_locks_release();
+		return false;
+	}
+	if ((options & ROW_LOCK_LASTING) != 0)
+		held_keys_add(rows);
+	return true;
 }
 
 int64
