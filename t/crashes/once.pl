@@ -186,7 +186,7 @@ is($cluster->try_sql(1, "SELECT quorum.put('garbled', '') > 0"), 't', 'and does 
 $pid = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
 	SELECT quorum.put('large/' || n, repeat('x', 900000)) FROM generate_series(1, 40) n");
-($state, $message) = $cluster->sql_error(1, "SELECT count(*) FROM quorum.delete_returning('large/', prefix => true)");
+($state, $message) = $cluster->sql_error(1, "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_delete('large/', prefix => true, prev_kv => true)])");
 is($state, '08007', 'a command whose result is too large for shared memory is answered');
 like($message, qr/was carried out, but its result is lost/, 'as carried out');
 is($cluster->sql(1, "SELECT count(*) FROM quorum.range('large/', prefix => true)"), 0, 'which is true');

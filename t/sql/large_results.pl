@@ -63,7 +63,7 @@ is($cluster->sql(2, "SELECT length(responses::text) > 40000000 FROM quorum.txn(N
 # a delete that returns more than fits
 $cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(11, 72) i");
-my ($state, $message) = $cluster->sql_error(2, "SELECT count(*) FROM quorum.delete_returning('big/', prefix => true)");
+my ($state, $message) = $cluster->sql_error(2, "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_delete('big/', prefix => true, prev_kv => true)])");
 is($state, '54000', 'a delete with a large result');
 like($message, qr/request was carried out, but its result is too large/, 'says that it was carried out');
 is($cluster->sql(1, "SELECT count(*) FROM quorum.range('big/', prefix => true)"), '0', 'and was');

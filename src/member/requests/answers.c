@@ -133,7 +133,7 @@ requests_note_result(uint64 number, uint64 index, const Quorum__Result *result)
 {
 	RequestSlot *slot;
 	Size		len = 0;
-	char	   *room;
+	bool		stored;
 
 	if (result != NULL)
 	{
@@ -147,11 +147,10 @@ requests_note_result(uint64 number, uint64 index, const Quorum__Result *result)
 	/* only a detached command can be in the log twice */
 	Assert(slot->head.kind == SLOT_COMMAND && (slot->head.detached ||
 											   slot->applied_index == 0 || slot->applied_index == index));
-	room = result != NULL ? slot_bytes_reserve(&slot->result, len) : NULL;
-	if (room != NULL)
-		quorum__result__pack(result, (uint8_t *) room);
-	slot->outcome = room != NULL ? MEMBER_CALL_DONE : MEMBER_CALL_NO_RESULT;
-	slot->history = room ? result->deferred_history : 0;
+	stored = result != NULL &&
+		slot_bytes_pack(&slot->result, &result->base, len);
+	slot->outcome = stored ? MEMBER_CALL_DONE : MEMBER_CALL_NO_RESULT;
+	slot->history = stored ? result->deferred_history : 0;
 	slot->applied_index = index;
 	slot_set(slot, SLOT_PROPOSED);
 	return len;

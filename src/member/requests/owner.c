@@ -134,9 +134,8 @@ owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
 Quorum__Result *
 owner_result(RequestSlot *slot)
 {
-	ProtobufCMessage *result = pb_unpack(&quorum__result__descriptor,
-										 slot_bytes(&slot->result),
-										 slot->result.len);
+	ProtobufCMessage *result = slot_bytes_unpack(&slot->result,
+												 &quorum__result__descriptor);
 
 	Assert(owner_has_answer(slot) && slot->outcome == MEMBER_CALL_DONE);
 	if (result == NULL)

@@ -9,6 +9,10 @@
  * ERROR when /dev/shm is full.  The operating system provides the memory only
  * when it is first used.
  *
+ * The DSA keeps its blocks for small objects, wherever they lie.  After a burst
+ * they can divide it for good.  A request that finds no room is only refused, but
+ * the result of a write would be lost, so results can be stored in pieces.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -24,9 +28,26 @@
 #include "member/requests/slots.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
+#include "util/pbmem.h"
 
 /* Size of the DSA as a multiple of the queue size */
 #define DSA_FACTOR				8
+
+typedef struct Piece
+{
+	dsa_pointer next;
+	uint8		bytes[64 * 1024 - sizeof(dsa_pointer)];
+} Piece;
+
+#define PIECE_BYTES				sizeof(((Piece *) NULL)->bytes)
+
+/* Fills the pieces one after the other */
+typedef struct PieceWriter
+{
+	ProtobufCBuffer base;
+	Piece	   *piece;
+	Size		used;			/* of that piece */
+} PieceWriter;
 
 static int
 count_slots(void)
@@ -244,9 +265,104 @@ slot_bytes(SlotBytes *bytes)
 		dsa_get_address(requests_dsa(), bytes->outside) : bytes->inside;
 }
 
+static Piece *
+piece_at(dsa_pointer pointer)
+{
+	return dsa_get_address(requests_dsa(), pointer);
+}
+
+static bool
+reserve_pieces(SlotBytes *bytes, Size len)
+{
+	for (Size room = 0; room < len; room += PIECE_BYTES)
+	{
+		dsa_pointer first = dsa_allocate_extended(requests_dsa(), sizeof(Piece),
+												  DSA_ALLOC_NO_OOM);
+
+		if (!DsaPointerIsValid(first))
+		{
+			slot_bytes_free(bytes);
+			return false;
+		}
+		piece_at(first)->next = bytes->pieces;
+		bytes->pieces = first;
+	}
+	bytes->len = len;
+	return true;
+}
+
+static void
+append_to_pieces(ProtobufCBuffer *buffer, size_t len, const uint8_t *data)
+{
+	PieceWriter *writer = (PieceWriter *) buffer;
+
+	while (len > 0)
+	{
+		Size		part;
+
+		if (writer->used == PIECE_BYTES)
+		{
+			writer->piece = piece_at(writer->piece->next);
+			writer->used = 0;
+		}
+		part = Min(len, PIECE_BYTES - writer->used);
+		memcpy(writer->piece->bytes + writer->used, data, part);
+		writer->used += part;
+		data += part;
+		len -= part;
+	}
+}
+
+bool
+slot_bytes_pack(SlotBytes *bytes, const ProtobufCMessage *message, Size len)
+{
+	char	   *room = slot_bytes_reserve(bytes, len);
+	PieceWriter writer = {.base.append = append_to_pieces};
+
+	if (room != NULL)
+	{
+		protobuf_c_message_pack(message, (uint8_t *) room);
+		return true;
+	}
+	if (!reserve_pieces(bytes, len))
+		return false;
+	writer.piece = piece_at(bytes->pieces);
+	protobuf_c_message_pack_to_buffer(message, &writer.base);
+	return true;
+}
+
+ProtobufCMessage *
+slot_bytes_unpack(SlotBytes *bytes, const ProtobufCMessageDescriptor *type)
+{
+	dsa_pointer next = bytes->pieces;
+	ProtobufCMessage *message;
+	char	   *whole;
+
+	if (!DsaPointerIsValid(next))
+		return pb_unpack(type, slot_bytes(bytes), bytes->len);
+	whole = palloc(bytes->len);
+	for (Size at = 0; at < bytes->len; at += PIECE_BYTES)
+	{
+		const Piece *piece = piece_at(next);
+
+		memcpy(whole + at, piece->bytes, Min(PIECE_BYTES, bytes->len - at));
+		next = piece->next;
+	}
+	message = pb_unpack(type, whole, bytes->len);
+	pfree(whole);
+	return message;
+}
+
 void
 slot_bytes_free(SlotBytes *bytes)
 {
+	while (DsaPointerIsValid(bytes->pieces))
+	{
+		dsa_pointer first = bytes->pieces;
+
+		bytes->pieces = piece_at(first)->next;
+		dsa_free(requests_dsa(), first);
+	}
 	if (!DsaPointerIsValid(bytes->outside))
 		return;
 	dsa_free(requests_dsa(), bytes->outside);

@@ -95,6 +95,7 @@ typedef struct SlotBytes
 {
 	uint32		len;
 	dsa_pointer outside;		/* if they are too many for "inside" */
+	dsa_pointer pieces;			/* or the first piece; see slot_bytes_pack() */
 	char		inside[SLOT_INLINE_BYTES];
 } SlotBytes;
 
@@ -253,6 +254,15 @@ extern bool queue_want_reads(int wanted);
 /* Room for len bytes in place of the present ones; NULL if there is none */
 extern char *slot_bytes_reserve(SlotBytes *bytes, Size len);
 extern char *slot_bytes(SlotBytes *bytes);
+
+/*
+ * Store a message of this packed size, in pieces if no room is large enough.
+ * Returns false if there is too little.  Only slot_bytes_unpack() can read it.
+ */
+extern bool slot_bytes_pack(SlotBytes *bytes, const ProtobufCMessage *message,
+							Size len);
+extern ProtobufCMessage *slot_bytes_unpack(SlotBytes *bytes,
+										   const ProtobufCMessageDescriptor *type);
 extern void slot_bytes_free(SlotBytes *bytes);
 
 /* A request number that this member has never used */

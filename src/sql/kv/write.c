@@ -43,6 +43,9 @@
 /* Interval at which a session checks the progress of compaction, in ms */
 #define COMPACTION_POLL_MS	20
 
+/* The values of a deletion do not pass through shared memory beyond this */
+#define MAX_SENT_BYTES		(1024 * 1024)
+
 #define BYTEA_HINT	"Use the form of the function that takes and returns bytea."
 
 static bool
@@ -52,39 +55,59 @@ is_text(const Mvccpb__KeyValue *kv)
 		pbjson_is_text(kv->value.data, kv->value.len);
 }
 
-/* StoreKvVisit */
-static bool
-require_text(const Mvccpb__KeyValue *kv, void *arg)
+static void
+require_text(const Mvccpb__KeyValue *kv)
 {
 	if (!is_text(kv))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
 				 errmsg("previous key or value is not text in the database encoding"),
 				 errhint(BYTEA_HINT)));
+}
+
+typedef struct Preview
+{
+	SqlForm		form;
+	Size		bytes;			/* no fewer than ResultSpace will count */
+} Preview;
+
+/* StoreKvVisit */
+static bool
+preview_kv(const Mvccpb__KeyValue *kv, void *arg)
+{
+	Preview    *preview = arg;
+
+	if (preview->form == SQL_TEXT)
+		require_text(kv);
+	preview->bytes += sizeof(*kv) + 3 * sizeof(kv) + kv->key.len + kv->value.len;
+	if (preview->bytes > STORE_MAX_RESULT_BYTES)
+		sql_raise(STORE_RESULT_TOO_LARGE, 0, 0);
 	return true;
 }
 
 /*
  * Nothing undoes a write that is sent at once, so look first at what it will
- * return.  Any other error is left to the write.
+ * return, and return its size.  Any other error is left to the write.
  */
-static void
-expect_text(WriteMode mode, SqlForm form, ProtobufCBinaryData key,
-			ProtobufCBinaryData range_end)
+static Size
+preview_result(WriteMode mode, SqlForm form, ProtobufCBinaryData key,
+			   ProtobufCBinaryData range_end)
 {
+	Preview		preview = {form, 0};
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	StoreRangeInfo info;
 	Relation	store;
 
 	request.key = key;
 	request.range_end = range_end;
-	if (mode == WRITE_PENDING || form != SQL_TEXT ||
+	if (mode == WRITE_PENDING || (form != SQL_TEXT && range_end.len == 0) ||
 		store_validate_range(&request) != STORE_OK)
-		return;
+		return 0;
 	store = sql_begin_read(true);
-	(void) store_range(store, sql_caller(store), &request, false, require_text,
-					   NULL, &info);
+	(void) store_range(store, sql_caller(store), &request, false, preview_kv,
+					   &preview, &info);
 	sql_end_read(store);
+	return preview.bytes;
 }
 
 /* The same after the write, which another one may have preceded */
@@ -95,7 +118,7 @@ require_text_answer(WriteMode mode, SqlForm form, const Mvccpb__KeyValue *kv,
 	if (form != SQL_TEXT)
 		return;
 	if (mode == WRITE_PENDING)
-		(void) require_text(kv, NULL);
+		require_text(kv);
 	else if (!is_text(kv))
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),
@@ -141,7 +164,7 @@ swap_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	put.prev_kv = true;
 
 	mode = sql_call_mode(fcinfo);
-	expect_text(mode, key_form, put.key, bytes_of(NULL, 0));
+	(void) preview_result(mode, key_form, put.key, bytes_of(NULL, 0));
 	result = sql_write_row(mode, sql_command(&put.base), put.key, put.lease);
 	previous = result->response_case == QUORUM__RESULT__RESPONSE_PUT ?
 		result->put->prev_kv : NULL;
@@ -224,6 +247,32 @@ SQL_FUNCTION(quorum_delete)
 	PG_RETURN_INT64(result->delete_range->deleted);
 }
 
+/*
+ * Delete a range by a transaction that reads it first.  The raft worker leaves
+ * that read to this process (deferred.c), so the values are not lost if they do
+ * not fit into the shared memory.
+ */
+static Quorum__Result *
+read_and_delete(WriteMode mode, Etcdserverpb__DeleteRangeRequest *request)
+{
+	Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	Etcdserverpb__RequestOp read = ETCDSERVERPB__REQUEST_OP__INIT;
+	Etcdserverpb__RequestOp delete = ETCDSERVERPB__REQUEST_OP__INIT;
+	Etcdserverpb__RequestOp *ops[] = {&read, &delete};
+
+	range.key = request->key;
+	range.range_end = request->range_end;
+	read.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+	read.request_range = &range;
+	delete.request_case =
+		ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
+	delete.request_delete_range = request;
+	txn.n_success = lengthof(ops);
+	txn.success = ops;
+	return sql_write(mode, sql_command(&txn.base));
+}
+
 /* delete_returning(key, range_end, prefix) */
 static Datum
 delete_returning_form(FunctionCallInfo fcinfo, SqlForm form)
@@ -233,22 +282,31 @@ delete_returning_form(FunctionCallInfo fcinfo, SqlForm form)
 	SqlRowSink	sink;
 	WriteMode	mode;
 	Quorum__Result *result;
-	Etcdserverpb__DeleteRangeResponse *response;
-	size_t		i;
+	Mvccpb__KeyValue **kvs;
+	size_t		n;
 
 	sql_require_writable("delete_returning");
 	sql_sink_begin(&sink, fcinfo, form);
 	sql_arg_range(fcinfo, 0, 1, &request.key, &request.range_end);
-	request.prev_kv = true;
 	mode = sql_call_mode(fcinfo);
-	expect_text(mode, form, request.key, request.range_end);
-	result = sql_write(mode, sql_command(&request.base));
-	response = result->delete_range;
-	for (i = 0; i < response->n_prev_kvs; i++)
-		require_text_answer(mode, form, response->prev_kvs[i],
-							result->revision);
-	for (i = 0; i < response->n_prev_kvs; i++)
-		sql_sink_kv(response->prev_kvs[i], &sink);
+	if (preview_result(mode, form, request.key, request.range_end) >
+		MAX_SENT_BYTES && setting_max_txn_ops >= 2)
+	{
+		result = read_and_delete(mode, &request);
+		kvs = result->txn->responses[0]->response_range->kvs;
+		n = result->txn->responses[0]->response_range->n_kvs;
+	}
+	else
+	{
+		request.prev_kv = true;
+		result = sql_write(mode, sql_command(&request.base));
+		kvs = result->delete_range->prev_kvs;
+		n = result->delete_range->n_prev_kvs;
+	}
+	for (size_t i = 0; i < n; i++)
+		require_text_answer(mode, form, kvs[i], result->revision);
+	for (size_t i = 0; i < n; i++)
+		sql_sink_kv(kvs[i], &sink);
 	sql_sink_end(&sink);
 	return (Datum) 0;
 }
