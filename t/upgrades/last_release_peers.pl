@@ -49,6 +49,11 @@ ok( $cluster->wait_until(
 	'a member of the release joins a present leader');
 upgrade(2);
 
+like(
+	($cluster->sql_error(1, "BEGIN; SELECT quorum.put_sequential('q/', ''); COMMIT"))[1],
+	qr/cannot wait for the commit until all members are upgraded/,
+	'a commit sends no sequential key, which that member would ignore');
+
 my %member = (present => 1, released => 3);
 my %session = map { $_ => RowLocker->new($cluster, $cluster->conninfo($member{$_})) } keys %member;
 my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('3600s')");
