@@ -217,20 +217,28 @@ put_if_absent_form(FunctionCallInfo fcinfo, SqlForm key_form,
 }
 KEY_VALUE_FORMS(put_if_absent)
 
-/* cas(key, mod_revision, value, lease) */
+/*
+ * cas(key, mod_revision, value, lease)
+ *
+ * Without a lease the key keeps its own, or a change of its value would keep
+ * the key from ever expiring.
+ */
 static Datum
 cas_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 {
 	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
+	int64		mod_revision;
 
 	sql_require_writable("cas");
 	put.key = sql_arg_key(fcinfo, 0);
 	sql_require_argument(fcinfo, 1, "mod_revision");
 	put.value = sql_arg_value(fcinfo, 2, value_form);
 	put.lease = sql_arg_int64(fcinfo, 3);
+	mod_revision = sql_arg_count(fcinfo, 1, "mod_revision");
+	put.ignore_lease = PG_ARGISNULL(3) && mod_revision != 0;
 	PG_RETURN_BOOL(put_if(sql_call_mode(fcinfo),
 						  ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD,
-						  sql_arg_count(fcinfo, 1, "mod_revision"), &put));
+						  mod_revision, &put));
 }
 KEY_VALUE_FORMS(cas)
 
