@@ -101,3 +101,26 @@ COMMENT ON FOREIGN TABLE quorum.keys IS 'all live keys';
 COMMENT ON FUNCTION quorum.scan_leases IS 'all leases';
 COMMENT ON VIEW quorum.leases IS 'all leases';
 COMMENT ON VIEW quorum.locks IS 'locks, elections and semaphores';
+
+-- once() keeps its key for ever by default.
+CREATE OR REPLACE FUNCTION quorum.once(
+	key text,
+	keep interval DEFAULT NULL,
+	caller text DEFAULT NULL
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_once'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.once(text, interval, text)
+IS 'return true to exactly one caller, for ever or until the time is over';
+
+CREATE OR REPLACE FUNCTION quorum.once(
+	key bytea,
+	keep interval DEFAULT NULL,
+	caller text DEFAULT NULL
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_once'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.once(bytea, interval, text)
+IS 'return true to exactly one caller, for ever or until the time is over';

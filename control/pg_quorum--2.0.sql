@@ -2293,25 +2293,25 @@ TO quorum_writer, quorum_admin;
 
 CREATE FUNCTION quorum.once(
 	key text,
-	keep interval DEFAULT '7 days',
+	keep interval DEFAULT NULL,
 	caller text DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_once'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.once(text, interval, text)
-IS 'return true to exactly one caller until the time is over';
+IS 'return true to exactly one caller, for ever or until the time is over';
 
 CREATE FUNCTION quorum.once(
 	key bytea,
-	keep interval DEFAULT '7 days',
+	keep interval DEFAULT NULL,
 	caller text DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_once'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.once(bytea, interval, text)
-IS 'return true to exactly one caller until the time is over';
+IS 'return true to exactly one caller, for ever or until the time is over';
 
 GRANT EXECUTE ON FUNCTION
 	quorum.once(text, interval, text),

@@ -39,8 +39,11 @@ func (c *Client) CAS(ctx context.Context, key string, modRevision int64, value s
 	return c.With().CAS(ctx, key, modRevision, value)
 }
 
-// Once returns true to one caller, and false to all others until the time of [Keep] is over.  After an [*Error]
-// with MaybeExecuted, perhaps nobody gets true.
+// foreverMillis is the longest TTL.  The server takes it to mean that the key of Once does not expire.
+const foreverMillis = 9_000_000_000_000
+
+// Once returns true to one caller, and false to all others: for ever, or until the time of [Keep] is over.  After
+// an [*Error] with MaybeExecuted, perhaps nobody gets true.
 func (c *Client) Once(ctx context.Context, key string, opts ...Option) (first bool, err error) {
 	keep := applyOptions(opts).keep
 	if keep <= 0 {
@@ -48,6 +51,9 @@ func (c *Client) Once(ctx context.Context, key string, opts ...Option) (first bo
 	}
 	// By the unique holder, the server recognizes a repetition of this call, and gives it the same result.
 	once := &itemRequest{Key: []byte(key), Holder: []byte(c.uniqueName()), TTL: milliseconds(keep)}
+	if keep >= forever {
+		once.TTL = foreverMillis
+	}
 	resp, err := c.call(ctx, request{Once: once}, idempotentWrite)
 	if err != nil {
 		return false, err

@@ -10,8 +10,7 @@ import (
 )
 
 const (
-	defaultTTL  = 15 * time.Second
-	defaultKeep = 7 * 24 * time.Hour
+	defaultTTL = 15 * time.Second
 	// minTTL is the TTL to which the server raises a shorter one.
 	minTTL = 2 * time.Second
 )
@@ -44,7 +43,7 @@ func IfHeld(held *Held) Option { return func(o *options) { o.held, o.hasHeld = h
 // Wait limits for how long Lock, Semaphore and Leader wait for other holders.  With 0 they do not wait.
 func Wait(d time.Duration) Option { return func(o *options) { o.wait = d } }
 
-// Keep is for how long Once remembers a key: seven days by default.
+// Keep is for how long Once remembers a key: for ever by default.
 func Keep(d time.Duration) Option { return func(o *options) { o.keep = d } }
 
 // Confirm makes Config confirm each snapshot, for quorum.wait_confirmed with this topic.
@@ -64,7 +63,7 @@ func Since(revision int64) Option { return func(o *options) { o.since = &revisio
 
 // applyOptions returns the defaults, as changed by the list.
 func applyOptions(list []Option) options {
-	o := options{ttl: defaultTTL, wait: forever, keep: defaultKeep}
+	o := options{ttl: defaultTTL, wait: forever, keep: forever}
 	for _, option := range list {
 		option(&o)
 	}

@@ -31,6 +31,7 @@
 
 #include "util/bytes.h"
 #include "util/fault.h"
+#include "transaction/expiries.h"
 #include "transaction/local_commit.h"
 #include "transaction/open_commits.h"
 #include "transaction/sequential_calls.h"
@@ -391,8 +392,10 @@ sql_try_write(WriteMode mode, Quorum__Command *command)
 		if (result->error != STORE_OK || !result->txn->succeeded)
 			store_trial_rewind(trial, before);
 	}
-	return result->error == STORE_GUARD_FAILED ? result :
-		unless_refused(result);
+	if (result->error == STORE_GUARD_FAILED ||
+		result->error == STORE_CONDITION_FAILED)
+		return result;
+	return unless_refused(result);
 }
 
 void
@@ -594,9 +597,12 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 		(size_t) setting_max_request_bytes)
 		raise_too_large();
 
+	expiries_attach(txn);
 	local_commit_begin();
 	sent_write_expect();
 	result = guarded_commit(&command);
+	if (result->error != STORE_OK || !result->txn->succeeded)
+		expiries_revoke();
 	if (result->error == STORE_AUTH_OLD_REVISION)
 		ereport(ERROR,
 				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
@@ -668,6 +674,7 @@ pending_end_transaction(XactEvent event)
 			savepoints = NIL;
 			sequential_calls_truncate(0);
 			fences_forget();
+			expiries_forget();
 			wrote_in = InvalidSubTransactionId;
 			break;
 		default:
@@ -690,6 +697,7 @@ pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
 	{
 		store_trial_rewind(trial, savepoint->mark);
 		sequential_calls_truncate(savepoint->sequential_calls);
+		expiries_abort_subtransaction(id);
 		if (wrote_in >= id)
 			wrote_in = InvalidSubTransactionId;
 		savepoints = list_delete_first(savepoints);

@@ -66,7 +66,8 @@ export type { CallOptions, WaitOptions } from './waiting';
 export type { Watch, WatchEvent, WatchOptions } from './watch';
 
 const DEFAULT_RETRY_TIMEOUT = 30_000;
-const DEFAULT_KEEP = 7 * 24 * 3600 * 1000;
+/** The longest TTL. The server takes it to mean that the key of once() does not expire. */
+const FOR_EVER_MS = 9_000_000_000_000;
 
 export interface QuorumOptions {
     /** Appears in quorum.locks; host:pid by default */
@@ -216,10 +217,10 @@ export class Quorum {
         return await Observer.start(this.poller, name, options.signal);
     }
 
-    /** Return true to one caller, and false to all others until `keepMs` (seven days) is over. */
+    /** Return true to one caller, and false to all others: for ever, or until `keepMs` is over. */
     async once(key: string, options: { keepMs?: number } & CallOptions = {}): Promise<boolean> {
         refuseUnknown('once', options, 'keepMs', 'signal');
-        const { keepMs = DEFAULT_KEEP, signal } = options;
+        const { keepMs = FOR_EVER_MS, signal } = options;
         // By the unique holder, the server recognizes a repetition, and gives it the same result.
         const holder = encode('name', this.caller.uniqueName());
         const once = { key: encode('key', key), holder, ttl_ms: checkDuration('keepMs', keepMs) };

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * acquire.c
- *	  Locks and semaphores without a session: acquire, renew, release, once.
+ *	  Locks and semaphores without a session: acquire, renew, release.
  *
  * Each attempt (attempt.c) has a key in the queue, with the form of all others:
  * the name of the lock, a slash and the id of a lease.  So these holders, the
@@ -279,24 +279,4 @@ SQL_FUNCTION(quorum_release)
 	if (find_held(fcinfo, "release", &place) && release_place(&place))
 		PG_RETURN_BOOL(true);
 	PG_RETURN_BOOL(member_was_released(place.prefix, place.token));
-}
-
-/*
- * once(key, keep, caller)
- *
- * Without a name, a caller cannot be recognized, so its repeated call returns
- * false.  That is at most once, the safe side.
- */
-SQL_FUNCTION(quorum_once)
-{
-	ProtobufCBinaryData key;
-	const char *caller = NULL;
-	int64		keep;
-
-	sql_require_writable("once");
-	key = sql_arg_key(fcinfo, 0);
-	keep = sql_arg_ttl(fcinfo, 1, LEASED_ONCE_TTL);
-	if (!PG_ARGISNULL(2))
-		caller = leased_arg_name(fcinfo, 2, "caller");
-	PG_RETURN_BOOL(leased_once(key, keep, caller));
 }

@@ -257,27 +257,3 @@ leased_report_overwritten(int64 token)
 			 errhint("Delete the key with create revision %lld below the name of the lock.",
 					 (long long) token)));
 }
-
-bool
-leased_once(ProtobufCBinaryData key, int64 keep, const char *caller)
-{
-	ProtobufCBinaryData value = caller != NULL ?
-		leased_value(caller, 1, NULL) : bytes_of("", 0);
-
-	for (;;)
-	{
-		Relation	store = sql_begin_read(false);
-		Mvccpb__KeyValue *kv = NULL;
-		StoreRangeInfo info = {0};
-		StoreError	error = store_get(store, sql_caller(store),
-									  (char *) key.data, key.len, 0, &kv,
-									  &info);
-
-		sql_end_read(store);
-		sql_check(error, &info);
-		if (kv != NULL)
-			return value.len > 0 && bytes_same(kv->value, value);
-		if (leased_put(key, value, leased_id(key, ""), keep, 0) != 0)
-			return true;
-	}
-}

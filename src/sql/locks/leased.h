@@ -15,9 +15,8 @@
 
 #include "sql/locks/queue.h"
 
-/* Default TTLs in s: of a holder's key, and of the key of once() */
+/* Default TTL of a holder's key, in s */
 #define LEASED_TTL				15
-#define LEASED_ONCE_TTL			((int64) 7 * 24 * 60 * 60)
 
 /* An argument that names the caller: 1 to 1,000 bytes of text */
 #define LEASED_MAX_NAME_BYTES	1000
@@ -69,9 +68,5 @@ extern bool leased_delete(ProtobufCBinaryData key, int64 lease, int64 token);
 
 /* ERROR 55000: the key with this token has lost its lease */
 extern void leased_report_overwritten(int64 token);
-
-/* quorum.once(); keep is in s, and caller can be NULL */
-extern bool leased_once(ProtobufCBinaryData key, int64 keep,
-						const char *caller);
 
 #endif							/* PGQ_LOCKS_LEASED_H */

@@ -33,7 +33,7 @@
 #include "member/shmem/status.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
-#include "sql/locks/leased.h"
+#include "sql/locks/once.h"
 #include "sql/poll/interval.h"
 #include "sql/poll/keyspace.h"
 #include "sql/poll/serve.h"
@@ -390,15 +390,16 @@ serve_txn(Etcdserverpb__TxnRequest *txn, Quorum__PollResponse *response)
 static void
 serve_once(const Quorum__PollOnce *once, Quorum__PollResponse *response)
 {
-	int64		ttl = LEASED_ONCE_TTL;
+	int64		ttl = ONCE_FOR_EVER;
 	const char *holder;
 
 	sql_require_writable("once");
 	holder = poll_parse_name(once->holder, "holder");
 	if (once->optional_ttl_case)
 		ttl = poll_parse_ttl(once->ttl_ms);
-	response->first = leased_once(prefix_add(prefix_current(), once->key), ttl,
-								  holder);
+	response->first = once_claim(WRITE_IMMEDIATE,
+								 prefix_add(prefix_current(), once->key), ttl,
+								 holder, false);
 }
 
 static void

@@ -13,6 +13,9 @@ from ._wire import Json, encode, to_milliseconds
 
 T = TypeVar("T")
 
+# The longest TTL.  The server takes it to mean that the key of `once` does not expire.
+FOR_EVER_MS = 9_000_000_000_000
+
 
 class Call(Activity, Generic[T]):
     """Sends one PollRequest until it has the response, and then stops by itself.
@@ -121,14 +124,15 @@ def _to_write_result(lock: LockItem | None, response: Json) -> TxnResult:
     return to_txn_result(response)
 
 
-def once(engine: Engine, key: str, keep: timedelta) -> Call[bool]:
+def once(engine: Engine, key: str, keep: timedelta | None) -> Call[bool]:
     """Return the call that tells whether it is the first with this key, not yet started.
 
     Raises TypeError, ValueError or QuorumError for a wrong argument.
     """
     # By this name the server recognizes a repeated attempt, and gives it the same result.
     holder = encode("name", engine.unique_name())
-    request = {"key": encode("key", key), "holder": holder, "ttl_ms": to_milliseconds("keep", keep)}
+    ttl_ms = FOR_EVER_MS if keep is None else to_milliseconds("keep", keep)
+    request = {"key": encode("key", key), "holder": holder, "ttl_ms": ttl_ms}
     return Call(
         engine,
         {"once": request},

@@ -26,7 +26,6 @@ from ._watchers import ConfigWatcher, EventWatcher, LeaderWatcher, Watcher
 from ._wire import to_seconds
 
 DEFAULT_TTL = timedelta(seconds=15)
-DEFAULT_KEEP = timedelta(days=7)
 DEFAULT_RETRY_TIMEOUT = timedelta(seconds=30)
 
 W = TypeVar("W", bound=Watcher)

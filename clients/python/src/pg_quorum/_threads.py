@@ -17,7 +17,6 @@ from typing import Any, Protocol, Self, TypeVar
 from . import _calls, _fence
 from . import _log as log
 from ._client import (
-    DEFAULT_KEEP,
     DEFAULT_RETRY_TIMEOUT,
     DEFAULT_TTL,
     BaseConfig,
@@ -450,11 +449,11 @@ class Quorum(_Closing):
         self,
         key: str,
         *,
-        keep: timedelta = DEFAULT_KEEP,
+        keep: timedelta | None = None,
         timeout: timedelta | None = None,
         lock: Held | None = None,
     ) -> bool:
-        """Return True to one caller, and False to all others until `keep` is over."""
+        """Return True to one caller, and False to all others: for ever, or until `keep` is over."""
         call = _calls.once(self._client.engine(), key, keep)
         _start(call, Limit(timeout, Held._item_of(lock)))
         return call.result()

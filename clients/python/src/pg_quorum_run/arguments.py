@@ -46,7 +46,7 @@ Options of lock:
 
 Options of once:
   --per=minute|hour|day  add the local date and time to the key
-  --keep=TIME            how long the key stays (7d)
+  --keep=TIME            how long the key stays (for ever)
   -E, --conflict-exit-code=NUMBER
                          the exit status if another caller was first (0)
 
@@ -107,7 +107,7 @@ class Arguments:
     capacity: int = 1
     ttl: timedelta = timedelta(seconds=15)
     period_format: str | None = None
-    keep: timedelta = timedelta(days=7)
+    keep: timedelta | None = None
     is_prefix: bool = False
     since: int | None = None
 
