@@ -124,3 +124,15 @@ AS 'MODULE_PATHNAME', 'quorum_once'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.once(bytea, interval, text)
 IS 'return true to exactly one caller, for ever or until the time is over';
+
+-- Without a lease, cas() keeps that of the key.
+DO $$
+DECLARE
+	form oid;
+BEGIN
+	FOR form IN SELECT oid FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace AND proname = 'cas'
+	LOOP
+		EXECUTE replace(pg_get_functiondef(form), 'lease bigint DEFAULT 0', 'lease bigint DEFAULT NULL');
+	END LOOP;
+END
+$$;

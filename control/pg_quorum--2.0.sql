@@ -479,7 +479,7 @@ CREATE FUNCTION quorum.cas(
 	key text,
 	mod_revision bigint,
 	value text,
-	lease bigint DEFAULT 0
+	lease bigint DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_cas_text'
@@ -491,7 +491,7 @@ CREATE FUNCTION quorum.cas(
 	key text,
 	mod_revision bigint,
 	value jsonb,
-	lease bigint DEFAULT 0
+	lease bigint DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_cas_text_any'
@@ -503,7 +503,7 @@ CREATE FUNCTION quorum.cas(
 	key text,
 	mod_revision bigint,
 	value anyelement,
-	lease bigint DEFAULT 0
+	lease bigint DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_cas_text_any'
@@ -515,7 +515,7 @@ CREATE FUNCTION quorum.cas(
 	key text,
 	mod_revision bigint,
 	value bytea,
-	lease bigint DEFAULT 0
+	lease bigint DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_cas_bytea'
@@ -527,7 +527,7 @@ CREATE FUNCTION quorum.cas(
 	key bytea,
 	mod_revision bigint,
 	value bytea,
-	lease bigint DEFAULT 0
+	lease bigint DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_cas_bytea'
@@ -539,7 +539,7 @@ CREATE FUNCTION quorum.cas(
 	key bytea,
 	mod_revision bigint,
 	value jsonb,
-	lease bigint DEFAULT 0
+	lease bigint DEFAULT NULL
 )
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_cas_bytea_any'
