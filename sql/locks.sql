@@ -208,14 +208,7 @@ SELECT quorum.assert_token('s', :s, capacity => 5) = :s AS own;
 SELECT quorum.semaphore_release('s'), quorum.semaphore_release('s'::bytea);
 SELECT quorum.semaphore_acquire('t'::bytea, 1000000000, 1000000000) > 0 AS all, quorum.semaphore_release('t');
 
--- A key that was taken away is not held any more, and unlock says so
-SELECT quorum.lock('l1') AS l1 \gset
-SELECT quorum.delete('l1/', prefix => true);
-SELECT state FROM error_of(format('SELECT quorum.assert_token(''l1'', %s)', :l1));
-SELECT quorum.unlock('l1'), quorum.lock('l1') > :l1 AS locked_again;
-
--- The lease is the session's; what hangs on it goes with it, and the session is told once
-SELECT quorum.lock('l2') > 0 AS locked;
+-- A session without locks goes on after the loss of its lease
 SELECT quorum.lease_revoke(quorum.session_lease());
 SELECT count(*) FROM quorum.locks;
 SELECT state, message, detail, hint FROM error_of($$SELECT quorum.lock('l2')$$);

@@ -26,6 +26,8 @@
 #include "health/refusals.h"
 #include "host/defaults.h"
 #include "host/hooks.h"
+#include "member/leases/session_locks.h"
+#include "member/leases/session_report.h"
 #include "member/member.h"
 #include "member/process/launcher.h"
 #include "member/requests/generation.h"
@@ -122,8 +124,12 @@ _PG_init(void)
 	if (proxy_is_on())
 		proxy_init();
 	else
+	{
 		generation_install();
+		session_report_install();
+	}
 	xact_end_init();
+	session_locks_init();
 	previous_shmem_request = shmem_request_hook;
 	shmem_request_hook = shmem_request;
 	previous_shmem_startup = shmem_startup_hook;

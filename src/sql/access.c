@@ -20,6 +20,7 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "member/leases/session_locks.h"
 #include "member/member.h"
 #include "member/process/session.h"
 #include "proxy/proxy.h"
@@ -234,6 +235,7 @@ sql_try_execute(Quorum__Command *command)
 						   setting_max_txn_ops);
 	if (unlikely(error != STORE_OK))
 		sql_raise(error, 0, 0);
+	session_locks_check();
 	sql_name_caller(command);
 	result = member_execute(command);
 	if (unlikely(result->error == STORE_USER_EMPTY) &&

@@ -1,4 +1,4 @@
-# A session is told when it has lost its locks, and has lost them when it is told so.
+# A session that is told of the loss of its lease has lost it for good.
 #
 # Tier: default
 # Needs: nothing
@@ -23,7 +23,7 @@ my $cluster = QuorumCluster->new('lost', members => 1, conf => "pg_quorum.reques
 my $ttl = 200;
 
 sub request { my ($session, $sql) = @_; $session->{out} = ''; $cluster->send_to($session, "$sql\n\\echo END"); return }
-sub answer { my ($session) = @_; $cluster->hear($session, qr/^END$/m); return $session->{out} }
+sub answer { my ($session) = @_; $cluster->hear($session, qr/^END$|connection to server was lost/m); return $session->{out} }
 sub ask { my ($session, $sql) = @_; request($session, $sql); return answer($session) }
 
 sub has_keys
@@ -36,27 +36,26 @@ sub has_keys
 my ($holder, $waiter, $revoked) = map { $cluster->session(1) } 1 .. 3;
 ask($_, "SELECT quorum.session_lease('${ttl}s');") for $holder, $waiter;
 ask($holder, "SELECT quorum.lock('first');");
-ask($waiter, "SELECT quorum.lock('second');");
+ask($waiter, "SELECT quorum.put('second/', '', lease => quorum.session_lease());");
 request($waiter, "SELECT quorum.lock('first');");
 has_keys('first', 2);
 my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->stop_asleep(1, $worker);
 $cluster->advance_clock($ttl);
-like(ask($holder, "SELECT quorum.unlock('first');"), qr/1 lock of the session is not held any more/, 'a holder is told that its lease is lost');
-like(answer($waiter), qr/lease of this session expired/, 'so is a session that waits');
+like(ask($holder, "SELECT quorum.unlock('first');"), qr/FATAL: .* has lost a lock/, 'a holder ends when its lease is lost');
+like(answer($waiter), qr/lease of this session expired/, 'a session that only waits gets an error');
 kill('CONT', $worker);
 
-# The session asks for its lease before its next call about locks, and gets a new one.
-ask($revoked, "SELECT quorum.session_lease('${ttl}s'), quorum.lock('third'); SELECT quorum.session_lease() AS old \\gset\nSELECT quorum.lease_revoke(:old);");
+# A session without locks gets a new lease.
+ask($revoked, "SELECT quorum.session_lease('${ttl}s'); SELECT quorum.session_lease() AS old \\gset\nSELECT quorum.lease_revoke(:old);");
 $cluster->advance_clock($ttl / 3);
 $cluster->wait_until('a new lease', sub { ask($revoked, "SELECT quorum.session_lease('1h') <> :old;") =~ /^t$/m });
 ask($revoked, "SELECT quorum.put('alive', 'x', lease => quorum.session_lease());");
-like(ask($revoked, "SELECT quorum.lock('fourth');"), qr/1 lock of the session is not held any more/, 'a new lease does not hide the loss of locks');
 like(ask($revoked, "SELECT lease = quorum.session_lease() FROM quorum.get_kv('alive');"), qr/^t$/m, 'the new lease stays');
-unlike(ask($revoked, "SELECT quorum.lock('fourth'); DISCARD ALL; SELECT quorum.session_lease('1h'), quorum.lock('fifth');"), qr/ERROR/, 'what the session gives up is no loss');
+unlike(ask($revoked, "SELECT quorum.lock('fourth'); DISCARD ALL; SELECT quorum.session_lease('1h'), quorum.lock('fifth');"), qr/ERROR|FATAL/, 'what the session gives up is no loss');
 
 ok(has_keys('first', 0), 'the lock of the holder becomes free');
-ok(has_keys('second', 0), 'and that of the session that waited');
+ok(has_keys('second', 0), 'and the key of the session that waited');
 
 $cluster->stop('immediate');
 done_testing();

@@ -22,7 +22,10 @@
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_lease.h"
+#include "member/leases/session_locks.h"
+#include "member/leases/session_report.h"
 #include "member/reports/staleness.h"
+#include "member/requests/generation.h"
 #include "member/requests/questions.h"
 #include "member/state/worker_state.h"
 #include "settings/settings.h"
@@ -172,10 +175,67 @@ client_watch_lease(int64 ttl, Gauge *seen_alive)
 		gauge_set(seen_alive, PG_INT64_MAX);
 }
 
+void
+client_watch_signal(int pid)
+{
+}
+
+/* These sessions hold no locks, and belong to no proxy */
+void
+session_locks_watch(LockWatch watch)
+{
+}
+
+void
+session_locks_forget(void)
+{
+}
+
+void
+session_locks_lose(LockLoss cause)
+{
+}
+
+LockLoss
+session_locks_loss(void)
+{
+	return LOSS_NONE;
+}
+
+void
+session_locks_check(void)
+{
+}
+
+void
+session_report(LeaseReport kind, int64 first, int64 second)
+{
+}
+
+bool
+session_lease_is_kept(void)
+{
+	return false;
+}
+
+bool
+generation_is_superseded(void)
+{
+	return false;
+}
+
 int64
 member_staleness(void)
 {
 	return 0;
+}
+
+int64
+member_new_lease_id(void)
+{
+	static int64 last;
+
+	return ++last;
 }
 
 int64

@@ -81,6 +81,7 @@ static bool has_rows;
 static volatile sig_atomic_t limit; /* in s; 0: the handler does nothing */
 static volatile sig_atomic_t ended; /* the handler has ended the session */
 static Gauge *volatile lease_seen_alive;
+static void (*volatile also_call) (void);
 static timer_t timer;
 
 static bool
@@ -211,6 +212,8 @@ look_at_client(SIGNAL_ARGS)
 		}
 		if (lease_seen_alive != NULL)
 			gauge_set(lease_seen_alive, ended ? 0 : clock_now_ms());
+		if (also_call != NULL)
+			also_call();
 	}
 	errno = saved_errno;
 }
@@ -291,4 +294,16 @@ client_watch_rows(bool locked)
 {
 	has_rows = locked;
 	update_limit();
+}
+
+void
+client_watch_call(void (*callback) (void))
+{
+	also_call = callback;
+}
+
+void
+client_watch_signal(int pid)
+{
+	(void) kill(pid, WATCH_SIGNAL);
 }

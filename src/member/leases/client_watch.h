@@ -34,4 +34,10 @@ extern void client_watch_wait(bool waits);
 /* The same while it has row locks on quorum.keys, with a longer limit */
 extern void client_watch_rows(bool locked);
 
+/* Have the timer's signal handler call this function too */
+extern void client_watch_call(void (*callback) (void));
+
+/* Make that handler run now, in the process of a session with a lease */
+extern void client_watch_signal(int pid);
+
 #endif							/* PGQ_MEMBER_CLIENT_WATCH_H */

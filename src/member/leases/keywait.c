@@ -43,6 +43,7 @@
 #include "utils/wait_event.h"
 
 #include "member/leases/keywait.h"
+#include "member/leases/session_keeper.h"
 #include "member/process/session.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
@@ -282,6 +283,7 @@ key_gone(const char *key, uint32 key_len, int64 create_revision, void *arg)
 	int			first = gone->count;
 	uint32		i;
 
+	sessions_note_deletion(key, key_len, create_revision);
 	if (key == NULL)
 		gone->overflow = true;
 	for (i = 0; i < key_len && !gone->overflow; i++)

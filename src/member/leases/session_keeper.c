@@ -12,6 +12,8 @@
  * is repeated until the leader confirms that they are gone, or their time is
  * over.
  *
+ * The worker also tells a session when a key of its locks is deleted.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -23,6 +25,7 @@
 
 #include "utils/memutils.h"
 
+#include "member/leases/client_watch.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
 #include "member/reports/staleness.h"
@@ -51,7 +54,7 @@ session_lease_is_wanted(SessionLease *lease, int64 now, int64 staleness)
 {
 	int64		patience = Max(lease->ttl * 1000, SESSION_STALL_MS);
 
-	if (lease->in_doubt && staleness / 1000 > patience)
+	if (lease->kept || (lease->in_doubt && staleness / 1000 > patience))
 		return false;
 	return now - (int64) gauge_get(&lease->seen_alive) <= patience;
 }
@@ -64,6 +67,7 @@ void
 session_lease_renewed(SessionLease *lease, int64 id, int64 sent, int64 ttl)
 {
 	int			loser = -1;
+	int			pid = 0;
 
 	SpinLockAcquire(&lease->mutex);
 	/* the entry may belong to another session by now */
@@ -74,11 +78,91 @@ session_lease_renewed(SessionLease *lease, int64 id, int64 sent, int64 ttl)
 		else
 		{
 			lease->state = SESSION_LEASE_LOST;
+			gauge_set(&lease->known_until, 0);
 			loser = lease->procno;
+			pid = lease->pid;
 		}
 	}
 	SpinLockRelease(&lease->mutex);
 	wake_procno(loser);
+	if (pid != 0)
+		client_watch_signal(pid);
+}
+
+SessionLease *
+session_lease_find(int64 id)
+{
+	SessionLeases *table = member_shared->session_leases;
+
+	for (int i = 0; i < table->size; i++)
+		if ((int64) gauge_get(&table->ids[i]) == id)
+			return &table->entries[i];
+	return NULL;
+}
+
+/* The lease of a session with which a key ends, as in queue_key(); or 0 */
+static int64
+lease_in_name(const char *key, uint32 key_len)
+{
+	char		digits[SESSION_LEASE_DIGITS + 1] = {0};
+	const char *start;
+
+	if (key_len <= SESSION_LEASE_DIGITS)
+		return 0;
+	start = key + key_len - SESSION_LEASE_DIGITS;
+	if (start[-1] != '/' || start[0] != '1')
+		return 0;
+	memcpy(digits, start, SESSION_LEASE_DIGITS);
+	if (strspn(digits, "0123456789abcdef") != SESSION_LEASE_DIGITS)
+		return 0;
+	return strtoi64(digits, NULL, 16);
+}
+
+/* Tell the session of an entry, if it still has this lease.  token 0: any */
+static void
+tell_session(SessionLease *lease, int64 id, int64 token)
+{
+	int			pid = 0;
+	int			i = 0;
+
+	SpinLockAcquire(&lease->mutex);
+	if (lease->state == SESSION_LEASE_HELD && lease->id == id)
+	{
+		while (i < SESSION_DELETIONS && gauge_get(&lease->deleted[i]) != 0)
+			i++;
+		if (token != 0 && i < SESSION_DELETIONS)
+			gauge_set(&lease->deleted[i], token);
+		else
+			gauge_set(&lease->deletions_missed, 1);
+		pid = lease->pid;
+	}
+	SpinLockRelease(&lease->mutex);
+	if (pid != 0)
+		client_watch_signal(pid);
+}
+
+void
+sessions_note_deletion(const char *key, uint32 key_len, int64 token)
+{
+	SessionLeases *table = member_shared->session_leases;
+	int64		id;
+
+	if (key == NULL)
+	{
+		for (int i = 0; i < table->size; i++)
+			tell_session(&table->entries[i], gauge_get(&table->ids[i]), 0);
+		return;
+	}
+	id = lease_in_name(key, key_len);
+	if (likely(id == 0))
+		return;
+	if (token == 0)
+		token = DELETED_WITH_LEASE;
+	/* a proxy's former session can still have the lease too */
+	for (int i = 0; i < table->size; i++)
+		if ((int64) gauge_get(&table->ids[i]) == id &&
+			(int64) gauge_get(&table->entries[i].released) != token)
+			tell_session(&table->entries[i], id, token);
 }
 
 /*
@@ -178,7 +262,7 @@ first_try(bool held_only)
 		SessionLease *lease = &table->entries[i];
 
 		SpinLockAcquire(&lease->mutex);
-		if (lease->state == SESSION_LEASE_HELD ||
+		if ((lease->state == SESSION_LEASE_HELD && !lease->kept) ||
 			(lease->state == SESSION_LEASE_ENDING && !held_only))
 			first = Min(first, lease->next_try);
 		SpinLockRelease(&lease->mutex);
@@ -218,7 +302,7 @@ sessions_run(void)
 
 		SpinLockAcquire(&lease->mutex);
 		if (lease->state == SESSION_LEASE_ENDING &&
-			(lease->id == 0 || now > lease->known_until))
+			(lease->id == 0 || now > (int64) gauge_get(&lease->known_until)))
 			lease->state = SESSION_LEASE_FREE;
 		renews = lease->state == SESSION_LEASE_HELD && due &&
 			lease->next_try - lease->ttl * 1000 / 6 <= now;

@@ -30,11 +30,16 @@
 #include "member/leases/lease_ask.h"
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_lease.h"
+#include "member/leases/session_locks.h"
+#include "member/leases/session_report.h"
+#include "member/reports/staleness.h"
 #include "member/requests/client.h"
+#include "member/requests/generation.h"
 #include "member/process/session.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 #include "member/shmem/status.h"
+#include "member/state/timeouts.h"
 #include "store/store.h"
 #include "util/compat.h"
 
@@ -42,7 +47,6 @@
 #define MAX_TTL					INT64CONST(9000000000)
 
 static SessionLease *own_lease;
-static uint64 ends;				/* how often the session has ended its lease */
 
 /* ---------- the table ---------- */
 
@@ -56,7 +60,8 @@ Size
 session_leases_shmem_size(void)
 {
 	return add_size(offsetof(SessionLeases, entries),
-					mul_size(table_size(), sizeof(SessionLease)));
+					mul_size(table_size(),
+							 sizeof(SessionLease) + sizeof(Gauge)));
 }
 
 /*
@@ -74,11 +79,21 @@ session_leases_shmem_init(void)
 		return;
 	memset(table, 0, session_leases_shmem_size());
 	SpinLockInit(&table->mutex);
+	table->keeper = -1;
 	table->size = table_size();
+	table->ids = (Gauge *) &table->entries[table->size];
 	for (int i = 0; i < table->size; i++)
 	{
-		SpinLockInit(&table->entries[i].mutex);
-		gauge_init(&table->entries[i].seen_alive, 0);
+		SessionLease *lease = &table->entries[i];
+
+		SpinLockInit(&lease->mutex);
+		gauge_init(&table->ids[i], 0);
+		gauge_init(&lease->known_until, 0);
+		gauge_init(&lease->seen_alive, 0);
+		for (int j = 0; j < SESSION_DELETIONS; j++)
+			gauge_init(&lease->deleted[j], 0);
+		gauge_init(&lease->deletions_missed, 0);
+		gauge_init(&lease->released, 0);
 	}
 }
 
@@ -86,11 +101,25 @@ static void
 tell_worker(void)
 {
 	SessionLeases *table = member_shared->session_leases;
+	int			keeper;
 
 	SpinLockAcquire(&table->mutex);
 	table->changed = true;
+	keeper = table->keeper;
 	SpinLockRelease(&table->mutex);
-	wake_worker();
+	if (keeper >= 0)
+		wake_procno(keeper);
+	else
+		wake_worker();
+}
+
+/* Let session_lease_find() find the session's entry by this id */
+static void
+publish_id(int64 id)
+{
+	SessionLeases *table = member_shared->session_leases;
+
+	gauge_set(&table->ids[own_lease - table->entries], id);
 }
 
 /* A copy of this session's entry */
@@ -113,25 +142,40 @@ own_entry(void)
  * Give the entry up to the worker, whatever its state.
  */
 static void
-give_up(void)
+give_up(bool revoke)
 {
 	SessionLease *lease = own_lease;
 
+	session_locks_forget();
 	if (lease == NULL)
 		return;
+	session_locks_watch((LockWatch) {0});
+	publish_id(0);
 	own_lease = NULL;
 	client_watch_lease(0, NULL);
 	SpinLockAcquire(&lease->mutex);
+	if (!revoke)
+		lease->id = 0;
+	else if (lease->kept)		/* its proxy may have renewed it just now */
+		gauge_set(&lease->known_until, clock_now_ms() + lease->ttl * 1000);
 	lease->next_try = 0;
 	lease->state = SESSION_LEASE_ENDING;
 	SpinLockRelease(&lease->mutex);
 	tell_worker();
 }
 
+/*
+ * A proxy's session goes on with its lease on another member, unless it has
+ * lost a lock.  An idle one learns of that by the end of the lease.  But a
+ * deletion is no loss if the proxy has unlocked through a later connection.
+ */
 static void
 give_up_at_exit(int code, Datum arg)
 {
-	give_up();
+	if (own_lease != NULL)
+		give_up(!own_lease->kept ||
+				(session_locks_loss() == LOSS_KEY_DELETED &&
+				 !generation_is_superseded()));
 }
 
 bool
@@ -139,22 +183,19 @@ member_end_session_lease(void)
 {
 	bool		had = own_lease != NULL;
 
-	ends++;
-	give_up();
+	session_report(REPORT_ENDED, 0, 0);
+	give_up(true);
 	return had;
-}
-
-uint64
-member_session_lease_ends(void)
-{
-	return ends;
 }
 
 void
 member_lose_session_lease(int64 id)
 {
-	if (own_lease != NULL && own_lease->id == id)
-		give_up();
+	if (own_lease == NULL || own_lease->id != id)
+		return;
+	session_locks_lose(LOSS_LEASE_ABANDONED);
+	session_report(REPORT_LOST, 0, 0);
+	give_up(true);
 }
 
 /* ---------- a session's lease ---------- */
@@ -183,7 +224,9 @@ claim_entry(void)
 							   SESSION_LEASE_CLAIMED))
 		{
 			lease->procno = pgq_my_procno();
+			lease->pid = MyProcPid;
 			lease->id = 0;
+			lease->kept = false;
 			own_lease = lease;
 			return;
 		}
@@ -200,6 +243,27 @@ known_for(SessionLease *lease, int64 sent, int64 ttl)
 	SpinLockAcquire(&lease->mutex);
 	session_lease_confirm(lease, sent, ttl);
 	SpinLockRelease(&lease->mutex);
+	session_report(REPORT_LEASE, lease->id, lease->ttl);
+}
+
+/* The claimed entry has a lease that exists */
+static void
+hold(void)
+{
+	SessionLease *lease = own_lease;
+	LockWatch	watch = {lease, &lease->known_until, NULL};
+
+	for (int i = 0; i < SESSION_DELETIONS; i++)
+		gauge_set(&lease->deleted[i], 0);
+	gauge_set(&lease->deletions_missed, 0);
+	gauge_set(&lease->released, 0);
+	lease->kept = session_lease_is_kept();
+	if (lease->kept)
+		watch.known_until = NULL;
+	(void) session_lease_move(lease, SESSION_LEASE_CLAIMED, SESSION_LEASE_HELD);
+	publish_id(lease->id);
+	session_locks_watch(watch);
+	tell_worker();
 }
 
 /*
@@ -250,12 +314,12 @@ grant(int64 ttl)
 		StoreError	error;
 
 		if (lease->id == 0)
-			lease->id = member_new_lease_id();
+			lease->id = member_new_lease_id() | SESSION_LEASE_BIT;
 		/*
 		 * If the session ends now, the worker stops trying to revoke it at this
 		 * time.
 		 */
-		lease->known_until = sent + lease->ttl * 1000;
+		gauge_set(&lease->known_until, sent + lease->ttl * 1000);
 		request.id = lease->id;
 		request.ttl = lease->ttl;
 		command.internal = true;
@@ -286,8 +350,15 @@ grant(int64 ttl)
 		lease->id = 0;
 		again = false;
 	}
-	(void) session_lease_move(lease, SESSION_LEASE_CLAIMED, SESSION_LEASE_HELD);
-	tell_worker();
+	hold();
+}
+
+/* Has the leader promised that the session's lease exists now? */
+static bool
+is_known(void)
+{
+	return own_entry().state == SESSION_LEASE_HELD &&
+		clock_now_ms() < (int64) gauge_get(&own_lease->known_until);
 }
 
 /*
@@ -305,17 +376,16 @@ member_session_lease(int64 ttl_seconds)
 
 	if (own_lease != NULL)
 	{
-		int64		id = member_session_lease_id();
-
-		if (id != 0)
-			return id;
+		if (is_known())
+			return own_lease->id;
+		session_locks_check();
 		if (own_entry().state == SESSION_LEASE_HELD)
 		{
 			int64		sent = clock_now_ms();
 
 			/*
 			 * It may have expired, or the leader could not be reached for a
-			 * while.
+			 * while, or a proxy has renewed it.
 			 */
 			if (member_lease_keepalive(own_lease->id) > 0)
 			{
@@ -324,6 +394,8 @@ member_session_lease(int64 ttl_seconds)
 			}
 			(void) session_lease_move(own_lease, SESSION_LEASE_HELD,
 									  SESSION_LEASE_LOST);
+			session_locks_lose(LOSS_LEASE_GONE);
+			session_locks_check();
 		}
 		if (session_lease_move(own_lease, SESSION_LEASE_LOST,
 							   SESSION_LEASE_CLAIMED))
@@ -333,6 +405,38 @@ member_session_lease(int64 ttl_seconds)
 		claim_entry();
 	grant(ttl_seconds);
 	return own_lease->id;
+}
+
+void
+member_reserve_session_lease(void)
+{
+	if (own_lease == NULL)
+		claim_entry();
+}
+
+void
+member_adopt_session_lease(int64 id, int64 ttl, int64 sent)
+{
+	SessionLease *lease;
+
+	member_reserve_session_lease();
+	lease = own_lease;
+	if (lease->id == id && own_entry().state == SESSION_LEASE_HELD)
+	{
+		known_for(lease, sent, ttl);
+		return;
+	}
+	session_locks_lose(LOSS_LEASE_GONE);
+	SpinLockAcquire(&lease->mutex);
+	lease->state = SESSION_LEASE_CLAIMED;
+	SpinLockRelease(&lease->mutex);
+	lease->id = id;
+	lease->ttl = ttl;
+	lease->in_doubt = false;
+	gauge_set(&lease->known_until, 0);
+	known_for(lease, sent, ttl);
+	client_watch_lease(ttl, &lease->seen_alive);
+	hold();
 }
 
 void
@@ -350,8 +454,7 @@ member_session_lease_id(void)
 {
 	SessionLease lease = own_entry();
 
-	if (lease.state != SESSION_LEASE_HELD ||
-		clock_now_ms() >= lease.known_until)
+	if (lease.state != SESSION_LEASE_HELD || (!lease.kept && !is_known()))
 		return 0;
 	return lease.id;
 }
@@ -359,7 +462,12 @@ member_session_lease_id(void)
 bool
 member_session_lease_lost(void)
 {
-	return own_lease != NULL &&
-		own_entry().state != SESSION_LEASE_CLAIMED &&
+	SessionLease lease = own_entry();
+
+	/* the proxy would renew a place of whose turn this member cannot tell it */
+	if (lease.kept && lease.in_doubt &&
+		member_staleness() / 1000 > Max(lease.ttl * 1000, SESSION_STALL_MS))
+		return true;
+	return own_lease != NULL && lease.state != SESSION_LEASE_CLAIMED &&
 		member_session_lease_id() == 0;
 }

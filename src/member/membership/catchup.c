@@ -39,6 +39,7 @@
 #include "member/leases/keywait.h"
 #include "member/shmem/recent_changes.h"
 #include "member/leases/released.h"
+#include "member/leases/session_keeper.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/requests/requests.h"
@@ -662,6 +663,7 @@ catchup_install(const struct raft_snap *snap)
 	worker->applied = worker->apply_to = snap->index;
 	worker->applied_term = snap->term;
 	released_forget();
+	sessions_note_deletion(NULL, 0, 0);
 	publish_store_replaced(store_meta(worker->store)->revision);
 	publish_revision(store_meta(worker->store)->revision, ALL_KEY_GROUPS);
 	keywait_start();

@@ -123,6 +123,18 @@ generation_install(void)
 							   check_setting, assign_setting, NULL);
 }
 
+bool
+generation_is_superseded(void)
+{
+	RequestSlot *slot = slot_at(pgq_my_procno());
+	bool		superseded;
+
+	SpinLockAcquire(&slot->mutex);
+	superseded = slot->sender.superseded;
+	SpinLockRelease(&slot->mutex);
+	return superseded;
+}
+
 /* ---------- its member's worker ---------- */
 
 /* A detached command is exempt: it only takes back what its session has done */

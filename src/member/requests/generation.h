@@ -24,6 +24,9 @@
 /* Called once, when the library is loaded */
 extern void generation_install(void);
 
+/* Has the proxy of this session gone on with a later connection? */
+extern bool generation_is_superseded(void);
+
 /* All others are for the raft worker; the next three for a command it takes */
 extern void generation_create(void);
 

@@ -25,6 +25,7 @@
 #include "member/rows/row_locks.h"
 #include "sql/locks/queue.h"
 #include "member/leases/client_watch.h"
+#include "member/leases/session_locks.h"
 #include "member/member.h"
 #include "settings/prefix.h"
 
@@ -62,12 +63,14 @@ execute(Driver *driver)
 
 	if (error == STORE_LEASE_NOT_FOUND)
 	{
-		(void) member_end_session_lease();
+		session_locks_lose(LOSS_LEASE_GONE);
+		member_lose_session_lease(driver->place->lease);
+		session_locks_check();
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("lease_lost"),
 				 errmsg("lease of this session has been lost"),
-				 errdetail("It expired or was revoked.  Whatever the session held is not held any more."),
+				 errdetail("It expired or was revoked."),
 				 errhint("Call again to go on with a new lease.")));
 	}
 	if (error != STORE_OK)
@@ -280,8 +283,10 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 static void
 report_lost(const Contender *place)
 {
+	session_locks_check();
 	if (member_session_lease_lost())
 		member_lose_session_lease(place->lease);
+	session_locks_check();
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errreason("lock_lost"),

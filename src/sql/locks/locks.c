@@ -79,10 +79,10 @@ SQL_FUNCTION(quorum_unlock)
 	request.key = place.key;
 	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
 	command.delete_range = &request;
+	held_remove(&place);
 	member_session_in_doubt(true);
 	was_there = sql_execute(&command)->delete_range->deleted > 0;
 	member_session_in_doubt(false);
-	held_remove(&place);
 	PG_RETURN_BOOL(was_there);
 }
 

@@ -122,8 +122,11 @@ extern Datum queue_call(FunctionCallInfo fcinfo, PGFunction function);
 /* ---------- what this session holds (held.c) ---------- */
 
 extern void held_add(const Contender *place);
+/* Before the session deletes the key */
 extern void held_remove(const Contender *place);
-/* ERROR 55000, once, if the session's lease was lost with locks on it */
+/* A proxy's session has taken this key so many times on another connection */
+extern void held_adopt(ProtobufCBinaryData key, int64 token, int64 count);
+/* FATAL if the session has lost a lock */
 extern void held_check_lease(void);
 
 #endif							/* PGQ_LOCKS_QUEUE_H */
