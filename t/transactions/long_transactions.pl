@@ -95,6 +95,7 @@ sub is_linear
 	my ($short, $long) = map { cost($node, $_, $body) } $rounds / 10, $rounds;
 	note(sprintf('%s: %.0f ms for %d rounds, %.0f ms for a tenth', $what, $long, $rounds, $short));
 	cmp_ok($long, '<', 20 * $short + 50, "$what: linear time");
+	return;
 }
 
 $cluster->sql(1, "INSERT INTO quorum.keys (key, value) SELECT 'row/' || i, '' FROM generate_series($_, $_ + 4999) i") for 1, 5001;

@@ -82,7 +82,7 @@ SKIP:
 	append_to_file($fault, 'stop');
 	$cluster->send_to($first, "$begin SELECT quorum.delete('doomed') AS deleted \\gset");
 	$cluster->wait_until('the call has begun', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
-	$cluster->sql(1, "SELECT quorum.compact(quorum.put('doomed', 'new'), physical => true)");
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT quorum.compact(quorum.put('doomed', 'new'), physical => true)");
 	kill('CONT', $pid);
 	is(ask($first, 'COMMIT; SELECT :deleted;'), 1, 'a deletion finds its key during a compaction');
 	is($cluster->sql(1, "SELECT quorum.count('doomed')"), 0, 'and removes it');
@@ -111,11 +111,21 @@ ask($first, "$begin SELECT quorum.put('p', 'x'); COMMIT;");
 is($cluster->sql(1, "SELECT quorum.get('p')"), 'x', 'the next one is judged anew');
 
 # The limit for the keys of a range must not tell how many there are, and so their names.
-$cluster->sql(1, "CREATE ROLE somebody IN ROLE quorum_writer; $begin SELECT count(quorum.put('hidden/' || i, '')) FROM generate_series(1, 1001) i; COMMIT");
-for my $call ("txn(ARRAY[quorum.if_version('hidden/', '=', 0, prefix => true)], NULL, NULL)", "delete_returning('hidden/', prefix => true)")
+$cluster->sql(1, 'CREATE ROLE somebody IN ROLE quorum_writer');
+$cluster->sql(1, "$begin SELECT count(quorum.put('hidden/' || 100000 + $_ * 10000 + i, '')) FROM generate_series(0, 9999) i; COMMIT") for 0 .. 10;
+for my $call ("txn(ARRAY[quorum.if_version('hidden/', '=', 0, prefix => true)], NULL, NULL)",
+	"delete_returning('hidden/', prefix => true)", "delete('hidden/', 'hidden/110001')")
 {
-	is(($cluster->sql_error(1, "$begin SELECT quorum.$call"))[0], '54000', 'a range has too many keys');
+	like(join(' ', $cluster->sql_error(1, "$begin SELECT quorum.$call")), qr/^54000.*too many keys.*commit_mode = immediate/s, 'a range has too many keys');
 	is(($cluster->sql_error(1, "SET ROLE somebody; $begin SELECT quorum.$call"))[0], '42501', 'a user who may not read it does not learn that');
+}
+
+for my $case ([ "quorum.delete('hidden/', 'hidden/110000')", 10000 ], [ "count(*) FROM quorum.delete_returning('hidden/110000', 'hidden/114999')", 4999 ],
+	[ "succeeded FROM quorum.txn(ARRAY[quorum.if_version('hidden/12', '=', 1, prefix => true)], NULL, NULL)", 't' ],
+	[ "succeeded FROM quorum.txn(ARRAY[quorum.if_version('hidden/130000', '=', 1, range_end => 'hidden/139998')], ARRAY[quorum.op_put('checked', '')], NULL)", 't' ])
+{
+	my ($call, $expected) = @$case;
+	is($node->safe_psql('postgres', "$begin SELECT $call; COMMIT"), $expected, 'a range may take up the limit of its transaction');
 }
 
 # The raft worker writes a batch of this size to the tree before its end.  A session must not.
