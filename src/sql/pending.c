@@ -52,16 +52,12 @@
 #include "util/compat.h"
 #include "util/reason.h"
 
-/* Limit for the writes and conditions of a transaction: larger ones delay others */
-#define MAX_OPERATIONS	10000
-
 /*
  * The limits apply at the commit, since a transaction can shrink until then, as
  * by a rollback to a savepoint.  But one that is this far beyond them fails at
  * once, before it takes all memory.
  */
-#define MAX_COLLECTED_OPERATIONS	TRIAL_MAX_OPERATIONS
-#define MAX_COLLECTED_BYTES			((size_t) 4 * SETTING_REQUEST_BYTES_MAX)
+#define MAX_COLLECTED_BYTES	((size_t) 4 * SETTING_REQUEST_BYTES_MAX)
 
 /* What a subtransaction goes back to if it aborts */
 typedef struct Savepoint
@@ -192,13 +188,12 @@ try_out(Quorum__Command *command, bool depends, bool must_hold)
 	validate(command);
 	sequential_calls_check_command(command);
 	result = collect(command, depends, must_hold);
-	if (result->error == STORE_TOO_MANY_OPS &&
-		command->op_case == QUORUM__COMMAND__OP_DELETE_RANGE)
+	if (result->error == STORE_TOO_MANY_OPS)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("transaction changes and reads too many keys"),
-				 errdetail("It deletes more than %d of them; the limit is %d.",
-						   TRIAL_MAX_OPERATIONS, MAX_OPERATIONS),
+				 errdetail("The limit is %d writes and conditions, or %d conditions without writes.",
+						   TRIAL_MAX_OPERATIONS, TRIAL_MAX_COLLECTED),
 				 errhint(LIMIT_HINT)));
 	return unless_refused(result);
 }
@@ -232,7 +227,7 @@ check_operations(size_t tolerated)
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("transaction changes and reads too many keys"),
 				 errdetail("It has %zu writes and conditions; the limit is %d.",
-						   operations, MAX_OPERATIONS),
+						   operations, TRIAL_MAX_OPERATIONS),
 				 errhint(LIMIT_HINT)));
 }
 
@@ -285,7 +280,7 @@ write_at_commit(Quorum__Command *command, bool depends)
 		result = collect_sequential(command);
 	else
 		result = try_out(command, depends, true);
-	check_operations(MAX_COLLECTED_OPERATIONS);
+	check_operations(TRIAL_MAX_COLLECTED);
 	if (store_trial_exceeds(trial, MAX_COLLECTED_BYTES) ||
 		sequential_calls_bytes() > MAX_COLLECTED_BYTES)
 		raise_too_large();
@@ -592,7 +587,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	command.op_case = QUORUM__COMMAND__OP_TXN;
 	sequential_calls_attach(&command);
 	store_trial_name_auth(trial, &command);
-	check_operations(MAX_OPERATIONS);
+	check_operations(TRIAL_MAX_OPERATIONS);
 	if (quorum__command__get_packed_size(&command) >
 		(size_t) setting_max_request_bytes)
 		raise_too_large();
@@ -682,6 +677,13 @@ pending_end_transaction(XactEvent event)
 	}
 }
 
+static void
+forget_savepoint(void)
+{
+	pfree(linitial(savepoints));
+	savepoints = list_delete_first(savepoints);
+}
+
 void
 pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
 						   SubTransactionId parent)
@@ -700,14 +702,14 @@ pending_end_subtransaction(SubXactEvent event, SubTransactionId id,
 		expiries_abort_subtransaction(id);
 		if (wrote_in >= id)
 			wrote_in = InvalidSubTransactionId;
-		savepoints = list_delete_first(savepoints);
+		forget_savepoint();
 	}
 	else if (event == SUBXACT_EVENT_COMMIT_SUB)
 	{
 		/* the parent goes back to its own savepoint, or to this one */
 		if (list_length(savepoints) > 1 &&
 			((Savepoint *) lsecond(savepoints))->id == parent)
-			savepoints = list_delete_first(savepoints);
+			forget_savepoint();
 		else
 			savepoint->id = parent;
 	}
