@@ -2,8 +2,8 @@
 #
 # Each trial draws a script from the idioms of backup and cron scripts, a way to call it, and an end.  It runs under
 # both programs, each time with a second holder that waits, and then lists the files.  That list must be the same
-# under both, and still be true when all is over; so must the status.  Only processes that would keep flock's lock
-# for ever are short-lived there.  random_shell.pl has the faults for which flock has no counterpart.
+# under both, and still be true when all is over; so must the status.  Only daemons, which would keep flock's lock
+# for ever, are short-lived there.  random_shell.pl has the faults for which flock has no counterpart.
 #
 # Tier: ci
 # Needs: nothing
@@ -50,6 +50,8 @@ my %WRITER = (
 	  q{setsid -w sh -c 'gzip -nc <../data | (sleep 2; cat >out.behind) &'},
 	'a named pipe' => 'mkfifo pipe; (sleep 1; gzip -n) <pipe >out.fifo & head -99 ../data >pipe',
 	'an upload that stalls' => 'head -99 ../data > >(sleep 8; cat >out.upload)',
+	'a step after a pause' => '(sleep 8; echo late >out.pause) &',
+	'a step that ignores SIGTERM' => '(trap "" TERM; sleep 8; echo late >out.deaf) &',
 	'a slow reader' => 'seq 8 > >(while read -r line; do sleep 1; echo "$line" >>out.slow; done)',
 	'a slow writer' => 'for i in 1 2 3 4; do sleep 2; echo $i; done >out.trickle &',
 	'a slow appender' => 'for i in 1 2 3 4; do sleep 2; echo $i >>out.append; done &',
@@ -65,21 +67,13 @@ my %LOG = (
 	'a log with prefixes' =>
 	  'exec > >(while read -r line; do echo "$(basename a/job): $line"; done >out.log) 2>errors');
 
-# The line, and the name of the process if the program is to end it
-my %LEFTOVER = (
-	'nothing' => [''],
-	'a sleeper' => [ 'sleep $LONG & echo $! >left', 'sleep' ],
-	'a deaf sleeper' => [ '(trap "" TERM; exec sleep $LONG) & echo $! >left', 'sleep' ],
-	'a loop that sleeps' =>
-	  [ 'for i in $(seq $LONG); do sleep 1; done >/dev/null & echo $! >left', 'bash' ],
-	'a daemon' => ['setsid sleep $LONG >/dev/null 2>&1 & echo $! >left'],
-	'a daemon that forks twice' =>
-	  [q{setsid -w sh -c 'sleep $LONG & echo $! >left' >/dev/null 2>&1}],
+# The second kind gets a minute to finish, since it may be a step of the script.
+my %DAEMON = (
+	'nothing' => '',
+	'a daemon' => 'setsid sleep $LONG >/dev/null 2>&1 & echo $! >left',
 	$ENV{PGQ_SOAK}
-	? ( 'a heartbeat' => [
-			'for i in $(seq $LONG); do date >>beat; sleep 1; done >/dev/null & echo $! >left',
-			'bash'
-		])
+	? ('a daemon that forks twice' =>
+		  q{setsid -w sh -c 'sleep $LONG & echo $! >left' >/dev/null 2>&1})
 	: ());
 
 # What stands before the script, or before its long step
@@ -108,26 +102,21 @@ sub draw_ending
 	my @writers = map { deal(2 * $number + $_, sort keys %WRITER) } 0, 1;
 	pop @writers if $writers[0] eq $writers[1];
 	my ($log, $left, $end) = map { deal($number, @$_) } [ sort keys %LOG ],
-	  [ sort keys %LEFTOVER ], \@ENDS;
+	  [ sort keys %DAEMON ], \@ENDS;
 
-	# In another session, these count as daemons.
-	my $is_like_daemon = $LEFTOVER{$left}[1] || grep { /appender|minute/ } @writers;
+	# In another session, this counts as a daemon.
+	my $is_like_daemon = grep { /minute/ } @writers;
 
 	# A daemon would keep the log's pipe, and so its reader, for ever.
 	my @lines = (
 		'set -eo pipefail',
-		$LEFTOVER{$left}[1]
-		? ($LOG{$log}, $LEFTOVER{$left}[0])
-		: ($LEFTOVER{$left}[0], $LOG{$log}),
-		'sh ../step; rm out.work',
-		@WRITER{@writers},
-		'seq 5',
-		$end);
+		$DAEMON{$left}, $LOG{$log}, 'sh ../step; rm out.work',
+		@WRITER{@writers}, 'seq 5', $end);
 	return {
 		name => join(', ', @writers, $log, "it leaves $left", $end),
 		call => $dice->one_of(grep { !$is_like_daemon || !/setsid/ } @CALLS),
 		lines => \@lines,
-		ends => $LEFTOVER{$left}[1],
+		is_long => scalar(grep { /twice|minute/ } $left, @writers),
 		has_daemon => scalar($left =~ /daemon/)
 	};
 }
@@ -225,13 +214,7 @@ sub judge
 	return if $trial->{signal};
 
 	my ($left) = -e "$run->{folder}/left" ? slurp_file("$run->{folder}/left") =~ /(\d+)/ : ();
-	if ($trial->{ends})
-	{
-		is(state_of($left), '', 'the leftover has ended');
-		like($said, qr/: ended .*\b$trial->{ends} \([\d, ]*\b$left\b/, 'and is named');
-		return;
-	}
-	is($said, '', 'nothing is said');
+	is($said, '', 'nothing is said') if !$trial->{is_long};
 	return if !$trial->{has_daemon};
 	isnt(state_of($left), '', 'the daemon stays') and kill('KILL', $left);
 	return;

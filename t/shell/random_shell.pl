@@ -49,24 +49,21 @@ once() { echo "$PG_QUORUM_LOCK_TOKEN $BASHPID $GROUP" >>"$JOURNAL"; read -rt 0.0
 work() { while [ -e "$JOURNAL" ]; do once; done; }
 hop() { [ ! -e "$JOURNAL" ] || { once; hop & }; }
 export -f once work hop
-trap 'exit 0' USR1
 SH
-my %IN_GROUP = (
+my %COMMAND = (
 	'is plain' => 'work',
 	'ignores SIGTERM' => 'trap "" TERM HUP; work',
 	'works on in its handler' => 'trap work TERM; work',
 	'has children' => 'work & work & wait',
 	'has a child that ignores SIGTERM' => '(trap "" TERM HUP; work) & work',
 	'has an orphan that ignores SIGTERM' => '( (trap "" TERM HUP; work) & ); work',
-	'has an orphan that keeps forking' => '(trap "" TERM HUP; hop); work');
-my %OUTSIDE = (
+	'has an orphan that keeps forking' => '(trap "" TERM HUP; hop); work',
 	'uses timeout' => 'timeout 1h bash -c work; :',
 	'uses job control' => 'set -m; (trap "" TERM; work) & wait',
 	'has a session, as of su' => q{setsid -w bash -c 'trap "" TERM; work; :'; :},
 	'has a daemon' => q{setsid -w nohup bash -c 'work &' >/dev/null 2>&1; read -ru 8},
 	'has a daemon that keeps forking' => q{setsid -w bash -c 'trap "" TERM; hop'; read -ru 8},
 	'has a stopped daemon' => q{setsid bash -c 'once; kill -STOP $$; work' & read -ru 8});
-my %COMMAND = (%IN_GROUP, %OUTSIDE);
 
 # Steps are "SIGNAL TARGET", or a pause of up to one and a half TTLs.
 my %FAULT = (
@@ -87,9 +84,6 @@ my %FAULT = (
 	'the link hangs' => ['STOP link'],
 	'the link hangs for a while' => [ 'STOP link', 'pause', 'CONT link', 'KILL command' ],
 	'the link hangs, and the program is stopped' => [ 'STOP link', 'pause', 'STOP program' ]);
-
-# At a normal end a daemon stays, and a process that writes now and then has a minute.
-$FAULT{'the command ends'} = ['USR1 program'] if $ENV{PGQ_SOAK};
 
 # Each line as [token, process, process group]
 sub journal
@@ -127,8 +121,7 @@ sub begin_trial
 		ttl => $dice->one_of(2, 3, 4),
 		capacity => $dice->one_of(1, 1, 3)
 	};
-	my $command =
-	  $dice->one_of(sort keys %{ $fault eq 'the command ends' ? \%IN_GROUP : \%COMMAND });
+	my $command = $dice->one_of(sort keys %COMMAND);
 	$trial->{name} = "trial $number, TTL $trial->{ttl}: the command $command; $fault";
 	append_to_file($trial->{journal}, '');
 	$cluster->sql(1,

@@ -130,13 +130,15 @@ subtest 'conflicts' => sub {
 
 subtest 'the end of the job' => sub {
 	my $stubborn = 'trap "" TERM; sleep 300 & echo begun $!;';
-	my $left = holder('left', "$stubborn exit 3", '--ttl=15');
+	my $left = holder('left', "$stubborn kill -USR1 \$\$", '--ttl=15');
+	my $quiet = shell(q{run lock quiet sh -c '(sleep 8; echo finished) & exit 3'});
 	my $revoked = holder('revoked', "$stubborn trap 'echo told; exit 0' TERM; wait", '--ttl=15');
 	my $killed = holder('killed', "$stubborn wait");
 	sql(q{SELECT quorum.lease_revoke(holder) FROM quorum.locks WHERE name = 'revoked'});
 	kill('KILL', $killed->{pid});
 
-	is(status($left), 3, 'a command leaves a child that ignores SIGTERM');
+	is(outcome($quiet), "3: finished\n", 'a step that shows no sign of work is waited for');
+	is(status($left), 138, 'a killed command leaves a child that ignores SIGTERM');
 	is(state_of($left->{child}), '', 'which has ended before the program');
 	like(
 		outcome($revoked),
@@ -161,9 +163,9 @@ subtest 'the end of the job' => sub {
 		qr/\A0: whole\n\z/,
 		'and ends with it');
 	gives(
-		q{pg_quorum_run lock a sh -c 'timeout 300 sleep 300 & echo $! >pid'; kill $(cat pid)},
-		qr/\A0: .*the job ends without sleep \(\d+\), timeout/s,
-		'a step that stays is named');
+		q{run lock a sh -c 'timeout 300 sh -c "sleep 7; echo step" &'; echo over},
+		qr/\A0: step\nover\n\z/,
+		'a step in another process group is waited for');
 	gives('pg_quorum_run lock a setsid true', qr/\A0: .*unless it has --wait/s, 'setsid forks');
 };
 

@@ -29,7 +29,6 @@ class Process:
     parent: int
     group: int
     session: int
-    ticks: int  # its processor time, with that of the children that it has waited for
     ancestors: tuple["Process", ...] = ()  # from the child of this process downwards
 
     @classmethod
@@ -37,8 +36,7 @@ class Process:
         """Raises OSError if the process is gone."""
         name, fields = read_stat(f"/proc/{pid}")
         parent, group, session = map(int, fields[1:4])
-        ticks = sum(map(int, fields[11:15]))
-        return cls(pid, name, fields[0].decode(), parent, group, session, ticks)
+        return cls(pid, name, fields[0].decode(), parent, group, session)
 
     @property
     def lineage(self) -> tuple["Process", ...]:
