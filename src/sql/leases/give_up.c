@@ -97,7 +97,9 @@ carry_out(void)
 	{
 		GivenUp    *item = lfirst(lc);
 
-		if (item->kind == SESSION_LEASE)
+		/* a session that revokes its own lease has lost nothing */
+		if (item->kind == SESSION_LEASE ||
+			(item->kind == LEASE && item->lease == member_session_lease_id()))
 			(void) member_end_session_lease();
 		if (item->command == NULL)
 			continue;
@@ -347,8 +349,8 @@ find_key(const Contender *place)
 	{
 		GivenUp    *item = lfirst(lc);
 
-		if (item->token != 0 && item->token == place->token &&
-			bytes_same(item->key, place->key))
+		if (bytes_same(item->key, place->key) &&
+			(item->token == place->token || place->token == 0))
 			return item;
 	}
 	return NULL;

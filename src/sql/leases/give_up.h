@@ -33,7 +33,7 @@ extern bool give_up_session_lease(void);
  */
 extern void give_up_detached(const Contender *place);
 
-/* Has this transaction given up the key with this token, or its lease? */
+/* Has this transaction given up the key or its lease?  Token 0 matches any. */
 extern bool give_up_has(const Contender *place);
 
 /* The transaction has taken the lock again, so the key stays. */

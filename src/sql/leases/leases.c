@@ -27,6 +27,8 @@
 
 #include "member/member.h"
 #include "proxy/proxy.h"
+#include "sql/leases/give_up.h"
+#include "sql/pending.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 
@@ -162,7 +164,10 @@ SQL_FUNCTION(quorum_lease_revoke)
 	sql_require_writable("lease_revoke");
 	revoke.id = lease_arg(fcinfo, 0);
 	prefix_require_whole_lease(revoke.id);
-	(void) sql_execute(sql_command(&revoke.base));
+	if (pending_exist())
+		give_up_lease(revoke.id);
+	else
+		(void) sql_execute(sql_command(&revoke.base));
 	PG_RETURN_BOOL(true);
 }
 

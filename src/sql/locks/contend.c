@@ -23,6 +23,7 @@
 #include "utils/lsyscache.h"
 
 #include "member/rows/row_locks.h"
+#include "sql/leases/give_up.h"
 #include "sql/locks/queue.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/session_locks.h"
@@ -126,6 +127,7 @@ sleep_in_queue(Driver *driver)
 
 	if (driver->commit)
 		procedure_commit();
+	give_up_refuse_queue(place->prefix);
 	if (place->ttl != 0)
 	{
 		check_ms = Min(check_ms, place->ttl * 1000 / 3);
@@ -151,6 +153,7 @@ sleep_in_queue(Driver *driver)
 			return false;
 		procedure_give_way(driver->what);
 		row_locks_give_way(driver->what);
+		give_up_give_way(driver->what);
 		driver->checked = clock_now();
 		since_look += ms;
 	}
@@ -251,6 +254,7 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 		before_shmem_exit(stop_at_exit, (Datum) 0);
 	registered = true;
 
+	give_up_refuse_lease(place->lease);
 	/* the worker takes one leave at a time */
 	member_await_detached();
 	store = sql_begin_read(true);
@@ -277,6 +281,8 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 	stop(&driver);
 	if (place->ttl == 0)
 		member_session_in_doubt(false);
+	if (step == CONTENDER_HELD)
+		give_up_take_back(place);
 	return step;
 }
 

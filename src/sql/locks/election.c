@@ -35,8 +35,7 @@ report_not_leader(void)
 /*
  * campaign(name, value, timeout)
  *
- * As in etcd, a session that campaigns again with another value proclaims the
- * new value.
+ * The key can exist, with another value, if this transaction has resigned.
  */
 static Datum
 campaign_form(FunctionCallInfo fcinfo, SqlForm value_form)

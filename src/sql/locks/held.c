@@ -76,6 +76,14 @@ held_adopt(ProtobufCBinaryData key, int64 token, int64 count)
 		held_add(&place);
 }
 
+int64
+held_token(const Contender *place)
+{
+	HeldKey    *own = held_find(place);
+
+	return own != NULL ? own->token : 0;
+}
+
 void
 held_remove(const Contender *place)
 {

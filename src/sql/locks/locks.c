@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "util/clock.h"
+#include "sql/leases/give_up.h"
 #include "sql/locks/leased.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
@@ -62,28 +63,71 @@ SQL_FUNCTION(quorum_try_lock)
 }
 
 /*
+ * The deletion of a session's key has failed, or was cancelled.  A program does
+ * not repeat an unlock, so the key would last as long as the session.
+ */
+static void
+rethrow_given_up(const Contender *place, MemoryContext context)
+{
+	ErrorData  *error;
+
+	give_up_detached(place);
+	MemoryContextSwitchTo(context);
+	error = CopyErrorData();
+	FlushErrorState();
+	error->hint = pstrdup("The session has given the lock up.  It becomes free as soon as the cluster can be reached.");
+	ReThrowError(error);
+}
+
+/* Delete the session's key now.  Returns whether it was there. */
+static bool
+delete_place(const Contender *place)
+{
+	Etcdserverpb__DeleteRangeRequest request =
+		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+	MemoryContext context = CurrentMemoryContext;
+	Quorum__Result *volatile result = NULL;
+
+	request.key = place->key;
+	held_remove(place);
+	member_session_in_doubt(true);
+	PG_TRY();
+	{
+		result = sql_try_execute(sql_command(&request.base));
+	}
+	PG_CATCH();
+	{
+		if (place->token != 0)
+			rethrow_given_up(place, context);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	member_session_in_doubt(false);
+
+	/* after a refusal, as for lack of permission, the session keeps the lock */
+	if (result->error != STORE_OK && place->token != 0)
+		held_add(place);
+	sql_check((StoreError) result->error, &(StoreRangeInfo) {0});
+	return result->delete_range->deleted > 0;
+}
+
+/*
  * unlock(name); the SQL functions resign(name) and semaphore_release(name)
  * call it too
  */
 SQL_FUNCTION(quorum_unlock)
 {
-	Quorum__Command command = QUORUM__COMMAND__INIT;
-	Etcdserverpb__DeleteRangeRequest request =
-		ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
 	Contender	place;
-	bool		was_there;
 
 	sql_require_writable("unlock");
 	if (!queue_find_own_place(queue_arg_prefix(fcinfo, 0), &place))
 		PG_RETURN_BOOL(false);
-	request.key = place.key;
-	command.op_case = QUORUM__COMMAND__OP_DELETE_RANGE;
-	command.delete_range = &request;
+	place.token = held_token(&place);
+	if (place.token == 0 || !pending_exist())
+		PG_RETURN_BOOL(delete_place(&place));
+	give_up_session_key(&place);
 	held_remove(&place);
-	member_session_in_doubt(true);
-	was_there = sql_execute(&command)->delete_range->deleted > 0;
-	member_session_in_doubt(false);
-	PG_RETURN_BOOL(was_there);
+	PG_RETURN_BOOL(true);
 }
 
 static void

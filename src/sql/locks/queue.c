@@ -66,6 +66,18 @@ queue_init_place(ProtobufCBinaryData prefix, Contender *place)
 	held_check_lease();
 	sql_require_user();
 	contender_init(place, prefix, member_session_lease(SESSION_LEASE_TTL));
+
+	/*
+	 * The caller may be another client of a pooler, or a function whose unlock
+	 * would free the lock of its own caller.
+	 */
+	if (held_token(place) != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errreason("already_held"),
+				 errmsg("session already holds this lock"),
+				 errdetail("The locks, elections and semaphores of a session do not stack."),
+				 errhint("Release it first, or change a leader's value with quorum.proclaim().  Through a connection pool, use quorum.acquire().")));
 }
 
 void
@@ -80,7 +92,7 @@ queue_find_own_place(ProtobufCBinaryData prefix, Contender *place)
 {
 	held_check_lease();
 	contender_init(place, prefix, member_session_lease_id());
-	return place->lease != 0;
+	return place->lease != 0 && !give_up_has(place);
 }
 
 char *

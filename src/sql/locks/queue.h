@@ -29,15 +29,18 @@ extern ProtobufCBinaryData queue_prefix(ProtobufCBinaryData name);
 extern ClockTime queue_arg_deadline(FunctionCallInfo fcinfo, int argno);
 
 /*
- * The place that this session has or would have.  Grants the session a lease
- * if it has none.
+ * The place that this session would have.  Grants the session a lease if it has
+ * none.  ERROR 55006 if the session holds the lock already.
  */
 extern void queue_init_place(ProtobufCBinaryData prefix, Contender *place);
 
 /* The same for a lock or an election, with queue_require_same_terms() */
 extern void queue_find_place(ProtobufCBinaryData prefix, Contender *place);
 
-/* Like queue_init_place(), but returns false if the session has no lease */
+/*
+ * The place that this session may have.  Returns false if the session has no
+ * lease, or this transaction has given the place up.
+ */
 extern bool queue_find_own_place(ProtobufCBinaryData prefix, Contender *place);
 
 /* A key, whatever the role may read; NULL if it does not exist */
@@ -122,6 +125,8 @@ extern Datum queue_call(FunctionCallInfo fcinfo, PGFunction function);
 /* ---------- what this session holds (held.c) ---------- */
 
 extern void held_add(const Contender *place);
+/* 0 if the session does not hold the key */
+extern int64 held_token(const Contender *place);
 /* Before the session deletes the key */
 extern void held_remove(const Contender *place);
 /* A proxy's session has taken this key so many times on another connection */

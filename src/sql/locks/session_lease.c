@@ -20,6 +20,7 @@
 #include "member/leases/session_report.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
+#include "sql/leases/give_up.h"
 #include "sql/locks/queue.h"
 #include "sql/prefixed.h"
 #include "store/leases/lease_read.h"
@@ -179,6 +180,7 @@ SQL_FUNCTION(quorum_session_lease)
 
 	sql_require_writable("session_lease");
 	sql_require_user();
+	give_up_refuse_lease(member_session_lease_id());
 	if (text == NULL)
 		PG_RETURN_INT64(member_session_lease(sql_arg_ttl(fcinfo, 0,
 														 SESSION_LEASE_TTL)));
