@@ -57,6 +57,7 @@ put_message(char type, const char *body, size_t len)
 	else if (type == READY_FOR_QUERY)
 	{
 		call(OUTPUT_BEFORE_READY);
+		call(OUTPUT_READY);
 		call(OUTPUT_IN_PLACE_OF_READY);
 	}
 

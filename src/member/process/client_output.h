@@ -14,14 +14,17 @@
 #define PGQ_CLIENT_OUTPUT_H
 
 /*
- * Each moment has one user.  The first three come in this order at the end of a
- * statement: the second and the third may not return for long, and the client
+ * Each moment has one user.  The first four come in this order at the end of a
+ * statement: the third and the fourth may not return for long, and the client
  * must have all of the statement's output by then.
  */
 typedef enum OutputMoment
 {
 	/* ReadyForQuery is next; messages that are put here precede it */
 	OUTPUT_BEFORE_READY,
+
+	/* no interrupt is served between this call and ReadyForQuery */
+	OUTPUT_READY,
 
 	/* the function takes over the session, and returns only by an error */
 	OUTPUT_IN_PLACE_OF_READY,

@@ -23,11 +23,13 @@
 #include "access/xact.h"
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
+#include "storage/latch.h"
 #include "tcop/tcopprot.h"
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "member/process/client_output.h"
 #include "member/process/sent_write.h"
 
 /* Interval at which a session that is to end looks for a stalled client */
@@ -36,6 +38,20 @@
 static bool is_expected = false;
 static bool is_sent = false;
 static TimeoutId stall_timer;
+
+/* The session was told to end, but its client has yet to hear of a commit */
+static volatile sig_atomic_t is_end_put_off = false;
+
+static void
+resume_end(void)
+{
+	if (!is_end_put_off)
+		return;
+	is_end_put_off = false;
+	ProcDiePending = true;
+	InterruptPending = true;
+	SetLatch(MyLatch);
+}
 
 /*
  * Timeout handler.  A client that neither reads its result nor sends its Sync
@@ -46,38 +62,66 @@ leave_stalled_client(void)
 {
 	uint32		event = *my_wait_event_info;
 
+	resume_end();
 	if (ProcDiePending && MyProcPort != NULL &&
 		(event == WAIT_EVENT_CLIENT_READ || event == WAIT_EVENT_CLIENT_WRITE))
 		(void) shutdown(MyProcPort->sock, SHUT_RDWR);
+}
+
+/*
+ * Drivers take any error before ReadyForQuery for the outcome of their COMMIT.
+ * In the extended protocol, the session would end before it has read the Sync.
+ * So the end waits for ReadyForQuery, the stall timer or the next transaction.
+ */
+static void
+put_off_end(void)
+{
+	ProcDiePending = false;
+	is_end_put_off = true;
+	client_output_call_at(OUTPUT_READY, resume_end);
+	enable_timeout_after(stall_timer, STALL_CHECK_MS);
+}
+
+static void
+forget_write(void)
+{
+	is_sent = false;
+	disable_timeout(stall_timer, false);
 }
 
 /* Any ERROR ends the hold; "others" are the holds that the caller has now */
 static void
 end_hold(uint32 others)
 {
-	is_sent = false;
-	disable_timeout(stall_timer, false);
+	forget_write();
 	if (InterruptHoldoffCount > others)
 		RESUME_INTERRUPTS();
 }
 
-/*
- * XactCallback.  After an error or a commit without Sync, the client still
- * waits for ReadyForQuery, and would take a FATAL error for the outcome.  So
- * that error is not sent, as in SyncRepWaitForLSN().
- */
+/* XactCallback */
 static void
 on_transaction(XactEvent event, void *arg)
 {
+	resume_end();
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT)
 		return;
 	is_expected = false;
 	if (!is_sent)
 		return;
-	end_hold(1);
-	if (ProcDiePending &&
-		(event == XACT_EVENT_ABORT ||
-		 (MyXactFlags & XACT_FLAGS_NEEDIMMEDIATECOMMIT) != 0))
+	if (event == XACT_EVENT_COMMIT)
+	{
+		end_hold(1);
+		if (ProcDiePending && whereToSendOutput == DestRemote)
+			put_off_end();
+		return;
+	}
+
+	/*
+	 * The error has ended all holds.  The client must not take a FATAL error
+	 * for the outcome, so none is sent, as in SyncRepWaitForLSN().
+	 */
+	forget_write();
+	if (ProcDiePending)
 		whereToSendOutput = DestNone;
 }
 
@@ -92,6 +136,8 @@ sent_write_expect(void)
 		RegisterXactCallback(on_transaction, NULL);
 		is_registered = true;
 	}
+	resume_end();
+	CHECK_FOR_INTERRUPTS();
 	is_expected = true;
 }
 
