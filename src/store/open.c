@@ -133,6 +133,30 @@ load_meta(Store *store, Relation tree)
 	MemoryContextSwitchTo(old_context);
 }
 
+/* Decode the published meta only if it has changed, for that outweighs a put */
+static void
+load_trial_base(Store *store, Relation tree)
+{
+	Quorum__StoreMeta *old = store->trial_base;
+	XLogRecPtr	lsn = store->trial_base_lsn;
+	char		buffer[TREE_MAX_META_BYTES];
+	MemoryContext old_context;
+	uint32		generation;
+	uint32		len;
+
+	if (!tree_read_new_meta(tree, &lsn, buffer, sizeof(buffer), &len,
+							&generation))
+		return;
+
+	/* in this order, because the trial outlives an error in a savepoint */
+	old_context = MemoryContextSwitchTo(store->context);
+	store->trial_base = meta_decode(buffer, len);
+	store->trial_base_lsn = lsn;
+	MemoryContextSwitchTo(old_context);
+	if (old != NULL)
+		quorum__store_meta__free_unpacked(old, &pb_allocator);
+}
+
 /*
  * store_open_trial
  *		Create the state for a trial, see trial.c.
@@ -143,7 +167,8 @@ store_open_trial(Relation tree)
 	Store	   *store = create_store();
 
 	store->trial = true;
-	load_meta(store, tree);
+	store->meta = MemoryContextAlloc(store->context, sizeof(*store->meta));
+	load_trial_base(store, tree);
 	return store;
 }
 
@@ -156,17 +181,12 @@ store_open_trial(Relation tree)
 void
 store_refresh_trial(Store *store, Relation tree, int64 revision)
 {
-	Quorum__StoreMeta *old = store->meta;
-	int64		published;
-
-	/* in this order, because the trial outlives an error in a savepoint */
-	load_meta(store, tree);
-	quorum__store_meta__free_unpacked(old, &pb_allocator);
-	published = store->meta->revision;
+	load_trial_base(store, tree);
+	*store->meta = *store->trial_base;
 	store->meta->revision = revision;
 	store->view.tree = NULL;
 	store_begin(store, tree, NULL, NULL);
-	store->view.tree_latest = store->view.current = published;
+	store->view.tree_latest = store->view.current = store->trial_base->revision;
 }
 
 /*

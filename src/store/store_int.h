@@ -75,6 +75,8 @@ struct Store
 	/* trial.c: nothing is ever written; permissions of the caller */
 	bool		trial;
 	StorePermissions *trial_permissions;
+	Quorum__StoreMeta *trial_base;	/* the published meta that was read last, */
+	XLogRecPtr	trial_base_lsn; /* and the LSN of its page */
 
 	StoreKeyGone key_gone;		/* called for deletions; may be NULL */
 	void	   *key_gone_arg;
