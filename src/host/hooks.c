@@ -189,7 +189,7 @@ run_checked(UTILITY_PARAMETERS)
 								  context == PROCESS_UTILITY_TOPLEVEL);
 	next_utility(UTILITY_ARGUMENTS);
 	if (constrained != NULL)
-		keys_validate_constraints(constrained);
+		keys_refuse_constraints(constrained);
 	if (renames_database)
 		vacate_warn_of_rename();
 	if (publishes_all)

@@ -136,12 +136,12 @@ proxy_check_row_locks(XactEvent event)
 
 	if (!row_locks_are_marked())
 		return;
+	if (event == XACT_EVENT_PRE_PREPARE)
+		row_locks_refuse_prepare();
 	proxy_check_connection();
 	require_same_connection();
 	proxy_run(&request);
 	require_same_connection();
-	if (event == XACT_EVENT_PRE_PREPARE)
-		row_locks_warn_of_prepare();
 }
 
 /* If the member is not told, only the end of its session ends the locks */

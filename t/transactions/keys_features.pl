@@ -64,23 +64,11 @@ DELETE FROM remote WHERE key <> 'b' AND random() < 2;
 SQL
 is($cluster->sql(1, 'SELECT key FROM quorum.keys'), 'b', 'postgres_fdw deletes single rows');
 
-my $only_json = 'BEGIN; ALTER TABLE quorum.keys ALTER value_json SET NOT NULL;';
-like(
-	error_of("$only_json UPDATE quorum.keys SET value = 'text'"),
-	qr/apply only to statements.*violates not-null/s,
-	'NOT NULL holds for a derived column, and warns of other writers');
-
 my $trigger = 'CREATE TRIGGER b BEFORE UPDATE ON quorum.keys EXECUTE FUNCTION log_row()';
 like(
 	error_of("BEGIN; $trigger"),
 	qr/triggers of quorum.keys apply only.*pg_dump omits/s,
-	'a new trigger warns of them too');
-
-unlike(error_of(<<'SQL'), qr/ERROR/, 'a CHECK that is true of all revisions refuses no row');
-BEGIN;
-ALTER TABLE quorum.keys ADD CHECK (create_revision BETWEEN 1 AND mod_revision);
-INSERT INTO quorum.keys (key, value) VALUES ('b', '2'), ('c', '3') ON CONFLICT (key) DO UPDATE SET value = '2';
-SQL
+	'a new trigger warns of other writers');
 
 # These rows are the result of a search for a collision of the hash in keys_ctid.c.
 $cluster->sql(1, q{SELECT quorum.put('c', '9e36dc8e5c2'), quorum.put('f', 'cfe469d4164')});
@@ -90,7 +78,6 @@ like(
 	qr/have the same ctid\nHINT: .*column key/,
 	'two rows with one ctid are refused');
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.keys'), 3, 'and stay');
-like(error_of($only_json), qr/violated by some row/, 'NOT NULL is validated');
 
 for my $table (qw(quorum.mvcc quorum.raft_log))
 {

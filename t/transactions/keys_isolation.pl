@@ -64,7 +64,7 @@ sub check
 		SELECT '=' || quorum.get('out')",
 		VERBOSITY => 'verbose',
 		ON_ERROR_STOP => 0);
-	my @warnings = map { /(not atomic|not undo|not protect|not lock|apply only)/ ? $1 : $_ }
+	my @warnings = map { /(not atomic|not undo|not protect|apply only)/ ? $1 : $_ }
 	  $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
 	is(join(' ', $out =~ /^=(.*)/mg, $err =~ /ERROR:\s+(\w{5}):/g, @warnings),
 		$expected, "$place, $mode: $name")
@@ -228,14 +228,11 @@ sub no_conflicts
 	return if !$ENV{PGQ_SOAK} && $place ne by_mode('member', 'proxy');
 	my $many =
 	  "BEGIN; SELECT '=' || count(*) FROM (SELECT FROM $keys WHERE key ^@ 'many/' AND value = '1' FOR UPDATE) r;";
-	check(
-		'many reads',
-		$many . meanwhile("put('many/77x', 'x')") . "$write; COMMIT",
-		'12000 new not lock');
+	check('many reads', $many . meanwhile("put('many/77x', 'x')") . "$write; COMMIT", '12000 new');
 	check(
 		'and one changes',
 		$many . meanwhile("put('many/77', '1')") . "$write; COMMIT",
-		'12000 old 40001 not lock');
+		'12000 old 40001');
 	return;
 }
 

@@ -134,11 +134,9 @@ for my $place (@places)
 		'granted, granted, granted',
 		"$place: others may wait for a session that waits");
 
-	is($one->lock_row($row_a)->run("\\set VERBOSITY terse\nPREPARE TRANSACTION 'x'"),
-		'', "$place: PREPARE succeeds, as in the releases");
-	like($one->{session}{out}, qr/WARNING: .* end with PREPARE/, "$place: with a warning");
-	ok($two->await_free($row_a), "$place: and unlocks");
-	$one->run("\\set VERBOSITY sqlstate\nCOMMIT PREPARED 'x'");
+	is($one->lock_row($row_a)->run("PREPARE TRANSACTION 'x'"),
+		'0A000', "$place: PREPARE is refused, since it would end the locks");
+	ok($two->await_free($row_a), "$place: and the rollback unlocks");
 }
 
 # The role that commits needs no right to the store.

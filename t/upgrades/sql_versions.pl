@@ -212,7 +212,8 @@ my %unknown = (
 	# these worked in the same session before
 	'not strict' => "SELECT quorum.as_text('a'); ALTER FUNCTION quorum.as_text CALLED ON NULL INPUT; SELECT quorum.as_text(NULL);",
 	'a longer row type' => "SELECT quorum.get_kv('a'); ALTER TYPE quorum.kv ADD ATTRIBUTE more text; SELECT quorum.get_kv('a');",
-	'other columns of quorum.keys' => 'TABLE quorum.keys; ALTER TABLE quorum.keys ALTER lease TYPE text; TABLE quorum.keys;',
+	'other columns of quorum.keys' =>
+	  "TABLE quorum.keys; UPDATE pg_attribute SET atttypid = 'float8'::regtype WHERE attrelid = 'quorum.keys'::regclass AND attname = 'lease'; TABLE quorum.keys;",
 	'a C function that is missing' =>
 	  "SELECT quorum.revision(); UPDATE pg_proc SET prosrc = 'quorum_later' WHERE oid = 'quorum.revision'::regproc; SELECT quorum.revision();");
 like(output($fresh, "BEGIN; $unknown{$_}"), $unknown, "refused: $_") for sort keys %unknown;

@@ -101,8 +101,7 @@ class Player:
         self.last_error = ""
         self.warnings.clear()
         results = self.play("quorum.keys", case.statements)
-        count, _, words = case.options.get("warns", "0").partition(" ")
-        if len(self.warnings) != int(count) or not all(words in hint for hint in self.warnings):
+        if self.warnings:
             return [f"the hints of the warnings are {self.warnings}"]
         if advice not in self.last_error.partition("HINT:")[2]:
             return [f"the hint is missing: {self.last_error}"]

@@ -483,13 +483,14 @@ row_lock_queue_renew(Question *question, char **answer, uint32 *len)
 	return QUESTION_ANSWERED;
 }
 
+/* A claim that is sent again is not looked for, which would take quadratic time */
 static void
 reclaim(RowLockTable *table, const char *hold, uint32 len)
 {
 	RowClaim   *claim;
 	Asked		asked;
 
-	if (!parse(hold, len, &asked) ||
+	if (!parse(hold, len, &asked) || is_outdated(table, &asked.claim) ||
 		!holds_previous(table, &asked) ||
 		holder_of(table, asked.claim.session, asked.claim.number) != NULL)
 		return;

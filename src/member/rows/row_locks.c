@@ -122,12 +122,12 @@ unlock_at_commit(void)
 
 /* A prepared transaction has no session whose claims the worker could renew */
 void
-row_locks_warn_of_prepare(void)
+row_locks_refuse_prepare(void)
 {
-	ereport(WARNING,
-			(errcode(ERRCODE_WARNING),
-			 errmsg("locks on rows of quorum.keys end with PREPARE TRANSACTION"),
-			 errdetail("Others can lock these rows before COMMIT PREPARED.")));
+	ereport(ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg("cannot PREPARE a transaction that has locked rows of quorum.keys"),
+			 errdetail("Others could lock these rows before COMMIT PREPARED.")));
 }
 
 /* It was registered later than sql/xact_end.c's, so it precedes the writes */
@@ -138,10 +138,7 @@ on_transaction(XactEvent event, void *arg)
 	if (event == XACT_EVENT_PRE_COMMIT && marks != NULL && !sent_write_exists())
 		row_locks_check();
 	else if (event == XACT_EVENT_PRE_PREPARE && marks != NULL)
-	{
-		row_locks_check();
-		row_locks_warn_of_prepare();
-	}
+		row_locks_refuse_prepare();
 	else if (event == XACT_EVENT_ABORT)
 		unlock_from(TopSubTransactionId);
 	else if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE)

@@ -81,8 +81,8 @@ extern void row_locks_mark(int64 claim);
 extern int64 row_locks_unmark(SubTransactionId id);
 extern bool row_locks_are_marked(void);
 
-/* Also for a proxy: ERROR 40001, and a WARNING, for a transaction with marks */
+/* Also for a proxy: ERROR 40001 and 0A000, for a transaction with marks */
 extern void row_locks_raise_lost(void);
-extern void row_locks_warn_of_prepare(void);
+extern void row_locks_refuse_prepare(void);
 
 #endif							/* PGQ_MEMBER_ROW_LOCKS_H */

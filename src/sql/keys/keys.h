@@ -130,26 +130,26 @@ extern bool keys_claim(const RowLockList *rows, int options);
  * keys_ctid() takes the columns of a row.  keys_set_unique_ctid() raises 0A000
  * if the query has read another row with the same ctid.  So does
  * keys_check_system_columns() if a result of pull_varattnos() has a column that
- * keys lack.  keys_warn_of_ctid_range() is called for each planned scan.
+ * keys lack.  keys_check_ctid_range() is called for each planned scan.
  */
 extern ItemPointerData keys_ctid(const Datum *values);
 extern void keys_set_unique_ctid(KeysSnapshot *snapshot, TupleTableSlot *slot);
 extern void keys_check_system_columns(const Bitmapset *columns);
-extern void keys_warn_of_ctid_range(PlannerInfo *root, RelOptInfo *rel);
+extern void keys_check_ctid_range(PlannerInfo *root, RelOptInfo *rel);
 
 /*
  * keys_ddl.c
  *
  * Before a utility statement, keys_check_ddl() refuses what quorum.keys cannot
- * have, and keys_constrained_by() returns the table that gets a constraint, or
- * NULL.  Pass that to keys_validate_constraints() afterwards.
+ * have, and keys_constrained_by() returns the table that may get a constraint,
+ * or NULL.  Pass that to keys_refuse_constraints() afterwards.
  */
 extern void keys_check_ddl(Node *statement);
 extern RangeVar *keys_constrained_by(Node *statement);
-extern void keys_validate_constraints(const RangeVar *altered);
+extern void keys_refuse_constraints(const RangeVar *altered);
 
-/* keys_ddl.c: WARNING if this is quorum.keys or one of its ancestors */
-extern void keys_warn_of_table_lock(Oid table);
+/* keys_ddl.c: ERROR if LOCK TABLE of this table is meant for quorum.keys too */
+extern void keys_check_table_lock(Oid table, bool with_children);
 
 /* keys_modify.c: ERROR 0A000 */
 extern void keys_refuse(const char *what, const char *hint);

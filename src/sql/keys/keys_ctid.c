@@ -138,12 +138,9 @@ upper_bound(const Expr *clause)
 	}
 }
 
-/*
- * A program that goes through a table page by page would miss nearly all keys.
- * That is no error, since one whose last range is open gets them all.
- */
+/* A program that goes through a table page by page would miss nearly all keys */
 void
-keys_warn_of_ctid_range(PlannerInfo *root, RelOptInfo *rel)
+keys_check_ctid_range(PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell   *cell;
 
@@ -158,12 +155,8 @@ keys_warn_of_ctid_range(PlannerInfo *root, RelOptInfo *rel)
 		if (!IsA(bound, Const) || castNode(Const, bound)->constisnull)
 			continue;
 		ctid = (ItemPointer) DatumGetPointer(castNode(Const, bound)->constvalue);
-		if (ItemPointerGetBlockNumberNoCheck(ctid) == InvalidBlockNumber)
-			continue;
-		ereport(WARNING,
-				(errmsg("a range of ctid on quorum.keys is not a range of pages"),
-				 errdetail("The ctid of a key is a hash, with any block number."),
-				 errhint("Use ranges of the column key.")));
-		return;
+		if (ItemPointerGetBlockNumberNoCheck(ctid) != InvalidBlockNumber)
+			keys_refuse("ranges of pages",
+						"The ctid of a key is a hash.  Use ranges of the column key.");
 	}
 }

@@ -4,8 +4,9 @@
  *	  Commands that define something on quorum.keys.
  *
  * PostgreSQL refuses much for a foreign table.  This file does so first, with
- * the same SQLSTATE, to name the alternative.  PostgreSQL also believes the
- * constraints of a foreign table, so this file checks new ones.
+ * the same SQLSTATE, to name the alternative.  PostgreSQL accepts constraints,
+ * and its planner believes them.  This file refuses them too, since put() and
+ * etcd's clients would not obey them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,23 +18,18 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/namespace.h"
-#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "commands/extension.h"
-#include "executor/spi.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
-#include "utils/builtins.h"
 #include "utils/lsyscache.h"
-#include "utils/partcache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 
 #include "sql/keys/keys_modify.h"
 
 #include "util/compat.h"
-#include "util/reason.h"
 
 #define INDEX_HINT \
 	"The column key is unique and sorted already.  Store a second key for each value that you look up."
@@ -43,6 +39,10 @@
 	"Read the referenced row with FOR SHARE in the transaction that needs it."
 #define COLUMN_HINT \
 	"Create a view, with columns from value_json."
+#define DEFINITION_HINT \
+	"Create a view with other names or types."
+#define CONSTRAINT_HINT \
+	"Functions such as quorum.put() and etcd's clients would not obey them.  Write through a view WITH CHECK OPTION."
 #define LOCK_HINT \
 	"Use quorum.lock(), or SELECT ... FOR UPDATE."
 #define STORAGE_HINT \
@@ -70,7 +70,7 @@ includes_keys(Oid table)
 }
 
 /* ----------------------------------------------------------------
- *	Refusals and warnings
+ *	Refusals
  * ----------------------------------------------------------------
  */
 
@@ -113,16 +113,6 @@ check_new_constraint(const RangeVar *table, const Constraint *constraint)
 	}
 }
 
-/* "objects" is their kind, in the plural */
-static void
-warn_of_other_writers(const char *objects)
-{
-	ereport(WARNING,
-			(errmsg("%s of quorum.keys apply only to statements on this table in this database",
-					objects),
-			 errdetail("Functions such as quorum.put(), other servers and etcd's clients pass them by, and pg_dump omits them.")));
-}
-
 static void
 check_new_trigger(const CreateTrigStmt *trigger)
 {
@@ -131,7 +121,9 @@ check_new_trigger(const CreateTrigStmt *trigger)
 					   "constraint triggers and transition tables",
 					   "Use an ordinary trigger FOR EACH ROW.");
 	if (names_keys(trigger->relation))
-		warn_of_other_writers("triggers");
+		ereport(WARNING,
+				(errmsg("triggers of quorum.keys apply only to statements on this table in this database"),
+				 errdetail("Functions such as quorum.put(), other servers and etcd's clients pass them by, and pg_dump omits them.")));
 }
 
 static bool
@@ -140,13 +132,16 @@ has_column(const char *name)
 	return get_attnum(keys_oid(), name) != InvalidAttrNumber;
 }
 
-/* No error, since the same command also undoes such a change */
 static void
-warn_of_definition(void)
+check_rename(const RenameStmt *rename)
 {
-	ereport(WARNING,
-			(errmsg("quorum.keys needs its original name, and the original names and types of its columns"),
-			 errhint("Create a view with other names or types.")));
+	if (rename->relation == NULL || rename->renameType == OBJECT_TRIGGER ||
+		rename->renameType == OBJECT_TABCONSTRAINT)
+		return;
+	if (rename->renameType == OBJECT_COLUMN ?
+		includes_keys(RangeVarGetRelid(rename->relation, NoLock, true)) :
+		names_keys(rename->relation))
+		keys_refuse("other names", DEFINITION_HINT);
 }
 
 static void
@@ -170,7 +165,12 @@ check_alteration(const RangeVar *table, const AlterTableCmd *command)
 			break;
 		case AT_AlterColumnType:
 			if (includes_keys(relid))
-				warn_of_definition();
+				keys_refuse("other types", DEFINITION_HINT);
+			break;
+		case AT_AttachPartition:
+			if (names_keys(castNode(PartitionCmd, command->def)->name))
+				keys_refuse("the bounds of a partition",
+							"Functions such as quorum.put() and etcd's clients would not obey them.  Create a view with UNION ALL.");
 			break;
 		case AT_ClusterOn:
 		case AT_SetAccessMethod:
@@ -215,11 +215,12 @@ check_published(const List *objects)
 }
 
 void
-keys_warn_of_table_lock(Oid table)
+keys_check_table_lock(Oid table, bool with_children)
 {
-	if (includes_keys(table))
-		ereport(WARNING,
-				(errmsg("LOCK TABLE does not keep others from changing quorum.keys"),
+	if (with_children ? includes_keys(table) : keys_is_table(table))
+		ereport(ERROR,
+				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				 errmsg("quorum.keys does not support LOCK TABLE"),
 				 errhint(LOCK_HINT)));
 }
 
@@ -272,14 +273,11 @@ keys_check_ddl(Node *statement)
 				check_published(((AlterPublicationStmt *) statement)->pubobjects);
 			break;
 		case T_RenameStmt:
-			if (((RenameStmt *) statement)->renameType != OBJECT_TRIGGER &&
-				((RenameStmt *) statement)->renameType != OBJECT_TABCONSTRAINT &&
-				names_keys(((RenameStmt *) statement)->relation))
-				warn_of_definition();
+			check_rename((RenameStmt *) statement);
 			break;
 		case T_AlterObjectSchemaStmt:
 			if (names_keys(((AlterObjectSchemaStmt *) statement)->relation))
-				warn_of_definition();
+				keys_refuse("other names", DEFINITION_HINT);
 			break;
 		default:
 			break;
@@ -290,17 +288,6 @@ keys_check_ddl(Node *statement)
  *	Constraints
  * ----------------------------------------------------------------
  */
-
-/* A new partition also narrows the bounds of the default partition */
-static RangeVar *
-bounded_by_attach(RangeVar *parent, const PartitionCmd *attach)
-{
-	Oid			relid = RangeVarGetRelid(parent, NoLock, true);
-
-	if (includes_keys(get_default_partition_oid(relid)))
-		return copyObject(parent);
-	return copyObject(attach->name);
-}
 
 RangeVar *
 keys_constrained_by(Node *statement)
@@ -315,85 +302,37 @@ keys_constrained_by(Node *statement)
 	{
 		const AlterTableCmd *command = lfirst(cell);
 
-		if (command->subtype == AT_AttachPartition)
-			return bounded_by_attach(alter->relation,
-									 castNode(PartitionCmd, command->def));
-		if (command->subtype == AT_AddConstraint ||
-			command->subtype == AT_ValidateConstraint ||
+		if (command->subtype == AT_AddColumn ||
+			command->subtype == AT_AddConstraint ||
 			command->subtype == AT_SetNotNull)
 			return copyObject(alter->relation);
 	}
 	return NULL;
 }
 
-/* ERROR with this SQLSTATE if the condition is false for a row */
-static void
-require_of_all_rows(const char *condition, int sqlstate)
-{
-	/* OFFSET keeps the planner from answering with the constraint itself */
-	char	   *query =
-		psprintf("SELECT FROM (SELECT *, tableoid FROM ONLY quorum.keys OFFSET 0) keys WHERE NOT (%s)",
-				 condition);
-
-	if (SPI_execute(query, false, 1) != SPI_OK_SELECT)
-		elog(ERROR, "could not read quorum.keys");
-	if (SPI_processed > 0)
-		ereport(ERROR,
-				(errcode(sqlstate),
-				 errreason("invalid_argument"),
-				 errmsg("constraint of quorum.keys is violated by some row"),
-				 errdetail("The condition is %s.", condition)));
-}
-
-static void
-validate_checks(Relation keys)
-{
-	const TupleConstr *constraints = RelationGetDescr(keys)->constr;
-	List	   *context = deparse_context_for("keys", RelationGetRelid(keys));
-	List	   *checks = RelationGetPartitionQual(keys);
-	ListCell   *cell;
-
-	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
-	{
-		if (constraints->check[i].ccvalid)
-			checks = lappend(checks, stringToNode(constraints->check[i].ccbin));
-	}
-	foreach(cell, checks)
-	{
-		char	   *check = deparse_expression(lfirst(cell), context, false,
-											   false);
-
-		require_of_all_rows(check, ERRCODE_CHECK_VIOLATION);
-	}
-}
-
 /* The columns after value_json are never null */
-static void
-validate_not_null(Relation keys)
+static bool
+can_be_violated(TupleDesc desc)
 {
 	for (int i = 0; i < KEYS_VALUE_JSON; i++)
 	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(keys), i);
-		const char *name = quote_identifier(NameStr(column->attname));
-
-		if (column->attnotnull)
-			require_of_all_rows(psprintf("%s IS NOT NULL", name),
-								ERRCODE_NOT_NULL_VIOLATION);
+		if (TupleDescAttr(desc, i)->attnotnull)
+			return true;
 	}
+	return desc->constr != NULL && desc->constr->num_check > 0;
 }
 
+/* The result is checked, since many commands on a parent pass constraints on */
 void
-keys_validate_constraints(const RangeVar *altered)
+keys_refuse_constraints(const RangeVar *altered)
 {
 	Relation	keys;
 
 	if (!includes_keys(RangeVarGetRelid(altered, NoLock, true)))
 		return;
+	CommandCounterIncrement();
 	keys = table_open(keys_oid(), AccessShareLock);
-	SPI_connect();
-	validate_checks(keys);
-	validate_not_null(keys);
-	SPI_finish();
+	if (can_be_violated(RelationGetDescr(keys)))
+		keys_refuse("constraints", CONSTRAINT_HINT);
 	table_close(keys, NoLock);
-	warn_of_other_writers("constraints");
 }

@@ -5,8 +5,7 @@
  *
  * An isolation level and a writing statement count the keys that it has looked
  * for, whether they exist or not: for a range, up to the last row that was used.
- * FOR UPDATE and its like count the rows that they lock (keys_lock.c).  Through
- * a parent table they lock none, and count all that pass the scan's conditions.
+ * FOR UPDATE and its like count the rows that they lock (keys_lock.c).
  *
  * At READ COMMITTED the target of an UPDATE or DELETE does not count.  Its rows
  * are compared when they are written, and on a table it ignores new rows too.
@@ -39,26 +38,6 @@ current_key(const KeysScan *scan)
 		prefix_add(scan->prefix, bytes_of_datum(key));
 }
 
-/* In the place of ExecForeignScan() */
-static TupleTableSlot *
-next_locked_row(PlanState *state)
-{
-	KeysScan   *scan = castNode(ForeignScanState, state)->fdw_state;
-	TupleTableSlot *row = scan->next_unlocked(state);
-
-	if (!TupIsNull(row))
-	{
-		MemoryContext old =
-			MemoryContextSwitchTo(state->ps_ExprContext->ecxt_per_tuple_memory);
-
-		reads_note_locked(current_key(scan), scan->snapshot->revision);
-		MemoryContextSwitchTo(old);
-		keys_warn_of_unlocked(scan,
-							  "Name quorum.keys itself, with ONLY if it has children.");
-	}
-	return row;
-}
-
 void
 keys_guard_begin(KeysScan *scan, ScanState *node)
 {
@@ -74,16 +53,13 @@ keys_guard_begin(KeysScan *scan, ScanState *node)
 	scan->snapshot->scans = lappend(scan->snapshot->scans, scan);
 	if (mark == NULL || mark->strength == LCS_NONE)
 		return;
+	/* PostgreSQL would return the rows without locks; see keys_plan_locks() */
+	if (mark->markType == ROW_MARK_COPY)
+		keys_refuse("row locks through a parent table",
+					"Name quorum.keys itself, with ONLY if it has children.");
 	scan->snapshot->locks = true;
+	scan->skips_locked = mark->waitPolicy == LockWaitSkip;
 	mark->ermExtra = scan;
-	if (mark->markType != ROW_MARK_COPY)
-	{
-		scan->skips_locked = mark->waitPolicy == LockWaitSkip;
-		return;
-	}
-	scan->needed[KEYS_KEY_BYTES] = true;
-	scan->next_unlocked = node->ps.ExecProcNode;
-	node->ps.ExecProcNode = next_locked_row;
 }
 
 void

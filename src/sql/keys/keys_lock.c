@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "executor/executor.h"
 #include "optimizer/prep.h"
 #include "utils/memutils.h"
@@ -26,7 +27,18 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "util/bytes.h"
 #include "util/reason.h"
+
+/* So that one scan cannot fill the leader's memory for the locks of all */
+#define MAX_ROWS_OF_SCAN	50000
+
+/* An entry of KeysScan.locked */
+typedef struct LockedRow
+{
+	ProtobufCBinaryData key;
+	SubTransactionId locked_in; /* a cursor can outlast its rollback */
+} LockedRow;
 
 bool
 keys_claim(const RowLockList *rows, int options)
@@ -75,43 +87,6 @@ keys_plan_locks(PlannerInfo *root, Index relid)
 	}
 }
 
-void
-keys_warn_of_unlocked(KeysScan *scan, const char *hint)
-{
-	if (scan->warned_of_locks)
-		return;
-	scan->warned_of_locks = true;
-	ereport(WARNING,
-			(errmsg("query does not lock all its rows of quorum.keys"),
-			 errdetail("Others can lock and change them.  After a change, this transaction cannot write keys."),
-			 errhint("%s", hint)));
-}
-
-/*
- * A change of quorum.keys locks its rows all at once, and can run again.  That
- * is too late only for NOWAIT and SKIP LOCKED.
- */
-static bool
-takes_locks(KeysScan *scan, const ExecRowMark *mark)
-{
-	bool		in_change = scan->snapshot->for_change || reads_in_statement();
-
-	if (in_change && mark->waitPolicy == LockWaitBlock)
-		return false;
-	if (scan->rows_locked >= MAX_LOCKED_ROWS)
-	{
-		keys_warn_of_unlocked(scan, "Use LIMIT " CppAsString2(MAX_LOCKED_ROWS)
-							  ", or one quorum.lock() for all rows.");
-		return false;
-	}
-	if (!bytes_same(scan->prefix, prefix_current()))
-	{
-		keys_warn_of_unlocked(scan, "Keep quorum.prefix until the query ends.");
-		return false;
-	}
-	return true;
-}
-
 /* A row that FOR UPDATE is about to return */
 typedef struct Candidate
 {
@@ -136,12 +111,40 @@ try_lock(const Candidate *candidate, bool wait)
 					 shared, wait, ROW_LOCK_LASTING);
 }
 
-static void
-keep_lock(KeysScan *scan)
+/* A join can return a row many times, and each claim costs the leader memory */
+static bool
+is_locked(const Candidate *candidate)
 {
+	HTAB	   *locked = candidate->scan->locked;
+	const LockedRow *row = locked == NULL ? NULL :
+		hash_search(locked, &candidate->key, HASH_FIND, NULL);
+
+	return row != NULL && SubTransactionIsActive(row->locked_in);
+}
+
+static void
+keep_lock(const Candidate *candidate)
+{
+	KeysScan   *scan = candidate->scan;
+	MemoryContext context = scan->snapshot->context;
+	LockedRow  *row;
+	bool		found;
+
 	if (!proxy_is_on())
 		row_locks_hold();
-	scan->rows_locked++;
+	if (scan->locked == NULL)
+		scan->locked = keys_create_hash("quorum.keys locks", sizeof(LockedRow),
+										context);
+	row = hash_search(scan->locked, &candidate->key, HASH_ENTER, &found);
+	if (!found)
+		row->key = bytes_copy_in(context, candidate->key);
+	row->locked_in = GetCurrentSubTransactionId();
+	if (hash_get_num_entries(scan->locked) > MAX_ROWS_OF_SCAN)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("query locks too many rows of quorum.keys"),
+				 errdetail("The limit is %d rows.", MAX_ROWS_OF_SCAN),
+				 errhint("Use LIMIT, or one quorum.lock() for all rows.")));
 }
 
 static void
@@ -241,7 +244,7 @@ lock_row(Candidate *candidate)
 		if (TTS_EMPTY(candidate->row))
 			drop_lock();
 		else
-			keep_lock(candidate->scan);
+			keep_lock(candidate);
 		return;
 	}
 	if (mark->waitPolicy == LockWaitError)
@@ -269,7 +272,10 @@ keys_refetch(EState *estate, ExecRowMark *mark, Datum copy, TupleTableSlot *row,
 	candidate.seen = DatumGetInt64(column_of(row, KEYS_MOD_REVISION));
 	candidate.revision = scan->snapshot->revision;
 	ExecMaterializeSlot(row);
-	if (takes_locks(scan, mark))
+	prefix_require_same(scan->prefix);
+	if (is_locked(&candidate))
+		recheck(&candidate);
+	else
 		lock_row(&candidate);
 	if (!TTS_EMPTY(row))
 		reads_note_locked(prefix_add(scan->prefix, candidate.key),

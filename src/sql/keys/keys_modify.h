@@ -22,6 +22,9 @@
 #include "keys.pb-c.h"
 #include "sql/keys/keys_scan.h"
 
+/* Changed or not.  The claim for them must fit into QUESTION_MAX_BYTES. */
+#define MAX_LOCKED_ROWS		7500
+
 /* What the statement does to one key */
 typedef struct KeysChange
 {
@@ -47,6 +50,7 @@ typedef struct KeysModify
 	bool		blind;			/* it uses only the keys of the old rows */
 	bool		uses_ctid;		/* of the rows that it changes */
 	bool		ended;			/* it has sent its changes */
+	bool		was_missed;		/* see keys_unwritten.c */
 	bool		follows_reads;	/* that are conditions of it */
 	int64		nreads;			/* read_set.nreads when it began */
 	ProtobufCBinaryData prefix; /* quorum.prefix then */
@@ -65,6 +69,7 @@ typedef struct KeysModify
 	Size		bytes;			/* of keys and values */
 	List	   *rows;			/* the change that each row has made */
 	List	   *unchanged;		/* Quorum__UnchangedRow */
+	HTAB	   *unchanged_keys; /* can be NULL */
 	List	   *proposed;		/* keys_upsert.c */
 	MemoryContext proposed_context;
 
@@ -89,10 +94,12 @@ extern void keys_wrap_triggers(KeysModify *modify);
 
 /*
  * keys_unwritten.c: call the first in the memory context of a new KeysModify,
- * and the second when the range of a scan is known, still without the prefix.
+ * the second when the range of a scan is known, still without the prefix, and
+ * the third before a write.
  */
 extern void keys_track_unwritten(KeysModify *modify);
-extern void keys_warn_of_unwritten(const KeysScan *scan);
+extern void keys_note_unwritten(const KeysScan *scan);
+extern void keys_check_unwritten(const KeysModify *modify);
 
 /*
  * keys_changes.c.  Rows point into the current memory context.
@@ -209,9 +216,11 @@ extern void keys_from_columns(const KeysAssignment *assignment,
  * until the next call, whose request may be empty.  "unchanged" is as in
  * KeysModify.
  *
- * keys_check_count() raises an ERROR if one statement may not change so many.
+ * keys_check_count() raises an ERROR if one statement may not change so many,
+ * and keys_check_locked() if it may not lock so many.
  */
 extern void keys_check_count(size_t nkeys);
+extern void keys_check_locked(size_t nrows);
 extern Quorum__Result *keys_write(const KeysModify *modify,
 								  const Etcdserverpb__TxnRequest *request,
 								  const List *unchanged, bool skip_existing);

@@ -491,7 +491,7 @@ keys_get_rel_size(PlannerInfo *root, RelOptInfo *rel, Oid table)
 		bms_is_member((int) rel->relid, root->all_result_relids))
 		keys_refuse("MERGE",
 					"Use INSERT ... ON CONFLICT, UPDATE ... FROM or DELETE ... USING.");
-	keys_warn_of_ctid_range(root, rel);
+	keys_check_ctid_range(root, rel);
 	if (rel->relid == (Index) root->parse->resultRelation)
 		set_type_of_old_row(root, rel, table);
 	rel->tuples = rint(keys_in_bounds(root, rel, table, &others));

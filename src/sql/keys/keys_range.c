@@ -22,6 +22,7 @@
 
 #include "util/bytes.h"
 #include "util/recode.h"
+#include "util/secret_hash.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
 #include "store/auth/permission.h"
@@ -34,6 +35,35 @@ keys_compare(const void *a, const void *b)
 {
 	return bytes_order(*(const ProtobufCBinaryData *) a,
 					   *(const ProtobufCBinaryData *) b);
+}
+
+static uint32
+hash_key(const void *key, Size size)
+{
+	const ProtobufCBinaryData *bytes = key;
+
+	return secret_hash(bytes->data, bytes->len);
+}
+
+static int
+match_key(const void *a, const void *b, Size size)
+{
+	return keys_compare(a, b);
+}
+
+HTAB *
+keys_create_hash(const char *name, Size entry_size, MemoryContext context)
+{
+	HASHCTL		control = {
+		.keysize = sizeof(ProtobufCBinaryData),
+		.entrysize = entry_size,
+		.hash = hash_key,
+		.match = match_key,
+		.hcxt = context
+	};
+
+	return hash_create(name, 16, &control,
+					   HASH_ELEM | HASH_FUNCTION | HASH_COMPARE | HASH_CONTEXT);
 }
 
 /*

@@ -250,7 +250,7 @@ keys_iterate(ForeignScanState *node)
 			keys_snapshot_adopt(scan->snapshot, &node->ss);
 		keys_snapshot_repeat(scan->snapshot);
 		keys_set_range(node, scan);
-		keys_warn_of_unwritten(scan);
+		keys_note_unwritten(scan);
 		start_scan(scan);
 		MemoryContextSwitchTo(old);
 	}

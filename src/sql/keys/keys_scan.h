@@ -14,6 +14,7 @@
 #define PGQ_SQL_KEYS_SCAN_H
 
 #include "utils/array.h"
+#include "utils/hsearch.h"
 #include "utils/tuplestore.h"
 
 #include "util/clock.h"
@@ -26,12 +27,6 @@
 #define FIRST_BATCH				20
 #define BATCH					500
 #define BATCH_BYTES				(1024 * 1024)
-
-/*
- * The rows that a scan or a change locks without writing them.  Each lock of a
- * scan takes two round trips, and all take the leader's memory.
- */
-#define MAX_LOCKED_ROWS			1000
 
 typedef struct KeysRow
 {
@@ -55,8 +50,7 @@ typedef struct KeysScan
 	ProtobufCBinaryData prefix; /* quorum.prefix when the query began */
 	KeysSnapshot *snapshot;
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
-	int			rows_locked;
-	bool		warned_of_locks;
+	HTAB	   *locked;			/* for keys_lock.c; can be NULL */
 
 	/* for keys_count.c */
 	bool		may_count;
@@ -64,11 +58,10 @@ typedef struct KeysScan
 
 	/* for keys_guard.c */
 	ScanState  *node;
-	bool		is_target;		/* of an UPDATE or DELETE */
-	bool		skips_locked;
-	ExecProcNodeMtd next_unlocked;
 	Quorum__Span *sought;		/* one range, or single keys */
 	int			nsought;
+	bool		is_target;		/* of an UPDATE or DELETE */
+	bool		skips_locked;
 	bool		noted;
 	Read	   *open_read;
 
@@ -139,9 +132,12 @@ extern void keys_forget_rows(KeysScan *scan);
  *
  * keys_of_array() sets *keys to the distinct elements of an array of text or
  * bytea, in the order of keys_compare(), and returns their number.  They can
- * point into the array.
+ * point into the array.  keys_create_hash() makes a table whose entries begin
+ * with a key, whose bytes it does not copy.
  */
 extern int	keys_compare(const void *a, const void *b);
+extern HTAB *keys_create_hash(const char *name, Size entry_size,
+							  MemoryContext context);
 extern int	keys_of_array(KeysScan *scan, ArrayType *array,
 						  ProtobufCBinaryData **keys);
 extern ProtobufCBinaryData keys_after(ProtobufCBinaryData key);
@@ -165,9 +161,6 @@ extern HeapTuple keys_newest_row(const KeysSnapshot *snapshot, TupleDesc desc,
 
 /* keys_lock.c: ERROR 40001, for a row that has changed since it was read */
 extern void keys_raise_changed(void);
-
-/* keys_lock.c: WARNING, once a scan, that FOR UPDATE leaves a row unlocked */
-extern void keys_warn_of_unlocked(KeysScan *scan, const char *hint);
 
 /* keys_read.c */
 extern void keys_read_batch(KeysScan *scan);

@@ -119,14 +119,15 @@ function_names_xmin(Oid function)
 }
 
 static void
-warn_of_system_columns(const Trigger *trigger)
+check_system_columns(const Trigger *trigger)
 {
 	if (trigger->tgenabled == TRIGGER_DISABLED)
 		return;
 	if (condition_reads_system_column(trigger) ||
 		function_names_xmin(trigger->tgfoid))
-		ereport(WARNING,
-				(errmsg("trigger \"%s\" of quorum.keys reads a system column that has no meaning there",
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("trigger \"%s\" of quorum.keys reads a system column that has no meaning there",
 						trigger->tgname),
 				 errhint("Use the columns key, mod_revision and version.")));
 }
@@ -143,7 +144,7 @@ keys_wrap_triggers(KeysModify *modify)
 		FmgrInfo   *cached = &modify->target->ri_TrigFunctions[i];
 		KeysTrigger *trigger = palloc(sizeof(KeysTrigger));
 
-		warn_of_system_columns(&triggers->triggers[i]);
+		check_system_columns(&triggers->triggers[i]);
 		trigger->modify = modify;
 		fmgr_info(triggers->triggers[i].tgfoid, &trigger->function);
 		*cached = trigger->function;

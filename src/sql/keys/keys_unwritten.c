@@ -1,10 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * keys_unwritten.c
- *	  Warns a query that misses the rows of the statement that has called it.
+ *	  Fails a statement whose rows a query within it has missed.
  *
  * On a table, a volatile function or a trigger sees the rows that its statement
  * has changed so far.  A change of quorum.keys writes them only at its end.
+ *
+ * The error comes before that write.  A proxy learns of a function's read
+ * within a callback of libpq, which no error may leave.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -32,7 +35,6 @@ typedef struct RunningChange
 	KeysModify *modify;
 	CommandId	command;
 	SubTransactionId subtransaction;	/* the memory can outlast its abort */
-	bool		warned;
 } RunningChange;
 
 static dlist_head running = DLIST_STATIC_INIT(running);
@@ -70,7 +72,7 @@ should_be_visible(const RunningChange *change, Snapshot snapshot)
 		snapshot->curcid > change->command;
 }
 
-/* Warn, once for each change, if a read of this span under a prefix misses it */
+/* Mark each change that a read of this span under a prefix misses */
 static void
 check_read(ProtobufCBinaryData prefix, Quorum__Span span, Snapshot snapshot)
 {
@@ -80,21 +82,24 @@ check_read(ProtobufCBinaryData prefix, Quorum__Span span, Snapshot snapshot)
 	{
 		RunningChange *change = dlist_container(RunningChange, node, iter.cur);
 
-		if (change->warned ||
-			!should_be_visible(change, snapshot) ||
-			!bytes_same(prefix, change->modify->prefix) ||
-			!has_changed(change->modify, &span))
-			continue;
-		change->warned = true;
-		ereport(WARNING,
-				(errmsg("query does not see the rows of quorum.keys that the calling statement has changed"),
-				 errdetail("A statement writes all its rows at its end."),
-				 errhint("Use one statement for each row, or an AFTER trigger, with SET LOCAL pg_quorum.commit_mode = on_commit.")));
+		if (!change->modify->was_missed &&
+			should_be_visible(change, snapshot) &&
+			bytes_same(prefix, change->modify->prefix) &&
+			has_changed(change->modify, &span))
+			change->modify->was_missed = true;
 	}
 }
 
 void
-keys_warn_of_unwritten(const KeysScan *scan)
+keys_check_unwritten(const KeysModify *modify)
+{
+	if (modify->was_missed)
+		keys_refuse("reading the rows that the calling statement has changed",
+					"A statement writes all its rows at its end.  Use one statement for each row, a STABLE function, or an AFTER trigger.");
+}
+
+void
+keys_note_unwritten(const KeysScan *scan)
 {
 	Snapshot	snapshot = scan->node->ps.state->es_snapshot;
 

@@ -51,10 +51,18 @@ keys_check_count(size_t nkeys)
 				 errhint("Use several statements.  quorum.delete() deletes a range of any size.")));
 }
 
-/* An unchanged row takes at most so many bytes more than its key */
-#define UNCHANGED_ROW_BYTES	32
+void
+keys_check_locked(size_t nrows)
+{
+	if (nrows > MAX_LOCKED_ROWS)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("statement locks too many rows of quorum.keys"),
+				 errdetail("The limit is %d rows, with those that ON CONFLICT leaves unchanged.",
+						   MAX_LOCKED_ROWS),
+				 errhint("Use several statements, or leave out the rows that would not change.")));
+}
 
-/* Unchanged rows stay unlocked rather than make the request too large */
 static ProtobufCBinaryData
 pack_request(const Etcdserverpb__TxnRequest *txn, const List *unchanged)
 {
@@ -66,14 +74,7 @@ pack_request(const Etcdserverpb__TxnRequest *txn, const List *unchanged)
 
 	locks.rows = palloc(list_length(unchanged) * sizeof(void *));
 	for (int i = 0; i < list_length(unchanged); i++)
-	{
-		Quorum__UnchangedRow *row = list_nth(unchanged, i);
-
-		len += row->key.len + UNCHANGED_ROW_BYTES;
-		if (len > (size_t) setting_max_request_bytes)
-			break;
-		locks.rows[locks.n_rows++] = row;
-	}
+		locks.rows[locks.n_rows++] = list_nth(unchanged, i);
 	request.locks = &locks;
 	packed = pb_pack(&request.base, &len);
 	return bytes_concat(first, packed, len);
@@ -110,6 +111,7 @@ keys_write(const KeysModify *modify, const Etcdserverpb__TxnRequest *request,
 	ProtobufCBinaryData answer;
 	Quorum__Result *result;
 
+	keys_check_unwritten(modify);
 	answer = bytes_of_datum(call_write_keys(modify, packed, skip_existing));
 	result = (Quorum__Result *) pb_unpack(&quorum__result__descriptor,
 										  answer.data, answer.len);
@@ -329,10 +331,11 @@ unpack_request(Datum argument, Quorum__KeysLocks **locks)
 	if (request != NULL && request->locks == NULL && proxy_is_client())
 		proxy_refuse_client();
 	if (txn == NULL || !is_about_single_keys(txn) || request == NULL ||
-		request->locks == NULL || request->locks->n_rows > MAX_LOCKED_ROWS)
+		request->locks == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("request is not one of a statement on quorum.keys")));
+	keys_check_locked(txn->n_success + request->locks->n_rows);
 	*locks = request->locks;
 	return txn;
 }

@@ -44,7 +44,7 @@
 #include "sql/keys/keys.h"
 #include "sql/sql.h"
 
-static void check_relation(Oid relid, List *views);
+static void check_relation(Oid relid, bool with_children, List *views);
 
 /* Calls check_relation() for the relations of a query; views is a List */
 static bool
@@ -61,7 +61,7 @@ check_query(Node *node, void *views)
 		RangeTblEntry *entry = lfirst_node(RangeTblEntry, lc);
 
 		if (entry->rtekind == RTE_RELATION)
-			check_relation(entry->relid, views);
+			check_relation(entry->relid, entry->inh, views);
 	}
 	return query_tree_walker(castNode(Query, node), pgq_walker(check_query),
 							 views, QTW_IGNORE_JOINALIASES);
@@ -73,7 +73,7 @@ check_query(Node *node, void *views)
  * it, since a view can refer to itself.
  */
 static void
-check_relation(Oid relid, List *views)
+check_relation(Oid relid, bool with_children, List *views)
 {
 	Relation	view;
 
@@ -85,9 +85,7 @@ check_relation(Oid relid, List *views)
 				 errmsg("must be owner of relation %s to lock it in this mode",
 						get_rel_name(relid)),
 				 errdetail("pg_quorum needs this relation all the time.")));
-	/* a lock that names quorum.keys itself is refused later */
-	if (views != NIL || !keys_is_table(relid))
-		keys_warn_of_table_lock(relid);
+	keys_check_table_lock(relid, with_children);
 	if (get_rel_relkind(relid) != RELKIND_VIEW || list_member_oid(views, relid))
 		return;
 	view = relation_open(relid, AccessShareLock);
@@ -201,7 +199,7 @@ sql_check_table_locks(PlannedStmt *statement)
 			relid = RangeVarGetRelid(name, NoLock, false);
 		}
 		if (IsA(statement->utilityStmt, LockStmt) && OidIsValid(relid))
-			check_relation(relid, NIL);
+			check_relation(relid, name->inh, NIL);
 		else if (is_protected(relid))
 			aclcheck_error(ACLCHECK_NOT_OWNER,
 						   get_relkind_objtype(get_rel_relkind(relid)),
