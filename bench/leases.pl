@@ -182,6 +182,7 @@ run_all(900,
 		my $last = ($_ + 1) * $share;
 		$last = $option{leases} if $last > $option{leases};
 		[ "$option{dir}/grant$_.log", psql($leader, <<"SQL") ]
+SET pg_quorum.commit_mode = immediate;
 DO \$\$
 BEGIN
 	FOR i IN $first .. $last LOOP

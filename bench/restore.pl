@@ -66,6 +66,7 @@ die "--formats must be \"etcd\", \"copy\" or both\n"
 # Puts, one after another with a pause, until the key "stop" exists
 my $PUTS = <<'SQL';
 SET pg_quorum.request_timeout = '10min';
+SET pg_quorum.commit_mode = immediate;
 DO $$
 DECLARE
 	began timestamptz;

@@ -5,6 +5,8 @@ SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 CREATE ROLE regress_auth_alice;
 CREATE ROLE regress_auth_bob;
 CREATE ROLE regress_auth_nobody;

@@ -14,6 +14,8 @@ EXCEPTION WHEN OTHERS THEN
 END
 $$;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 \pset expanded on
 \pset null '-'
 

@@ -3,6 +3,8 @@ SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 
 CREATE TABLE copy (n int, chunk bytea);
 CREATE TABLE before (LIKE quorum.kv_bytes);

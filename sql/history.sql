@@ -3,6 +3,8 @@ SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 
 SELECT quorum.revision(), quorum.compacted_revision();
 SELECT quorum.put('a', '1'), quorum.put('b', '1'), quorum.put('a', '2'), quorum.delete('a'), quorum.put('a', '3');

@@ -17,9 +17,9 @@ END $$;
 CREATE FUNCTION sent(k text) RETURNS text LANGUAGE sql AS $$
 	SELECT value FROM quorum.range(k, revision => quorum.revision()) $$;
 
-SELECT quorum.put('a', '1') > 0 AS put, quorum.put('b', '1') > 0 AS put;
+SELECT quorum.put('a', '1') > 0 AS put;
+SELECT quorum.put('b', '1') > 0 AS put;
 SELECT quorum.revision() AS before \gset
-SET pg_quorum.commit_mode = on_commit;
 
 -- one revision for all, at the commit; the transaction sees its own writes
 BEGIN;
@@ -115,12 +115,13 @@ SELECT quorum.get('n'), quorum.get('free');
 -- without a condition, the last one wins, as with SQL at READ COMMITTED
 BEGIN;
 SELECT quorum.put('n', '8'), quorum.get('free');
-SELECT * FROM dblink('other', $$SELECT quorum.put('n', '101') > 0, quorum.put('free', 'again') > 0$$) AS t(put boolean, put2 boolean);
+SELECT * FROM dblink('other', $$SELECT quorum.put('n', '101'), quorum.put('free', 'again')$$) AS t(put bigint, put2 bigint);
 SELECT quorum.get('n'), quorum.get('free');
 COMMIT;
 SELECT quorum.get('n');
 BEGIN;
 SELECT succeeded FROM quorum.txn(ARRAY[quorum.if_value('q/', '=', 'x', prefix => true)], ARRAY[quorum.op_put('r', '1')], ARRAY[]::quorum.op[]);
+SELECT quorum.put('r/depends', '1');
 SELECT * FROM dblink('other', $$SELECT quorum.put('q/1', 'y') > 0$$) AS t(put boolean);
 COMMIT;
 SELECT quorum.get('r');
@@ -223,7 +224,6 @@ SELECT quorum.role_grant_permission('app', 'write', 'drop/', prefix => true);
 SELECT quorum.auth_enable();
 GRANT EXECUTE ON FUNCTION error_of(text) TO regress_writer;
 SET SESSION AUTHORIZATION regress_writer;
-SET pg_quorum.commit_mode = on_commit;
 BEGIN;
 SELECT quorum.put('app/1', 'x'), quorum.put('drop/1', 'y');
 SELECT state, message FROM error_of($$SELECT quorum.put('told', 'x')$$);
@@ -241,5 +241,4 @@ REVOKE ALL ON FUNCTION error_of(text) FROM regress_writer;
 DROP ROLE regress_writer;
 DROP TABLE work;
 DROP FUNCTION tell, sent, error_of;
-RESET pg_quorum.commit_mode;
 SELECT quorum.delete('', prefix => true) > 0 AS deleted;

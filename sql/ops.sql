@@ -2,6 +2,8 @@
 SET client_min_messages = warning;
 CREATE EXTENSION IF NOT EXISTS pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 \set VERBOSITY terse
 SELECT count(*) FROM quorum.alarms;
 SELECT alarms FROM quorum.status;

@@ -6,6 +6,8 @@ CREATE EXTENSION pg_quorum;
 CREATE SCHEMA polls;
 GRANT USAGE ON SCHEMA polls TO PUBLIC;
 SET search_path = polls;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 \pset format unaligned
 \pset tuples_only on
 

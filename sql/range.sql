@@ -3,6 +3,8 @@ SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 
 SELECT quorum.put('a', '5'), quorum.put('b/1', '4'), quorum.put('b/2', '3'), quorum.put('b/3', '2'),
 	quorum.put('c', '1'), quorum.put('b/2', '33');

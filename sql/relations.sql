@@ -3,6 +3,8 @@ SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 
 SELECT quorum.put('a', '1'), quorum.put('a'::bytea, '\xff'::bytea), quorum.delete('a'), quorum.put('b', '{"x": 1}'::jsonb);
 SELECT revision FROM quorum.txn(ARRAY[quorum.if_absent('c')], ARRAY[quorum.op_put('c', 'x'), quorum.op_delete('b')]);

@@ -3,6 +3,8 @@ SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 
 SELECT quorum.put('lock', 'me'), quorum.put('cfg', 'old'), quorum.put('tmp/1', '1'), quorum.put('tmp/2', '2');
 

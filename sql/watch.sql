@@ -26,6 +26,8 @@ BEGIN
 END
 $$;
 RESET client_min_messages;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 \pset null '-'
 
 SELECT quorum.put('a', '1'), quorum.put('a/1', 'one'), quorum.put('a/2', 'two'), quorum.put('b', '1');

@@ -60,7 +60,8 @@ sub waits_for { my ($lock) = @_; return $cluster->wait_until("a session waits fo
 session();
 ok($cluster->checks_clients_soon(1, "application_name = 'pg_quorum proxy'"), 'the sessions of a proxy are checked soon after the last sign of life');
 
-$cluster->sql(1, "SELECT count(quorum.put('big/' || i, repeat('v', 20000))) FROM generate_series(1, 500) i");
+$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('big/' || i, repeat('v', 20000))) FROM generate_series(1, 500) i");
 
 # ---------------------------------------------------------------------------
 # What was executed is not repeated
@@ -273,7 +274,8 @@ $cluster->wait_until('its end', sub {
 	$cancelled->{out} ne '' || px("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE pid = $cancelled->{pid} AND wait_event_type = 'Extension'") });
 request($timed, "SET statement_timeout = '1s'; SELECT quorum.get('a');
 	RESET statement_timeout; SELECT 'next ' || quorum.get('news');");
-request($large, "SET statement_timeout = '1s'; SELECT quorum.put('large', repeat('x', 1000000) || i) FROM generate_series(1, 5) i;");
+request($large, "SET statement_timeout = '1s'; SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('large', repeat('x', 1000000) || i) FROM generate_series(1, 5) i;");
 request($terminated, "SELECT quorum.get('a');");
 like(answer($timed), qr/57014.*next x/s, 'statement_timeout ends a call, and the next one uses another member');
 like(answer($large), qr/57014/, 'also one with much to send');

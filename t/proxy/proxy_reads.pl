@@ -63,7 +63,8 @@ SKIP:
 	skip 'needs a build with FAULT_POINTS=1', 2 unless $ENV{FAULT_POINTS};
 
 	# The member's session ends in the middle of a batch that is too large for the buffers of the socket.
-	$cluster->sql(1, q{SELECT count(quorum.put('big/' || i, repeat('v', 300000))) FROM generate_series(101, 200) i});
+	$cluster->sql(1, q{SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('big/' || i, repeat('v', 300000))) FROM generate_series(101, 200) i});
 	my $session = $cluster->session_on($proxy);
 	$cluster->send_to($session, q{BEGIN; DECLARE c CURSOR FOR SELECT key FROM quorum.keys WHERE key ^@ 'big/' AND value <> '';
 		MOVE 20 c; SELECT 'pid', pg_backend_pid();});

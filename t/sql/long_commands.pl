@@ -51,7 +51,7 @@ BEGIN
 	END LOOP;
 	RETURN (SELECT c FROM unnest(counts) AS c ORDER BY c OFFSET place LIMIT 1);
 END $$;
-CREATE FUNCTION fill(n int) RETURNS bigint LANGUAGE sql AS $$
+CREATE FUNCTION fill(n int) RETURNS bigint LANGUAGE sql SET pg_quorum.commit_mode = immediate AS $$
 	SELECT count(t.revision) FROM generate_series(1, n, 100) AS f,
 		LATERAL quorum.txn(NULL,
 			(SELECT array_agg(quorum.op_put('k/' || lpad(k::text, 6, '0'), 'v')) FROM generate_series(f, f + 99) AS k), NULL) AS t
