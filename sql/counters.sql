@@ -44,7 +44,8 @@ FROM quorum.range('queue/', prefix => true, keys_only => true);
 
 -- never over a key that is there
 SELECT quorum.put('queue/' || lpad((quorum.revision() + 2)::text, 10, '0'), 'mine') AS before \gset
-SELECT right(quorum.put_sequential('queue/', 'x'), 10)::bigint - :before AS distance;
+SELECT quorum.put_sequential('queue/', 'x') AS after \gset
+SELECT right(:'after', 10)::bigint - :before AS distance;
 SELECT quorum.get('queue/' || lpad((:before + 1)::text, 10, '0'));
 
 -- it grows on

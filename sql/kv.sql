@@ -171,7 +171,7 @@ SELECT value, version FROM quorum.get_kv('loop');
 -- composite results row by row
 SELECT i, (quorum.get_kv('loop')).version FROM generate_series(1, 3) AS i;
 
--- a previous value that is not text does not undo the write
+-- a previous value that is not text prevents the write
 SELECT quorum.put('t'::bytea, '\xff00'::bytea) > 0 AS put;
 \set VERBOSITY default
 SELECT quorum.get('t');
@@ -183,7 +183,7 @@ EXCEPTION WHEN character_not_in_repertoire THEN
 	RAISE NOTICE '%', SQLERRM;
 END
 $$;
-SELECT quorum.get('t');
+SELECT quorum.get('t'::bytea);
 
 -- A condition reads the store once, and can use an index
 CREATE TABLE regress_orders (id int PRIMARY KEY, day date);

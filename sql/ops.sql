@@ -2,8 +2,6 @@
 SET client_min_messages = warning;
 CREATE EXTENSION IF NOT EXISTS pg_quorum;
 RESET client_min_messages;
--- each call makes a revision, also where a statement has several
-SET pg_quorum.commit_mode = immediate;
 \set VERBOSITY terse
 SELECT count(*) FROM quorum.alarms;
 SELECT alarms FROM quorum.status;
@@ -82,6 +80,7 @@ SET pg_quorum.quota_bytes = 0;
 ALTER SYSTEM SET pg_quorum.auto_compaction_mode = 'revision';
 ALTER SYSTEM SET pg_quorum.auto_compaction_retention = '500';
 SELECT pg_reload_conf();
+SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.put('ops/many', i::text)) FROM generate_series(1, 2000) AS i;
 DO $$
 BEGIN

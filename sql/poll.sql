@@ -6,8 +6,6 @@ CREATE EXTENSION pg_quorum;
 CREATE SCHEMA polls;
 GRANT USAGE ON SCHEMA polls TO PUBLIC;
 SET search_path = polls;
--- each call makes a revision, also where a statement has several
-SET pg_quorum.commit_mode = immediate;
 \pset format unaligned
 \pset tuples_only on
 
@@ -106,10 +104,10 @@ SET search_path = polls;
 
 -- Plain calls are immediate in any mode
 BEGIN;
-SET LOCAL pg_quorum.commit_mode = on_commit;
 SELECT shown(send('{"txn": {"success": [{"request_put": {"key": <c/a>, "value": <1>}}]}}'));
-SHOW pg_quorum.commit_mode;
 ROLLBACK;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 SELECT send(format('{"once": {"key": <o/x>, "holder": <%s>}}', h)) FROM unnest('{a, b, a}'::text[]) AS h;
 
 -- All events, or only the latest

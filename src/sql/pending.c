@@ -337,34 +337,24 @@ lock_row(ProtobufCBinaryData key)
 /*
  * sql_write_row() -- see pending.h.
  *
- * Like an UPDATE that finds no row, a call that is declined keeps no lock and
- * no condition.  Otherwise a loop that repeats cas() could never commit.
+ * A call that is declined keeps its lock too.  Its result is a condition of the
+ * commit, and the next cas() of a loop must find the key unchanged.
  */
 Quorum__Result *
 sql_write_row(WriteMode mode, Quorum__Command *command, ProtobufCBinaryData key,
 			  int64 lease)
 {
-	StoreTrialMark before;
 	Quorum__Result *result;
 	bool		is_own;
 
 	if (likely(mode != WRITE_PENDING))
 		return sql_write(mode, command);
 	validate(command);
-	before = current_mark();
 	is_own = trial != NULL && store_trial_has_written(trial, key);
 	if (!is_own)
 		lock_row(key);
 	result = write_at_commit(command, !is_own || lease != 0);
-	if (!is_declined(command, result))
-	{
-		row_locks_hold();
-		return result;
-	}
-	store_trial_rewind(trial, before);
-	row_locks_release();
-	if (IsolationIsSerializable())
-		reads_note(key, bytes_of("", 0), result->revision);
+	row_locks_hold();
 	renew_snapshot_after_failure(command, result);
 	return result;
 }

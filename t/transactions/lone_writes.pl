@@ -83,7 +83,6 @@ CREATE TABLE t (n int UNIQUE DEFERRABLE INITIALLY DEFERRED);
 CREATE SEQUENCE numbers;
 CREATE FUNCTION twice() RETURNS text LANGUAGE sql AS $$INSERT INTO t VALUES (1), (1) RETURNING 'v'$$;
 CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM 1 / 0; END$$;
-CREATE TRIGGER fail AFTER UPDATE OF lease ON quorum.keys FOR EACH ROW EXECUTE FUNCTION fail();
 SQL
 
 	for my $lone (
@@ -97,6 +96,7 @@ SQL
 		q{INSERT INTO quorum.keys (key, value) VALUES ('b', 'v') RETURNING create_revision},
 		q{UPDATE quorum.keys SET value = 'w' RETURNING mod_revision},
 		q{UPDATE quorum.keys SET value = 'x' WHERE key IN (SELECT key FROM quorum.keys FOR UPDATE SKIP LOCKED) RETURNING mod_revision},
+		q{DECLARE c CURSOR WITH HOLD FOR SELECT quorum.put('a', 'v'); SELECT quorum.last_commit_revision()},
 		q{BEGIN; SELECT quorum.put('a', 'v'); COMMIT; SELECT quorum.last_commit_revision()})
 	{
 		my $before = revision();
@@ -114,8 +114,9 @@ SQL
 		[ '22012', q{SELECT quorum.put('c', 'v') \; SELECT 1 / 0} ],
 		[ '22012', q{DO $$DECLARE r record; BEGIN FOR r IN SELECT quorum.put('c', 'v') LOOP PERFORM 1 / 0; END LOOP; END$$} ],
 		[ '22012', q{PREPARE p AS SELECT quorum.put('c', 'v'); DO $$BEGIN EXECUTE 'EXECUTE p'; PERFORM 1 / 0; END$$} ],
+		[ '22012', q{DECLARE c CURSOR WITH HOLD FOR SELECT quorum.put('c', 'v') / 0} ],
 		[ '22P02', q{DELETE FROM quorum.keys RETURNING value::int} ],
-		[ '22012', q{UPDATE quorum.keys SET lease = 0} ],
+		[ '22012', q{CREATE TRIGGER fail AFTER UPDATE ON quorum.keys EXECUTE FUNCTION fail(); UPDATE quorum.keys SET value = 'y'} ],
 		[ '23505', q{SELECT quorum.put('c', twice())} ],
 		[ '23505', q{INSERT INTO quorum.keys (key, value) VALUES ('c', twice())} ],
 		[ '23505', q{WITH d AS (DELETE FROM quorum.keys) INSERT INTO t VALUES (1), (1)} ],
@@ -123,7 +124,7 @@ SQL
 		[ '25006', q{BEGIN READ ONLY; SELECT quorum.put('c', 'v')} ],
 		[ '22023', q{SELECT quorum.get('a', revision => quorum.put('c', 'v'))} ],
 		[ '22023', q{BEGIN; SELECT quorum.history('c', since => quorum.put('c', 'v'))} ],
-		[ '22023', q{BEGIN; UPDATE quorum.keys SET value = 'y'; SELECT quorum.cas('a', mod_revision, 'z') FROM quorum.keys} ],
+		[ '22023', q{BEGIN; SELECT quorum.put('a', 'y'); SELECT quorum.cas('a', mod_revision, 'z') FROM quorum.keys} ],
 		[ '22023', q{BEGIN; SELECT quorum.txn(ARRAY[quorum.if_mod_revision('c', '=', quorum.put('c', 'v'))], '{}')} ],
 		[ '55000', q{SELECT quorum.last_commit_revision()} ])
 	{
