@@ -16,7 +16,6 @@ const db = drizzle(new pg.Pool());
 
 await db.execute(sql`CREATE TABLE IF NOT EXISTS flag_change (name text NOT NULL)`);
 await db.transaction(async (tx) => {
-    await tx.execute(sql`SET LOCAL pg_quorum.commit_mode = on_commit`);
     await tx.insert(flagChange).values({ name });
     await tx
         .insert(keys)

@@ -1,6 +1,6 @@
 """The keys as a class, beside a table of the application."""
 
-from sqlalchemy import BigInteger, FetchedValue, Text, text
+from sqlalchemy import BigInteger, FetchedValue, Text
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 
@@ -29,6 +29,5 @@ class FlagChange(Base):
 
 
 def set_flag(session: Session, name: str, value: str) -> None:
-    session.execute(text("SET LOCAL pg_quorum.commit_mode = on_commit"))
     session.add(FlagChange(name=name))
     session.merge(Key(key=f"flags/{name}", value=value))

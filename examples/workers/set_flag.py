@@ -9,6 +9,5 @@ if len(sys.argv) != 3:
 name, value = sys.argv[1:]
 
 with psycopg.connect() as connection:
-    connection.execute("SET LOCAL pg_quorum.commit_mode = on_commit")
     connection.execute("INSERT INTO flag_change (name, value) VALUES (%s, %s)", (name, value))
     connection.execute("SELECT quorum.put(%s, %s::text)", (f"flags/{name}", value))

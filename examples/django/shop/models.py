@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from django.db import connection, models, transaction
+from django.db import models, transaction
 
 
 class Key(models.Model):
@@ -20,7 +20,5 @@ class FlagChange(models.Model):
 
 @transaction.atomic
 def set_flag(name: str, value: str) -> None:
-    with connection.cursor() as cursor:
-        cursor.execute("SET LOCAL pg_quorum.commit_mode = on_commit")
     FlagChange.objects.create(name=name)
     Key(key=f"flags/{name}", value=value).save()
