@@ -87,7 +87,7 @@ SELECT quorum.once('nightly/2026-01-01'), quorum.once('nightly/2026-01-01');
 SELECT state, message FROM unnest(ARRAY[$$acquire('nightly', 'w1')$$, $$try_lock('nightly')$$, $$lock('nightly', '5s')$$]) call, error_of('SELECT quorum.' || call);
 SELECT quorum.once('nightly/2026-01-02', caller => 'w1'), quorum.once('nightly/2026-01-02', caller => 'w1'),
 	quorum.once('nightly/2026-01-02', caller => 'w2'), quorum.once('nightly/2026-01-02');
-SELECT granted, keys FROM quorum.leases WHERE keys > 0;
+SELECT key, lease FROM quorum.keys WHERE key ^@ 'nightly/' ORDER BY key;
 SELECT quorum.delete('nightly/', prefix => true);
 SELECT quorum.once('nightly/2026-01-01', '1 hour');
 SELECT quorum.delete('nightly/', prefix => true);
@@ -153,7 +153,8 @@ CREATE EXTENSION pg_quorum;
 SELECT quorum.release('again', quorum.acquire('again', 'w1', '1h')), quorum.revision();
 DROP EXTENSION pg_quorum;
 CREATE EXTENSION pg_quorum;
-SELECT quorum.acquire('again', 'w1', '1h'), quorum.delete('again/', prefix => true), quorum.release('again', 2);
+SELECT quorum.acquire('again', 'w1', '1h'), quorum.delete('again/', prefix => true);
+SELECT quorum.release('again', 2);
 
 -- The default TTLs.  The leases may have expired by the time of the query.
 SELECT max(index) AS before FROM quorum.raft_log \gset

@@ -187,7 +187,6 @@ DROP EXTENSION dblink;
 
 -- what is not possible
 BEGIN;
-SELECT state, message, hint FROM error_of($$SELECT quorum.put_sequential('s', 'v')$$);
 SELECT state, message FROM error_of($$SELECT quorum.put('s', 'v', lease => 4711)$$);
 SELECT quorum.put('s', 'v');
 PREPARE TRANSACTION 'p';

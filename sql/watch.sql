@@ -166,7 +166,8 @@ SELECT count(*) FROM quorum.watches;
 DROP ROLE regress_quorum_watcher, regress_quorum_nobody;
 
 -- Changes
-SELECT quorum.put('a/1', 'eins'), quorum.delete('a/2');
+SELECT quorum.put('a/1', 'eins');
+SELECT quorum.delete('a/2');
 SELECT revision FROM quorum.txn('{}', ARRAY[quorum.op_put('a/3', 'x'), quorum.op_put('a/4', 'x'), quorum.op_delete('b')], '{}');
 SELECT * FROM quorum.changes(1, 'a', prefix => true);
 SELECT * FROM quorum.changes(6, 'a/', range_end => 'a/3');
