@@ -138,6 +138,7 @@ _PG_init(void)
 		return;
 	if (proxy_is_on())
 	{
+		proxy_register_keeper();
 		notify_register_worker();
 		watchdog_register();
 		return;

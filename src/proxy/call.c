@@ -535,6 +535,21 @@ call_procedure(FunctionCallInfo fcinfo, ProxyFunction *function,
 	SPI_finish();
 }
 
+/* A member that sends no reports shows in its results what the session holds */
+static void
+follow_locks(const ProxyFunction *function, const ProxyRows *rows)
+{
+	if (function->traits & FN_ENDS_LEASE)
+		proxy_lease_ended();
+	if (function->kind < PROXY_SESSION || rows->isnull ||
+		(function->traits & FN_TAKES_TTL))
+		return;
+	if (function->traits & FN_MAKES_LEASE)
+		proxy_lease_count_unreported(1);
+	else if (function->result_type == BOOLOID && DatumGetBool(rows->value))
+		proxy_lease_count_unreported(-1);
+}
+
 /*
  * proxy_call() -- see proxy.h.
  */
@@ -577,8 +592,8 @@ proxy_call(FunctionCallInfo fcinfo, bool only_reads)
 		call_function(fcinfo, function, kind, &rows);
 	if ((function->traits & FN_EVENTS) && tuplestore_tuple_count(rows.store) > 0)
 		local_commit_await();
-	if (function->traits & FN_ENDS_LEASE)
-		proxy_lease_ended();
+	if (unlikely(!proxy_connection.reports))
+		follow_locks(function, &rows);
 	if (rows.store != NULL)
 		return (Datum) 0;
 	fcinfo->isnull = rows.isnull;

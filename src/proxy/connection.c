@@ -5,7 +5,8 @@
  *
  * Each session that calls a function has a connection of its own, which lives
  * as long as the session.  So everything that belongs to a session has the
- * same lifetime on the member: its lease, its locks and its transaction.
+ * same lifetime on the member.  Only its lease and its locks can outlast the
+ * connection (lease.c).
  *
  * If the connection fails, the next member in pg_quorum.proxy_for takes over.
  *
@@ -29,6 +30,7 @@
 
 #include "address/conninfo.h"
 #include "connect/dial.h"
+#include "member/leases/session_report.h"
 #include "member/requests/generation.h"
 #include "member/process/session.h"
 #include "proxy/internal.h"
@@ -90,11 +92,13 @@ proxy_disconnect(void)
 	if (proxy_connection.conn == NULL)
 		return;
 	proxy_end_waits();
+	/* first, since a signal handler looks at the socket until then */
+	proxy_lease_disconnected();
 	dial_close(proxy_connection.conn);
 	proxy_connection.conn = NULL;
 	proxy_connection.in_doubt = false;
+	proxy_connection.ended = false;
 	proxy_transaction_lost();
-	proxy_lease_lost();
 }
 
 void
@@ -105,7 +109,7 @@ proxy_leave_member(void)
 	proxy_connection.member++;
 }
 
-/* The first look may find only the message that says why it has ended */
+/* The member closes the connection some time after it has said why it ends */
 void
 proxy_check_connection(void)
 {
@@ -115,7 +119,9 @@ proxy_check_connection(void)
 	if (conn == NULL ||
 		(PQstatus(conn) == CONNECTION_OK && poll(&input, 1, 0) == 0))
 		return;
-	if (!PQconsumeInput(conn) || !PQconsumeInput(conn))
+	if (PQconsumeInput(conn) && PQconsumeInput(conn))
+		(void) PQisBusy(conn);	/* passes the messages to proxy_pass_notice() */
+	if (PQstatus(conn) != CONNECTION_OK || proxy_connection.ended)
 		proxy_disconnect();
 }
 
@@ -123,23 +129,8 @@ proxy_check_connection(void)
 void
 proxy_discard_all(void)
 {
+	proxy_lease_leave();
 	proxy_disconnect();
-	proxy_lease_ended();
-}
-
-/* After a function that may have sent nothing to the member */
-static void
-end_call(void)
-{
-	if (proxy_has_lease())
-		proxy_check_connection();
-	proxy_report_lost_lease(false);
-}
-
-void
-proxy_session_init(void)
-{
-	session_at_end_of_call(end_call);
 }
 
 /* ----------------------------------------------------------------
@@ -222,10 +213,14 @@ greeting(void)
 					" set_config('pg_quorum.commit_mode', 'immediate', false) ||"
 					" set_config('pg_quorum.keys_consistency', 'linearizable', false) ||"
 					" set_config('" GENERATION_SETTING "', '%s', false) ||"
-					" set_config('" PROXY_LOCK_TIMEOUT_SETTING "', '0', false) END"
+					" set_config('" PROXY_LOCK_TIMEOUT_SETTING "', '0', false) END,"
+					" CASE WHEN current_setting('" PROXY_LEASE_SETTING "', true) IS NOT NULL THEN"
+					" set_config('" PROXY_LEASE_SETTING "', '%s', false) END"
 					" FROM pg_extension, (%s) AS member (unsupported)"
 					" WHERE extname = 'pg_quorum'",
-					generation_name(), proxy_unsupported_query);
+					generation_name(),
+					proxy_loopback ? PROXY_LEASE_REPORTED : PROXY_LEASE_KEPT,
+					proxy_unsupported_query);
 }
 
 /* The search for a member that takes part in the cluster */
@@ -263,6 +258,7 @@ set_up_session(Search *search)
 		usable = true;
 		proxy_connection.own_timeout =
 			(int) strtol(PQgetvalue(result, 0, 1), NULL, 10);
+		proxy_connection.reports = !PQgetisnull(result, 0, PQnfields(result) - 1);
 		shared->last_encoding = proxy_known_encoding();
 		proxy_session_begins(PQgetvalue(result, 0, 2));
 	}

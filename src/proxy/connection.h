@@ -88,9 +88,6 @@ extern void proxy_unlock_last_row(void);
 /* The next call may lock rows until the member's transaction ends */
 extern void proxy_expect_row_locks(void);
 
-/* Called once, when the library is loaded */
-extern void proxy_session_init(void);
-
 /*
  * Let a worker of a member be a proxy of its own server, with the privileges
  * of a role.  Needs a transaction.

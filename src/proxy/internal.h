@@ -25,6 +25,9 @@
 /* Time by which a healthy member can be later than expected, in ms */
 #define PROXY_SLACK_MS			250
 
+/* Longest interval at which the keeper renews a lease, in ms */
+#define PROXY_RENEW_MS			1000
+
 /* ---------- statement.c ---------- */
 
 /* What a statement leaves to the commit of the member's transaction */
@@ -127,6 +130,8 @@ typedef struct ProxyConnection
 	int			timeout;		/* the one that was set there; -1: unknown */
 	bool		in_doubt;		/* the member may be unable to serve anybody */
 	bool		leaderless;		/* it has said so at the login */
+	bool		reports;		/* it tells of the session's lease and locks */
+	bool		ended;			/* it has sent a FATAL error */
 } ProxyConnection;
 
 extern ProxyConnection proxy_connection;
@@ -254,16 +259,49 @@ extern void proxy_session_changed(void);
 /* The next call can give the member's session a lease with this TTL in s */
 extern void proxy_lease_expected(int64 ttl);
 
+/* Before each attempt at a statement.  FATAL for a write if a lock is lost. */
+extern void proxy_lease_before(ProxyStatement kind);
+
 /* A call has succeeded after which that session can have a lease or locks */
 extern void proxy_lease_used(void);
 extern bool proxy_has_lease(void);
 
-/* The session has given up its lease, or its connection has ended */
-extern void proxy_lease_ended(void);
-extern void proxy_lease_lost(void);
+/* A message with ERRCODE_LEASE_REPORT.  Raises no error. */
+extern void proxy_lease_take_report(const char *text);
 
-/* Tell of a loss: with an ERROR in a call about locks, otherwise a WARNING */
-extern void proxy_report_lost_lease(bool about_locks);
+/* On a member that sends no reports, a call has taken or released a lock */
+extern void proxy_lease_count_unreported(int change);
+
+/* The member's session has given up its lease */
+extern void proxy_lease_ended(void);
+
+/* This session gives it up, and is about to close the connection */
+extern void proxy_lease_leave(void);
+
+/* Must be called when the connection is given up */
+extern void proxy_lease_disconnected(void);
+
+/*
+ * The statements that give a new connection the session's lease and locks; NULL
+ * if there are none.  Call proxy_lease_adopted() when they have succeeded.
+ */
+extern char *proxy_lease_adoption(void);
+extern void proxy_lease_adopted(void);
+
+/* Can a key be left in a queue, which only an adoption would remove? */
+extern bool proxy_lease_needs_sweep(void);
+
+/*
+ * Release what a cancelled call has obtained.  Returns false if the connection
+ * must be given up for that.
+ */
+extern bool proxy_lease_take_back(void);
+
+/* Before the commit: FATAL if a lock is lost, and ERROR if nobody can tell */
+extern void proxy_lease_check_commit(void);
+
+/* After the commit or the abort */
+extern void proxy_lease_end_transaction(void);
 
 /* ---------- wait.c ---------- */
 

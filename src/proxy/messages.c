@@ -14,6 +14,7 @@
 
 #include "miscadmin.h"
 
+#include "member/leases/session_report.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "transaction/reads.h"
@@ -127,12 +128,17 @@ report(int level, Message message)
 void
 proxy_pass_notice(void *arg, const PGresult *result)
 {
-	/* the end of the connection is noticed without its message */
+	/* the session may go on with another member, so its client is not told */
 	if (proxy_is_fatal(result))
+	{
+		proxy_connection.ended = true;
 		return;
+	}
 	/* ereport() processes interrupts, and no ERROR must jump out of libpq */
 	HOLD_INTERRUPTS();
-	if (sqlstate_of(result) != ERRCODE_READ_REPORT)
+	if (sqlstate_of(result) == ERRCODE_LEASE_REPORT)
+		proxy_lease_take_report(copy_message(result).text);
+	else if (sqlstate_of(result) != ERRCODE_READ_REPORT)
 		report(has_severity(result, "WARNING") ? WARNING : NOTICE,
 			   copy_message(result));
 	else if (proxy_takes_reports)

@@ -70,6 +70,9 @@ extern bool proxy_is_client(void);
 /* Called once: when the library is loaded, or by proxy_note_database() */
 extern void proxy_init(void);
 
+/* Only in _PG_init() of a proxy */
+extern void proxy_register_keeper(void);
+
 /* Called after DISCARD ALL */
 extern void proxy_discard_all(void);
 

@@ -85,7 +85,7 @@ is_executing(void)
  * Returns the member's error, or NULL if there is none.
  *
  * The statement may have ended before it was cancelled.  If it has obtained a
- * lock, nobody knows, so the lock must end with the connection.
+ * lock, nobody knows, so the lock must be released.
  */
 static PGresult *
 cancel_statement(ProxyStatement kind)
@@ -109,7 +109,7 @@ cancel_statement(ProxyStatement kind)
 	}
 	if (!answers || !proxy_is_complete())
 		proxy_leave_member();
-	else if (done && kind >= PROXY_SESSION)
+	else if (done && kind >= PROXY_SESSION && !proxy_lease_take_back())
 		proxy_disconnect();
 	if (!done)
 		return error;
@@ -436,11 +436,32 @@ send_prefix(const ProxyRequest *request)
 }
 
 /*
+ * Give a new connection the session's lease.  A plain read does without, so it
+ * needs no quorum.  Returns false if another member must be tried.
+ */
+static bool
+send_lease(const ProxyRequest *request, bool last_try)
+{
+	char	   *sql;
+
+	if (request->kind == PROXY_READ && request->join == JOIN_NOTHING)
+		return true;
+	sql = proxy_lease_adoption();
+	if (likely(sql == NULL))
+		return true;
+	if (!PQsendQuery(proxy_connection.conn, sql) ||
+		read_results(proxy_limit(true), last_try, NULL, NULL) != DONE)
+		return false;
+	proxy_lease_adopted();
+	return true;
+}
+
+/*
  * Make the member's session ready for a statement.  Returns false if another
  * member must be tried.
  */
 static bool
-ready_session(const ProxyRequest *request)
+ready_session(const ProxyRequest *request, bool last_try)
 {
 	ProxyStatement kind = request->kind;
 
@@ -448,7 +469,7 @@ ready_session(const ProxyRequest *request)
 	if (kind == PROXY_STREAM)
 		proxy_connection.in_doubt = true;
 	if (!clear_doubt() || !send_request_timeout() ||
-		!proxy_ready_row_locks(kind))
+		!send_lease(request, last_try) || !proxy_ready_row_locks(kind))
 		return false;
 	/* before a transaction, so that it lasts; within one, after its savepoint */
 	if (!proxy_in_transaction() && !send_prefix(request))
@@ -479,10 +500,11 @@ try_request(const ProxyRequest *request, bool last_try)
 
 	PG_TRY();
 	{
-		joined = ready_session(request);
+		joined = ready_session(request, last_try);
 		if (joined && try_prepare(request, last_try))
 		{
 			CHECK_FOR_INTERRUPTS();
+			proxy_lease_before(request->kind);
 			sent = send_statement(request);
 		}
 		if (sent && request->kind == PROXY_WRITE)
@@ -529,7 +551,6 @@ proxy_run(const ProxyRequest *request)
 			proxy_member_is_given_up())
 			proxy_leave_member();
 		proxy_connect();
-		proxy_report_lost_lease(about_locks);
 		refuse_second_wait();
 		outcome = try_request(request, tries == 0);
 		if (outcome == DONE)
@@ -543,6 +564,9 @@ proxy_run(const ProxyRequest *request)
 		proxy_leave_member();
 		if (request->visit != NULL)
 			request->visit(NULL, request->arg);
+		/* the client may idle now, while its key holds up a queue */
+		if (outcome == UNKNOWN && about_locks && proxy_lease_needs_sweep())
+			proxy_execute("SELECT", 0, NULL, PROXY_FENCE, NULL, NULL);
 		if (outcome == UNKNOWN && !repeatable)
 			ereport(ERROR,
 					(errcode(ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN),

@@ -185,12 +185,16 @@ on_transaction(XactEvent event, void *arg)
 	/* a lone write has checked all that it depends on, and cannot be undone */
 	if (!is_over && sent_write_exists())
 		return;
+	if (!is_over)
+		proxy_lease_check_commit();
 	if (unlikely(proxy_has_locked_rows) && !is_over)
 		proxy_check_row_locks(event);
 	if (unlikely(depth > 0 || read_set.context != NULL))
 		end_transaction(event);
 	if (unlikely(proxy_has_locked_rows) && is_over)
 		proxy_unlock_rows(TopSubTransactionId);
+	if (is_over)
+		proxy_lease_end_transaction();
 }
 
 static void
@@ -233,5 +237,4 @@ proxy_init(void)
 {
 	RegisterXactCallback(on_transaction, NULL);
 	RegisterSubXactCallback(on_subtransaction, NULL);
-	proxy_session_init();
 }
