@@ -35,10 +35,9 @@ typedef enum FunctionTrait
 	FN_TAKES_TTL = 1 << 11,		/* of that lease, as its first argument */
 	FN_ENDS_LEASE = 1 << 12,
 	FN_EVENTS = 1 << 13,		/* returns events, as a watch does */
-	FN_SINCE = 1 << 14,			/* has the argument "since" of wait() */
-	FN_KEYS = 1 << 15,			/* a write that belongs to its transaction */
-	FN_LOCKS_ROW = 1 << 16,		/* and takes row locks if it is pending */
-	FN_GIVES_UP = 1 << 17		/* a lock or a lease, after pending writes */
+	FN_KEYS = 1 << 14,			/* a write that belongs to its transaction */
+	FN_LOCKS_ROW = 1 << 15,		/* and takes row locks if it is pending */
+	FN_GIVES_UP = 1 << 16		/* a lock or a lease, after pending writes */
 } FunctionTrait;
 
 typedef struct Declaration

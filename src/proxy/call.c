@@ -54,9 +54,6 @@
 #include "util/read_only.h"
 #include "util/reason.h"
 
-/* The position of "since" among the arguments of wait() */
-#define WAIT_SINCE		3
-
 /* What is known about a function */
 typedef struct ProxyFunction
 {
@@ -424,17 +421,6 @@ argument_texts(FunctionCallInfo fcinfo, ProxyFunction *function)
 	return texts;
 }
 
-/* The present revision of the cluster, as an argument */
-static const char *
-revision_text(void)
-{
-	int64		revision = 0;
-
-	proxy_execute("SELECT quorum.revision()", 0, NULL, PROXY_READ,
-				  proxy_take_bigint, &revision);
-	return psprintf(INT64_FORMAT, revision);
-}
-
 /* A call that can make the session's lease begins: watch the client from now */
 static void
 expect_lease(FunctionCallInfo fcinfo, const ProxyFunction *function)
@@ -487,9 +473,6 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	if (function->traits & (FN_KEYS | FN_FENCE))
 		tie_to_transaction(fcinfo, function->traits, &request);
 
-	/* "from now on" must mean the same if the call is repeated */
-	if ((function->traits & FN_SINCE) && texts[WAIT_SINCE] == NULL)
-		texts[WAIT_SINCE] = revision_text();
 	texts[fcinfo->nargs] = proxy_read_set_for(&request);
 	if (texts[fcinfo->nargs] != NULL)
 	{
