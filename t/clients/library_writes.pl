@@ -78,6 +78,10 @@ is( sql(q{SELECT count(DISTINCT l.id) FROM quorum.range('ttl/', prefix => true) 
 		JOIN quorum.leases AS l ON l.id = k.lease WHERE l.granted = '1234 s'}),
 	scalar @drivers,
 	'and a lease of its own');
+$team->ends('ok', 'once is called without a time', $team->start('once', 'done/WORKER'));
+is( sql(q{SELECT count(*) FROM quorum.range('done/', prefix => true) WHERE coalesce(lease, 0) = 0}),
+	scalar @drivers,
+	'and its key has no lease');
 $team->stop;
 
 # Here each call takes a while, as on a slow link, and leaves its times.

@@ -79,6 +79,20 @@ for my $pair ([qw(present released)], [qw(released present)])
 		'01:00:00', 'it renews a lease');
 }
 
+# Both count the permits of each other's sessions, and agree on which keys wait.
+for my $pair ([qw(present released)], [qw(released present)])
+{
+	my ($holder, $other) = @$pair;
+	$session{$holder}->run("SELECT quorum.semaphore_acquire('$holder', 3, 2)");
+	my $enter = "SELECT quorum.acquire('$holder', 'w' || n, '1h', 3) > 0";
+	is($cluster->sql($member{$other}, "$enter FROM generate_series(1, 2) AS n") =~ s/\s//gr,
+		't', "the $other member has one permit beside two of the $holder one");
+	my $late = "SELECT quorum.acquire('$holder', 'w#' || gen_random_uuid(), '1h', 3, '50ms')";
+	$cluster->try_sql($member{$other}, $late);
+	is($cluster->sql($member{$holder}, "SELECT quorum.count('$holder/', prefix => true)"),
+		2, 'and a further caller leaves at its timeout');
+}
+
 unlike(
 	slurp_file($cluster->node($_)->logfile),
 	qr/refusing member|invalid message/,
