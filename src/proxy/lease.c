@@ -55,8 +55,8 @@ static int64 sent_at;			/* of the present statement, in ms */
 static bool call_is_open = false;	/* or has failed */
 static bool unlock_is_due = false;	/* at the end of the transaction */
 
-/* What the session had of a lock that the open call has taken; or token 0 */
-static SessionLock before_call;
+static int64 taken_in_call = 0; /* the token that the open call has obtained */
+static int	unreported = 0;		/* the locks behind UNREPORTED_TOKEN */
 
 /* ---------- the beginning and the end ---------- */
 
@@ -67,7 +67,7 @@ proxy_lease_ended(void)
 	session_locks_watch((LockWatch) {0});
 	client_watch_lease(0, NULL);
 	watched = used = kept = orphaned = call_is_open = unlock_is_due = false;
-	lease_id = before_call.token = 0;
+	lease_id = taken_in_call = 0;
 	known_until = NULL;
 }
 
@@ -129,9 +129,9 @@ has_hung_up(void)
 }
 
 static void
-set_lock(int64 token, int64 count)
+add_lock(int64 token)
 {
-	if (session_locks_count() == 0 && count > 0)
+	if (session_locks_count() == 0)
 	{
 		/* in another database, this is the entry of the member's session */
 		SessionLease *entry = lease_id != 0 ? session_lease_find(lease_id) :
@@ -142,7 +142,7 @@ set_lock(int64 token, int64 count)
 		session_locks_watch((LockWatch) {NULL, known_until,
 							kept ? NULL : has_hung_up});
 	}
-	session_locks_set(token, count);
+	session_locks_add(token);
 }
 
 static void
@@ -153,17 +153,6 @@ take_lease(int64 id, int64 ttl)
 	kept = !proxy_loopback;
 	if (kept)
 		member_adopt_session_lease(id, ttl, sent_at);
-}
-
-static void
-take_lock(int64 token, int64 count)
-{
-	int64		before = session_locks_count_of(token);
-
-	if (count > before && before_call.token == 0)
-		before_call = (SessionLock) {token, before};
-	unlock_is_due |= count == 0;
-	set_lock(token, count);
 }
 
 void
@@ -177,8 +166,16 @@ proxy_lease_take_report(const char *text)
 		return;
 	if (kind == REPORT_LEASE)
 		take_lease(first, second);
-	else if (kind == REPORT_LOCK)
-		take_lock(first, second);
+	else if (kind == REPORT_TAKEN && !session_locks_have(first))
+	{
+		taken_in_call = first;
+		add_lock(first);
+	}
+	else if (kind == REPORT_RELEASED)
+	{
+		unlock_is_due = true;
+		session_locks_remove(first);
+	}
 	else if (kind == REPORT_ENDED)
 		proxy_lease_ended();
 	else if (kind == REPORT_LOST)
@@ -189,9 +186,13 @@ proxy_lease_take_report(const char *text)
 void
 proxy_lease_count_unreported(int change)
 {
-	int64		count = session_locks_count_of(UNREPORTED_TOKEN) + change;
-
-	set_lock(UNREPORTED_TOKEN, Max(count, 0));
+	if (!session_locks_have(UNREPORTED_TOKEN))
+		unreported = 0;
+	unreported += change;
+	if (unreported > 0)
+		add_lock(UNREPORTED_TOKEN);
+	else
+		session_locks_remove(UNREPORTED_TOKEN);
 }
 
 /* ---------- calls ---------- */
@@ -205,7 +206,7 @@ proxy_lease_before(ProxyStatement kind)
 	if (kind >= PROXY_SESSION)
 	{
 		call_is_open = true;
-		before_call.token = 0;
+		taken_in_call = 0;
 	}
 }
 
@@ -215,16 +216,15 @@ proxy_lease_used(void)
 	used = true;
 	call_is_open = false;
 	unlock_is_due &= proxy_in_transaction();
-	before_call.token = 0;
+	taken_in_call = 0;
 }
 
 void
 proxy_lease_disconnected(void)
 {
 	/* the client is not told that it has got this lock */
-	if (before_call.token != 0)
-		session_locks_set(before_call.token, before_call.count);
-	before_call.token = 0;
+	session_locks_remove(taken_in_call);
+	taken_in_call = 0;
 	used = false;
 	orphaned = kept;
 	if (!kept)
@@ -263,8 +263,7 @@ proxy_lease_adoption(void)
 					 " SET LOCAL " PROXY_LEASE_SETTING " = '" PROXY_LEASE_KEPT
 					 " " INT64_FORMAT " %d", lease_id, proxy_lease_needs_sweep());
 	for (int i = 0; i < session_locks_count(); i++)
-		appendStringInfo(&sql, " " INT64_FORMAT " " INT64_FORMAT,
-						 session_locks_get(i).token, session_locks_get(i).count);
+		appendStringInfo(&sql, " " INT64_FORMAT, session_locks_token(i));
 	appendStringInfoString(&sql, "'; SELECT quorum.session_lease()");
 	return sql.data;
 }
@@ -330,7 +329,7 @@ proxy_lease_end_transaction(void)
 {
 	if (likely(!call_is_open && !unlock_is_due) || proc_exit_inprogress)
 		return;
-	before_call.token = 0;
+	taken_in_call = 0;
 	if (kept && !orphaned && call_is_open && !proxy_member_serves())
 		proxy_leave_member();
 	if (!orphaned)

@@ -52,7 +52,7 @@ static const char *const causes[] = {
 /* The signal handler uses these too, but not while in_use is set */
 static volatile sig_atomic_t in_use = false;
 static LockWatch watch;
-static SessionLock *locks = NULL;
+static int64 *tokens = NULL;
 static int	nlocks = 0;
 static int	max_locks = 0;
 static int64 newest_deleted = 0;	/* of the tokens that were not held */
@@ -74,12 +74,12 @@ end_use(void)
 	in_use = false;
 }
 
-static SessionLock *
+static int64 *
 find(int64 token)
 {
 	for (int i = nlocks - 1; i >= 0; i--)
-		if (locks[i].token == token)
-			return &locks[i];
+		if (tokens[i] == token)
+			return &tokens[i];
 	return NULL;
 }
 
@@ -233,54 +233,58 @@ session_locks_watch(LockWatch new_watch)
 }
 
 static void
-add(int64 token, int64 count)
+make_room_for_one(void)
 {
-	if (nlocks == max_locks)
-	{
-		int			size = Max(2 * max_locks, 8);
-		SessionLock *more = MemoryContextAlloc(TopMemoryContext,
-											   size * sizeof(SessionLock));
-		SessionLock *old = locks;
+	int			size = Max(2 * max_locks, 8);
+	int64	   *old = tokens;
+	int64	   *more;
 
-		for (int i = 0; i < nlocks; i++)
-			more[i] = old[i];
-		begin_use();
-		locks = more;
-		max_locks = size;
-		end_use();
-		if (old != NULL)
-			pfree(old);
-	}
+	if (nlocks < max_locks)
+		return;
+	more = MemoryContextAlloc(TopMemoryContext, size * sizeof(int64));
+	for (int i = 0; i < nlocks; i++)
+		more[i] = old[i];
 	begin_use();
-	locks[nlocks++] = (SessionLock) {token, count};
+	tokens = more;
+	max_locks = size;
+	end_use();
+	if (old != NULL)
+		pfree(old);
+}
+
+void
+session_locks_add(int64 token)
+{
+	if (find(token) != NULL)
+		return;
+	make_room_for_one();
+	/* what has happened to other keys is no loss of this lock */
+	look();
+	if (watch.entry != NULL)
+		gauge_set(&watch.entry->released, 0);
+	begin_use();
+	tokens[nlocks++] = token;
 	/* the key can have gone since the session has seen it */
 	if (token == newest_deleted)
 		session_locks_lose(LOSS_KEY_DELETED);
 	end_use();
+	session_report(REPORT_TAKEN, token, 0);
 }
 
 void
-session_locks_set(int64 token, int64 count)
+session_locks_remove(int64 token)
 {
-	SessionLock *lock = find(token);
+	int64	   *place = find(token);
 
-	if (lock == NULL && count == 0)
+	if (place == NULL)
 		return;
-	/* what happened before is no loss of this lock */
 	look();
 	if (watch.entry != NULL)
-		gauge_set(&watch.entry->released, count == 0 ? token : 0);
-	if (lock == NULL)
-		add(token, count);
-	else if (count > 0)
-		lock->count = count;
-	else
-	{
-		begin_use();
-		*lock = locks[--nlocks];
-		end_use();
-	}
-	session_report(REPORT_LOCK, token, count);
+		gauge_set(&watch.entry->released, token);
+	begin_use();
+	*place = tokens[--nlocks];
+	end_use();
+	session_report(REPORT_RELEASED, token, 0);
 }
 
 void
@@ -298,16 +302,14 @@ session_locks_count(void)
 	return nlocks;
 }
 
-SessionLock
-session_locks_get(int i)
+int64
+session_locks_token(int i)
 {
-	return locks[i];
+	return tokens[i];
 }
 
-int64
-session_locks_count_of(int64 token)
+bool
+session_locks_have(int64 token)
 {
-	SessionLock *lock = find(token);
-
-	return lock != NULL ? lock->count : 0;
+	return find(token) != NULL;
 }

@@ -17,13 +17,6 @@
 
 struct SessionLease;
 
-/* A lock, a leadership or a place in a semaphore */
-typedef struct SessionLock
-{
-	int64		token;
-	int64		count;			/* how often the session has taken it */
-} SessionLock;
-
 typedef enum LockLoss
 {
 	LOSS_NONE,
@@ -47,17 +40,18 @@ typedef struct LockWatch
 extern void session_locks_watch(LockWatch watch);
 
 /*
- * The session holds the key with this token so many times.  Pass 0 before the
- * session deletes the key, or the deletion counts as a loss.
+ * The session holds a lock, a leadership or a place in a semaphore.  Remove it
+ * before the session deletes the key, or the deletion counts as a loss.
  */
-extern void session_locks_set(int64 token, int64 count);
+extern void session_locks_add(int64 token);
+extern void session_locks_remove(int64 token);
 
 /* The session gives up all of them */
 extern void session_locks_forget(void);
 
 extern int	session_locks_count(void);
-extern SessionLock session_locks_get(int i);
-extern int64 session_locks_count_of(int64 token);
+extern int64 session_locks_token(int i);
+extern bool session_locks_have(int64 token);
 
 /* If the session holds any, it ends at the next interrupt.  Raises no error. */
 extern void session_locks_lose(LockLoss cause);

@@ -20,7 +20,7 @@
  *
  * To give a new session its lease, the proxy appends numbers, each after a
  * space, and calls session_lease(): the id, 1 if the lease may have keys in
- * queues that the proxy does not hold or else 0, and each token with its count.
+ * queues that the proxy does not hold or else 0, and the token of each lock.
  */
 #define PROXY_LEASE_SETTING		"pg_quorum.proxy_lease"
 #define PROXY_LEASE_REPORTED	"reported"
@@ -33,9 +33,10 @@ typedef enum LeaseReport
 {
 	REPORT_LEASE = 'l',			/* id and TTL; the call has granted or renewed
 								 * it */
-	REPORT_LOCK = 'k',			/* token and count */
+	REPORT_TAKEN = 't',			/* the token of a lock */
+	REPORT_RELEASED = 'r',
 	REPORT_ENDED = 'e',			/* the client has given up the lease */
-	REPORT_LOST = 'x'			/* the session cannot use it any more */
+	REPORT_LOST = 'x'			/* it is lost; a LockLoss, or 0 */
 } LeaseReport;
 
 /* Called once, when the library is loaded */

@@ -64,16 +64,7 @@ held_add(const Contender *place)
 		MemoryContextSwitchTo(old);
 	}
 	own->token = place->token;
-	session_locks_set(place->token, 1);
-}
-
-void
-held_adopt(ProtobufCBinaryData key, int64 token, int64 count)
-{
-	Contender	place = {.key = key, .token = token};
-
-	while (count-- > 0)
-		held_add(&place);
+	session_locks_add(place->token);
 }
 
 int64
@@ -91,7 +82,7 @@ held_remove(const Contender *place)
 
 	if (own == NULL)
 		return;
-	session_locks_set(own->token, 0);
+	session_locks_remove(own->token);
 	held = list_delete_ptr(held, own);
 	pfree(own);
 }

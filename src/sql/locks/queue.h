@@ -129,8 +129,6 @@ extern void held_add(const Contender *place);
 extern int64 held_token(const Contender *place);
 /* Before the session deletes the key */
 extern void held_remove(const Contender *place);
-/* A proxy's session has taken this key so many times on another connection */
-extern void held_adopt(ProtobufCBinaryData key, int64 token, int64 count);
 /* FATAL if the session has lost a lock */
 extern void held_check_lease(void);
 

@@ -31,7 +31,8 @@ typedef struct Adoption
 {
 	int64		lease;
 	bool		sweeps;			/* delete the places that are not held */
-	List	   *locks;			/* of SessionLock */
+	int64	   *tokens;
+	int			ntokens;
 	List	   *keys;			/* of ProtobufCBinaryData: places in queues */
 } Adoption;
 
@@ -56,14 +57,9 @@ parse_adoption(const char *text)
 
 	adoption.lease = next_number(&text);
 	adoption.sweeps = next_number(&text) != 0;
+	adoption.tokens = palloc(strlen(text) * sizeof(int64));
 	while (*text != '\0')
-	{
-		SessionLock *lock = palloc(sizeof(SessionLock));
-
-		lock->token = next_number(&text);
-		lock->count = next_number(&text);
-		adoption.locks = lappend(adoption.locks, lock);
-	}
+		adoption.tokens[adoption.ntokens++] = next_number(&text);
 	return adoption;
 }
 
@@ -94,19 +90,13 @@ collect_place(const char *key, uint32 key_len, void *arg)
 	return true;
 }
 
-static int64
-count_of(const Adoption *adoption, int64 token)
+static bool
+has_token(const Adoption *adoption, int64 token)
 {
-	ListCell   *lc;
-
-	foreach(lc, adoption->locks)
-	{
-		SessionLock *lock = lfirst(lc);
-
-		if (lock->token == token)
-			return lock->count;
-	}
-	return 0;
+	for (int i = 0; i < adoption->ntokens; i++)
+		if (adoption->tokens[i] == token)
+			return true;
+	return false;
 }
 
 /* Returns false if the key of a lock is gone */
@@ -126,18 +116,17 @@ adopt_locks(Adoption *adoption)
 	{
 		ProtobufCBinaryData *key = lfirst(lc);
 		int64		token = queue_known_token(*key);
-		int64		count = count_of(adoption, token);
 
-		if (count > 0)
+		if (has_token(adoption, token))
 		{
-			held_adopt(*key, token, count);
+			held_add(&(Contender) {.key = *key, .token = token});
 			/* a deletion since the first look would have gone unnoticed */
 			found += queue_known_token(*key) == token;
 		}
 		else if (adoption->sweeps)
 			delete_place(*key, token);
 	}
-	return found == list_length(adoption->locks);
+	return found == adoption->ntokens;
 }
 
 /* Returns LOSS_NONE if the session has the lease and all locks now */
