@@ -85,13 +85,9 @@ static Datum name##_here(PG_FUNCTION_ARGS); \
 scope Datum \
 name(PG_FUNCTION_ARGS) \
 { \
-	Datum		result; \
-\
 	if (unlikely(proxy_is_on())) \
 		return proxy_call(fcinfo, false); \
-	result = name##_here(fcinfo); \
-	session_after_call(); \
-	return result; \
+	return name##_here(fcinfo); \
 } \
 static Datum \
 name##_here(PG_FUNCTION_ARGS)

@@ -318,9 +318,7 @@ $cluster->agreed;
 is($state, '40001', 'and is refused when there is one');
 $cluster->send_to($old, '\\set VERBOSITY verbose');
 ask($old, 'proclaimed', "quorum.proclaim('boss', 'old again')");
-ok($cluster->hear($old, qr/55000: lease of this session has been lost/), 'the old leader is told that it has lost all it had');
-ask($old, 'proclaimed', "quorum.proclaim('boss', 'old again')");
-ok($cluster->hear($old, qr/55000: session is not the leader/), 'and then that it does not lead');
+ok($cluster->hear($old, qr/FATAL:  57P01: .* has lost a lock/), 'the session of the old leader has ended');
 is($cluster->sql($away, "SELECT value FROM quorum.leader('boss')"), 'new', 'the new one leads');
 
 ask($stuck, 'next', "quorum.unlock('nothing')");

@@ -201,7 +201,7 @@ px("SELECT pg_cancel_backend($session->{pid})");
 kill('CONT', $session->{pid});
 like(answer($session), qr/57014/, 'a call is cancelled when it has just got a lock');
 ok(is_free('late'), 'and does not keep it');
-like(ask($session, "SELECT quorum.lock('other');"), qr/55000/, 'the session learns that it has lost its other lock');
+is(ask($session, "SELECT quorum.unlock('pooled/2');"), 't', 'the session keeps its other lock');
 
 # ---------------------------------------------------------------------------
 # Sessions with locks leave a member that serves nobody
@@ -213,9 +213,9 @@ ask($at_commit, "SET pg_quorum.commit_mode = on_commit; SELECT quorum.lock('at c
 $cluster->sql(1, 'ALTER SYSTEM SET full_page_writes = off; ALTER SYSTEM SET pg_quorum.allow_fsync_off = off; SELECT pg_reload_conf()');
 $cluster->wait_until('n1 stops', sub { $cluster->sql(1, 'SELECT quarantined IS NOT NULL FROM quorum.status') eq 't' });
 $cluster->leader(among => [ 2, 3 ]);
-like(ask($at_once, "SELECT quorum.get('paid');"), qr/WARNING:  55000.*^100\z/ms, 'a read is repeated elsewhere, with a warning');
+is(ask($at_once, "SELECT quorum.get('paid');"), 100, 'a read is repeated elsewhere');
 like(ask($at_commit, "SELECT quorum.increment('paid', 0); SELECT quorum.increment('paid', 0);"), qr/ERROR.*^100$/ms, 'so is the next transaction');
-like(ask($_, "SELECT quorum.unlock('any');"), qr/55000/, 'the session learns of its loss') for $at_once, $at_commit;
+is(ask($at_once, "SELECT quorum.unlock('at once');") . ask($at_commit, "SELECT quorum.unlock('at commit');"), 'tt', 'the sessions have kept their locks');
 $cluster->close_session($_) for $at_once, $at_commit;
 $cluster->sql(1, 'ALTER SYSTEM RESET full_page_writes; ALTER SYSTEM RESET pg_quorum.allow_fsync_off; SELECT pg_reload_conf()');
 $cluster->wait_until('n1 is back', sub { $cluster->try_sql(1, "SELECT quorum.get('paid')") });

@@ -295,7 +295,6 @@ static void
 end_scan(KeysScan *scan)
 {
 	keys_guard_stop(scan);
-	session_after_call();
 	ExecDropSingleTupleTableSlot(scan->stored);
 	if (scan->spool != NULL)
 		tuplestore_end(scan->spool);

@@ -282,7 +282,6 @@ quorum_create_watch(PG_FUNCTION_ARGS)
 
 	session_add_watch(&spec, channel, true, store);
 	UnlockRelationOid(progress, ShareLock);
-	session_after_call();
 	PG_RETURN_INT64(spec.told_revision);
 }
 
@@ -313,7 +312,6 @@ quorum_drop_watch(PG_FUNCTION_ARGS)
 				 errmsg("watch \"%s\" does not exist", channel),
 				 errhint("Named watches are listed in the view quorum.watches; a watch of this session is ended with quorum.unwatch().")));
 	session_drop_named(channel);
-	session_after_call();
 	PG_RETURN_BOOL(true);
 }
 

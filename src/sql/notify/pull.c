@@ -405,6 +405,5 @@ quorum_pull(PG_FUNCTION_ARGS)
 		response.error = read_page(request, &source, &packed, &response);
 	sql_end_read(source.tree);
 	append_response(&packed, &response);
-	session_after_call();
 	return bytes_datum(packed.data, packed.len);
 }

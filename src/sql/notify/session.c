@@ -712,7 +712,6 @@ quorum_watch(PG_FUNCTION_ARGS)
 	listeners_add(channel);
 	forward_start(is_own_channel);
 	session_add_watch(&spec, channel, false, store);
-	session_after_call();
 
 	values[0] = CStringGetTextDatum(channel);
 	values[1] = Int64GetDatum(spec.told_revision);
@@ -730,7 +729,6 @@ quorum_unwatch(PG_FUNCTION_ARGS)
 	sql_require_argument(fcinfo, 0, "channel");
 	channel = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	registry_attach();
-	session_after_call();
 	if (!session_drop_watch(channel))
 		PG_RETURN_BOOL(false);
 	Async_Unlisten(channel);

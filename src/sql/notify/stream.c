@@ -164,7 +164,6 @@ stream_run(Stream *stream)
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errreason("store_replaced"),
 					 errmsg("the extension was dropped and created again during the watch")));
-		session_after_call();
 		procedure_commit();		/* release the snapshot and all locks */
 
 		if (stream->payloads != NIL)

@@ -458,7 +458,6 @@ serve_on_member(Poll *poll)
 		list_members(&response, &status);
 	if (request->checks_prefix || response.members != NULL)
 		response.cluster = keyspace_id(request, status.cluster_uid);
-	session_after_call();
 	return json_datum(&response.base);
 }
 
