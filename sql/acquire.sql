@@ -83,13 +83,14 @@ SELECT quorum.release('stuck', :t5);
 
 -- Once
 SELECT quorum.once('nightly/2026-01-01'), quorum.once('nightly/2026-01-01');
--- Nobody waits a week for its key
+-- Nobody waits for its key
 SELECT state, message FROM unnest(ARRAY[$$acquire('nightly', 'w1')$$, $$try_lock('nightly')$$, $$lock('nightly', '5s')$$]) call, error_of('SELECT quorum.' || call);
 SELECT quorum.once('nightly/2026-01-02', caller => 'w1'), quorum.once('nightly/2026-01-02', caller => 'w1'),
 	quorum.once('nightly/2026-01-02', caller => 'w2'), quorum.once('nightly/2026-01-02');
 SELECT key, lease FROM quorum.keys WHERE key ^@ 'nightly/' ORDER BY key;
 SELECT quorum.delete('nightly/', prefix => true);
 SELECT quorum.once('nightly/2026-01-01', '1 hour');
+SELECT state, message FROM error_of($$SELECT quorum.acquire('nightly', 'w1')$$);
 SELECT quorum.delete('nightly/', prefix => true);
 
 -- Confirmations

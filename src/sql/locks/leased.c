@@ -175,7 +175,7 @@ leased_is_value(ProtobufCBinaryData value)
 		memcmp(value.data, start, strlen(start)) == 0;
 }
 
-TokenState
+bool
 leased_check_token(ProtobufCBinaryData prefix, int64 token, int64 capacity,
 				   ProtobufCBinaryData *key)
 {
@@ -185,7 +185,7 @@ leased_check_token(ProtobufCBinaryData prefix, int64 token, int64 capacity,
 
 	queue_read_place(&scan, prefix, token);
 	if (!scan.seen.present)
-		return TOKEN_STALE;
+		return false;
 	if (capacity != 0)
 		terms = admission_terms(scan.ignores_capacities, ADMISSION_ANY_CAPACITY,
 								kv->lease, kv->value);
@@ -199,9 +199,7 @@ leased_check_token(ProtobufCBinaryData prefix, int64 token, int64 capacity,
 	scan.capacity = capacity != 0 ? Min(capacity, terms.capacity) :
 		terms.capacity;
 	*key = kv->key;
-	if (queue_deletions_needed(&scan, terms.permits) > 0)
-		return TOKEN_STALE;
-	return TOKEN_HELD;
+	return queue_deletions_needed(&scan, terms.permits) == 0;
 }
 
 int64

@@ -42,18 +42,11 @@ extern ProtobufCBinaryData leased_value(const char *holder, int64 capacity,
 										const char *address);
 extern bool leased_is_value(ProtobufCBinaryData value);
 
-typedef enum TokenState
-{
-	TOKEN_HELD,
-	TOKEN_STALE,				/* its key is gone, or waits for permits */
-	TOKEN_NOT_FIRST				/* others are ahead, and no capacity is known */
-} TokenState;
-
 /*
  * Linearizable: is the key with this token admitted?  Sets *key if so.  A
  * capacity other than 0 counts beside those that the keys name.
  */
-extern TokenState leased_check_token(ProtobufCBinaryData prefix, int64 token,
+extern bool leased_check_token(ProtobufCBinaryData prefix, int64 token,
 							   int64 capacity, ProtobufCBinaryData *key);
 
 /*

@@ -141,24 +141,11 @@ report_lost_token(int64 token)
 			 errhint("The lock has been lost; the transaction must not do what it protects.")));
 }
 
-static void
-report_not_first(int64 token)
-{
-	ereport(ERROR,
-			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-			 errreason("stale_token"),
-			 errmsg("token %lld is not that of the present holder",
-					(long long) token),
-			 errdetail("Its key is in the queue, but others are before it."),
-			 errhint("For a semaphore, pass its capacity.")));
-}
-
 /*
  * assert_token(name, token, capacity)
  *
  * ERROR 40001 unless the key with this token holds the lock or leads the
- * election, or has its permits of a semaphore.  Only a key of acquire() tells
- * the capacity; for others it must be given.
+ * election, or has its permits of a semaphore.
  */
 SQL_FUNCTION(quorum_assert_token)
 {
@@ -166,7 +153,6 @@ SQL_FUNCTION(quorum_assert_token)
 	int64		capacity = PG_ARGISNULL(2) ? 0 : PG_GETARG_INT64(2);
 	int64		token;
 	ProtobufCBinaryData key;
-	TokenState	state;
 
 	sql_require_argument(fcinfo, 1, "token");
 	token = PG_GETARG_INT64(1);
@@ -175,10 +161,7 @@ SQL_FUNCTION(quorum_assert_token)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("capacity must be positive")));
 
-	state = leased_check_token(prefix, token, capacity, &key);
-	if (state == TOKEN_NOT_FIRST)
-		report_not_first(token);
-	if (state == TOKEN_STALE)
+	if (!leased_check_token(prefix, token, capacity, &key))
 		report_lost_token(token);
 	/* nobody else is admitted in its place as long as its key exists */
 	if (sql_call_mode(fcinfo) != WRITE_LONE)

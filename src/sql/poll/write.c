@@ -109,7 +109,7 @@ find_holder_key(const Quorum__PollWrite *write, ProtobufCBinaryData *key)
 	ProtobufCBinaryData prefix = prefix_current();
 	ProtobufCBinaryData queue = queue_prefix(prefix_add(prefix, write->lock));
 
-	if (leased_check_token(queue, write->token, 0, key) != TOKEN_HELD)
+	if (!leased_check_token(queue, write->token, 0, key))
 		return false;
 	*key = prefix_remove(prefix, *key);
 	return true;
