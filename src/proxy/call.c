@@ -472,6 +472,8 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 
 	if (function->traits & (FN_KEYS | FN_FENCE))
 		tie_to_transaction(fcinfo, function->traits, &request);
+	if (function->traits & FN_GIVES_UP)
+		proxy_expect_give_up();
 
 	texts[fcinfo->nargs] = proxy_read_set_for(&request);
 	if (texts[fcinfo->nargs] != NULL)

@@ -85,8 +85,8 @@ extern bool proxy_execute_quietly(const char *sql);
 /* Can the member serve anybody?  Its session must not be in a transaction. */
 extern bool proxy_member_serves(void);
 
-/* Commit the member's transaction; raises its errors */
-extern void proxy_commit(void);
+/* Commit the member's transaction, and raise its errors.  chain begins another. */
+extern void proxy_commit(bool chain);
 
 /* ---------- for_update.c ---------- */
 
@@ -115,6 +115,9 @@ extern void proxy_unlock_rows(SubTransactionId id);
  * bring the savepoints of an existing one up to date
  */
 extern void proxy_join_transaction(ProxyJoin join);
+
+/* Before a call that gives up a lock or a lease */
+extern void proxy_expect_give_up(void);
 
 /* Must be called when the connection is given up */
 extern void proxy_transaction_lost(void);

@@ -245,7 +245,7 @@ clear_doubt(void)
  */
 
 static void
-execute_commit(void)
+execute_commit(const char *sql)
 {
 	ProxyLimit	limit = proxy_limit(true);
 	PGresult   *result;
@@ -253,7 +253,7 @@ execute_commit(void)
 	bool		committed;
 
 	sent_write_begin();
-	if (!PQsendQuery(proxy_connection.conn, "COMMIT") ||
+	if (!PQsendQuery(proxy_connection.conn, sql) ||
 		(result = proxy_next_result(limit)) == NULL || proxy_is_fatal(result) ||
 		PQstatus(proxy_connection.conn) != CONNECTION_OK)
 	{
@@ -287,7 +287,7 @@ execute_commit(void)
 }
 
 void
-proxy_commit(void)
+proxy_commit(bool chain)
 {
 	MemoryContext context = CurrentMemoryContext;
 
@@ -295,7 +295,7 @@ proxy_commit(void)
 	proxy_ignore_client();
 	PG_TRY();
 	{
-		execute_commit();
+		execute_commit(chain ? "COMMIT AND CHAIN" : "COMMIT");
 	}
 	PG_CATCH();
 	{

@@ -8,6 +8,10 @@
  * Subtransactions are savepoints there.  So the member collects the writes, as
  * for a session of its own.
  *
+ * The member commits first.  The locks that the transaction has given up must
+ * stay until the rows are visible here too.  So COMMIT AND CHAIN hands them to an
+ * empty transaction, which ends after the local commit.
+ *
  * Nothing is sent when a subtransaction commits.  An error during that wait
  * would abort it here, while the member keeps its writes.  Its savepoint stays
  * until the next one is made, which does no harm.
@@ -37,6 +41,7 @@ static int	depth = 0;			/* of the member's transaction; 0: none */
 static bool unreleased = false; /* it still has savepoint depth + 1 */
 static bool lost = false;		/* its connection has failed */
 static ProxyJoin joined;		/* the most that a statement has left to it */
+static bool gave_up;			/* it may have locks that go at its end */
 static int	mode;				/* commit_mode there; -1: unknown */
 
 void
@@ -103,6 +108,7 @@ proxy_join_transaction(ProxyJoin join)
 	{
 		depth = 1;
 		joined = join;
+		gave_up = false;
 		unreleased = false;
 		mode = COMMIT_ON_COMMIT;
 		execute("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit");
@@ -119,6 +125,23 @@ proxy_join_transaction(ProxyJoin join)
 	}
 }
 
+/* A member that sends no reports would free the lock before the writes */
+void
+proxy_expect_give_up(void)
+{
+	if (depth == 0)
+		return;
+	require_transaction();
+	if (joined != JOIN_CONDITIONS && !proxy_connection.reports)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("version_mismatch"),
+				 errmsg("the member cannot give up a lock or lease after the writes of this transaction"),
+				 errhint("Upgrade the member, or make the call after COMMIT.")));
+	gave_up = true;
+}
+
+/* End the transaction of the member's session, if it has one */
 static void
 roll_back(void)
 {
@@ -154,7 +177,8 @@ end_transaction(XactEvent event)
 				local_commit_begin();
 				sent_write_expect();
 			}
-			proxy_commit();
+			proxy_commit(gave_up &&
+						 TransactionIdIsValid(GetTopTransactionIdIfAny()));
 			open_commit_applied(0);
 			FAULT_POINT("member_committed");
 			break;
@@ -164,9 +188,6 @@ end_transaction(XactEvent event)
 					 errmsg("cannot PREPARE a transaction that has written to pg_quorum or relies on its keys")));
 			break;
 		case XACT_EVENT_COMMIT:
-			depth = 0;
-			lost = false;
-			break;
 		case XACT_EVENT_ABORT:
 			roll_back();
 			break;

@@ -147,7 +147,8 @@ for my $calls (
 	[ "semaphore_acquire('again6', 3)", "campaign('again6', 'v')" ],
 	[ "lock('again7')", "semaphore_acquire('again7', 3)" ])
 {
-	is(state_of("SELECT quorum.$calls->[0], quorum.$calls->[1]"), '55000', "@$calls");
+	is(state_of("SELECT quorum.$calls->[0], quorum.$calls->[1]"),
+		$calls->[0] =~ /^acquire/ ? '55000' : '55006', "@$calls");
 }
 
 $cluster->stop('immediate');

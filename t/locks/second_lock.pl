@@ -29,11 +29,16 @@ my @ways = (
 	[ "campaign('l', 'me')", 'resign' ],
 	[ "semaphore_acquire('l', 2)", 'semaphore_release' ]);
 
-sub keys_below { return $cluster->sql(1, "SELECT quorum.count('$_[0]', prefix => true)") }
+sub keys_below
+{
+	my ($prefix) = @_;
+	return $cluster->sql(1, "SELECT quorum.count('$prefix', prefix => true)");
+}
 
 sub session
 {
-	my $session = RowLocker->new($cluster, $_[0]->connstr('postgres'));
+	my ($node) = @_;
+	my $session = RowLocker->new($cluster, $node->connstr('postgres'));
 	$session->run("SELECT quorum.session_lease('1h')");
 	return $session;
 }

@@ -536,6 +536,9 @@ one_round(PGconn **conn, int me)
 				 "SELECT quorum.semaphore_acquire('%s', %d, 1, '%dms')",
 				 name, capacity, timeout);
 	result = query_with(*conn, sql, cancel_at, die_at, state);
+	/* a statement can be cancelled when its call has just got the lock */
+	if (result == NULL && strcmp(state, "55006") == 0)
+		return release_lock(*conn, me, 0);
 	if (result == NULL)
 		return strcmp(state, "lost") != 0;
 	token = strtoll(PQgetvalue(result, 0, 0), NULL, 10);
