@@ -82,7 +82,8 @@ sub configurations
 	my @configs = $team->start('config', 'flags/', 'seen');
 	$team->report('has', qr/a=old/, 'a configuration loads', @configs);
 	my $revision =
-	  sql("SELECT r FROM quorum.put('flags/a', 'new') r, quorum.compact(quorum.put('other', r))");
+	  sql("SET pg_quorum.commit_mode = immediate;
+		SELECT r FROM quorum.put('flags/a', 'new') r, quorum.compact(quorum.put('other', r))");
 	$team->report('has', qr/a=new/, 'follows across a compaction', @configs);
 	my $confirmed =
 	  "SELECT count(*) FROM quorum.range('seen/', prefix => true) WHERE value::bigint >= $revision";

@@ -104,7 +104,7 @@ sub comparable
 	my $page = open_page('docs/start/tour.md');
 	my @examples = examples($page, 'sql');
 	is(scalar(@examples), scalar(my @blocks = sql_blocks($page)), 'the tour shows each output');
-	$cluster->sql(1, "SELECT quorum.put('hello', 'world'), quorum.put('tour/stop', 'one')");
+	$cluster->sql(1, "SELECT quorum.put('hello', 'world'); SELECT quorum.put('tour/stop', 'one')");
 	output_of('\t off \pset format aligned');
 	for my $example (@examples)
 	{
@@ -206,7 +206,7 @@ sub comparable
 	my ($one_key, $prefix) =
 	  indented(section(open_page('docs/operate/recovery.md'), 'Undo a wrong write'));
 	my ($history, $undo) = split(/\n/, $one_key);
-	type("SELECT quorum.put('app/color', 'right'), quorum.delete('app/color');");
+	type("SELECT quorum.put('app/color', 'right'); SELECT quorum.delete('app/color');");
 	my ($mistake) = type($history) =~ /^DELETE\|\|(\d+)\z/m;
 	type($undo =~ s/4710/$mistake - 1/er);
 	is(type("SELECT quorum.get('app/color');"), 'right', 'a deleted key comes back');

@@ -41,7 +41,7 @@ ok($proxy->poll_query_until('postgres', q{SELECT string_agg(backend_type, ',') =
 cmp_ok(px("SELECT quorum.put('a', '1')"), '>', 1, 'put');
 is($cluster->sql(2, "SELECT quorum.get('a')"), '1', 'the members have it');
 is(px("SELECT quorum.get('a')"), '1', 'get');
-is(px("SET datestyle = 'German'; SELECT quorum.put(k, v) > 1, quorum.put('d', date '2026-12-24') > 1, quorum.get('b'), quorum.get('d') FROM (VALUES ('b', true)) t (k, v)"),
+is(px("SET datestyle = 'German'; SELECT quorum.put(k, v) = -1, quorum.put('d', date '2026-12-24') = -1, quorum.get('b'), quorum.get('d') FROM (VALUES ('b', true)) t (k, v)"),
 	't|t|true|24.12.2026', 'values of other types');
 px("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k/' || i, repeat('v', i)) FROM generate_series(1, 50) i");
 for my $query (
@@ -202,11 +202,13 @@ $proxy->backup('base');
 my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($proxy, 'base', has_streaming => 1);
 $standby->start;
-cmp_ok($standby->safe_psql('postgres', "SELECT quorum.put('from/standby', '1')"), '>', 1, 'a hot standby writes to the cluster');
+$cluster->sql(1, "SELECT quorum.put('from/standby', '1')");
+like(($standby->psql('postgres', "SELECT quorum.$_"))[2], qr/read-only/, "a hot standby refuses $_")
+  for q{put('from/standby', '0')}, q{try_lock('standby')};
 is($standby->safe_psql('postgres', "SELECT quorum.get('from/standby')"), '1', 'and reads');
 $proxy->stop('immediate');
 $standby->promote;
-is($standby->safe_psql('postgres', "SELECT quorum.put('from/standby', '2') > 1, quorum.get('from/standby')"), 't|2', 'after a failover all goes on');
+is($standby->safe_psql('postgres', "SELECT quorum.put('from/standby', '2') > 1; SELECT quorum.get('from/standby')"), "t\n2", 'after a failover all goes on');
 $cluster->stop;
 ($rc, $out, $err) = $standby->psql('postgres', "SELECT quorum.get('a')");
 like($err, qr/could not connect to any member/, 'no member runs');

@@ -38,7 +38,6 @@ sub round_trips
 
 # A third of the items has no key in the store, and some have the same one.
 $cluster->sql(1, q{SET pg_quorum.commit_mode = on_commit;
-	SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('k/' || i, i)) FROM generate_series(1, 3000) i WHERE i % 3 <> 0;
 	SELECT quorum.put('\xff'::bytea, 'binary')});
 px(q{CREATE TABLE copy AS SELECT * FROM quorum.keys; CREATE INDEX ON copy (key); CREATE INDEX ON copy (key_bytes);

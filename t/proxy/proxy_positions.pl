@@ -131,7 +131,7 @@ is(heard($named, 1), $revision, 'and survive a compaction and a restart of the m
 # ---------------------------------------------------------------------------
 
 my $watch = listener("SELECT quorum.watch('odd')");
-sql(q{SELECT quorum.put('odd'::bytea, '\x81'::bytea), quorum.put('odd'::bytea, '\x80'::bytea)});
+sql(q{SELECT quorum.put('odd'::bytea, '\x81'::bytea); SELECT quorum.put('odd'::bytea, '\x80'::bytea)});
 heard($watch, 2);
 is_deeply([ map { $_->{value_base64} // $_->{value} } $watch->events ], [ 'gQ==', "\x{20ac}" ],
 	'what the member cannot convert comes in base64');

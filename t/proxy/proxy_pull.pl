@@ -46,7 +46,8 @@ my $all = listener("SELECT quorum.watch('a/', prefix => true)");
 my $deletes = listener("SELECT quorum.watch('a/1', events => 'DELETE', prev_value => true)");
 my $pulse = listener('LISTEN pulse');
 my $revision = sql(
-	"SELECT quorum.put('a/1', repeat('x', 1000000)), quorum.put('a/1', 'short'), quorum.delete('a/1') \\g /dev/null
+	"SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.put('a/1', repeat('x', 1000000)), quorum.put('a/1', 'short'), quorum.delete('a/1') \\g /dev/null
 	SELECT quorum.revision()");
 is(heard($all, 3), 'truncated short DELETE', 'a value that is too long is left out');
 is(heard($deletes, 1), 'DELETE', 'a watch of deletions gets no other event');
@@ -73,7 +74,8 @@ my ($first, $third) = map { listener("SELECT quorum.watch('$_/', prefix => true)
 sql("SELECT quorum.put(k, k) FROM unnest('{a/1,b,c/1}'::text[]) AS k");
 is(heard($first, 1) . ' ' . heard($third, 1),
 	'a/1 c/1', 'watches get their events, although a key between them may not be read');
-sql("SELECT quorum.role_revoke_permission('readers', 'c/', prefix => true), quorum.put('c/1', 'secret'), quorum.put('a/1', 'again')"
+sql("SET pg_quorum.commit_mode = immediate;
+	SELECT quorum.role_revoke_permission('readers', 'c/', prefix => true), quorum.put('c/1', 'secret'), quorum.put('a/1', 'again')"
 );
 is(heard($third, 2),
 	'c/1 CANCELED', 'a watch ends when the permission is revoked, without a later event');

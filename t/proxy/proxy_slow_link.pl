@@ -83,9 +83,7 @@ my $written = 0;
 sub write_revisions
 {
 	my ($revisions, $events) = @_;
-	$cluster->sql(1, 'SET pg_quorum.commit_mode = on_commit;'
-		  . "SET pg_quorum.commit_mode = immediate;
-		  	SELECT count(quorum.put('k/' || i, repeat('v', 900))) FROM generate_series(1, $events) i;" x $revisions);
+	$cluster->sql(1, "SELECT count(quorum.put('k/' || i, repeat('v', 900))) FROM generate_series(1, $events) i;" x $revisions);
 	$written += $revisions * $events;
 	return;
 }

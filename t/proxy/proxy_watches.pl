@@ -131,7 +131,7 @@ ok($proxy->poll_query_until('postgres', 'SELECT count(*) = 2 FROM quorum.watches
 is(join('', map { $cluster->sql($_, 'SELECT count(*) FROM quorum.watches') } $cluster->members), '000', 'none takes a place on a member');
 
 my $one = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true, start_revision => 2, prev_value => true, events => 'PUT')");
-sql("SELECT quorum.put('c/1', 'a'), quorum.put('c/1', 'b'), quorum.delete('c/1')");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('c/1', 'a'), quorum.put('c/1', 'b'), quorum.delete('c/1')");
 ok($one->heard_until(sub { $one->payloads >= 2 }), 'options are those of a member');
 is(join(' ', map { "$_->{value}:" . ($_->{prev_value} // '') } $one->events), 'a: b:a', 'values, and previous ones');
 $_->finish for $one, $named, $pulse;
@@ -209,7 +209,8 @@ $latin->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 	local $ENV{PGCLIENTENCODING} = 'UTF8';
 	my $euro = "\xe2\x82\xac";
 	my $watcher = Watchers->new($latin->connstr('postgres'), 1, "SELECT quorum.watch('l/', prefix => true, prev_value => true)");
-	sql("SELECT quorum.put('l/\xc3\xa9', '\xc3\xa9'), quorum.put('l/1', E'$euro \"\\n'), quorum.put('l/1', 'b'), quorum.put('l/$euro', 'c'),
+	sql("SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('l/\xc3\xa9', '\xc3\xa9'), quorum.put('l/1', E'$euro \"\\n'), quorum.put('l/1', 'b'), quorum.put('l/$euro', 'c'),
 		quorum.put('l/2', repeat('$euro', 2500)), quorum.put('l/end', 'end')");
 	$watcher->heard_until(sub { my @p = $watcher->payloads; @p && $p[-1] =~ m{/end"} });
 	my @events = $watcher->events;

@@ -53,7 +53,6 @@ if ($ENV{PGQ_SOAK})
 {
 	$cluster->sql(
 		1, q{SET pg_quorum.commit_mode = on_commit;
-		SET pg_quorum.commit_mode = immediate;
 		SELECT quorum.put('same', repeat(repeat('x', 1024), 1024)) FROM generate_series(1, 270)});
 	is( $cluster->sql(1, "SELECT length(quorum.get('same'))"),
 		1024 * 1024,

@@ -127,7 +127,7 @@ causes('logins', sub { $cluster->try_sql(2, 'SELECT quorum.diagnose()') });
 unlink($fault) or die "$fault: $!";
 follow(@given_up);
 says(2, $_, 0) for qw(logins prefix);
-is(as_app(2, "SELECT current_setting('quorum.prefix'), quorum.put('a', 'b') > 0"),
+is(as_app(2, "SELECT current_setting('quorum.prefix'), quorum.put('a', 'b') <> 0"),
 	'shop/|t', 'the advice helps');
 
 # Other statements that may not do what the operator expects

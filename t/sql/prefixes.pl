@@ -57,6 +57,7 @@ sub as_app { my ($node, $database) = @_; return $node->connstr($database) . ' us
 # ---------------------------------------------------------------------------
 
 my $application = <<'SQL';
+SET pg_quorum.commit_mode = immediate;
 SELECT quorum.revision() AS r \gset
 SELECT quorum.count('', prefix => true), (SELECT count(*) FROM quorum.locks), (SELECT count(*) FROM quorum.leases);
 SELECT quorum.put('a', '1') - :r, quorum.put_if_absent('b', '2'), quorum.cas('c', 0, '3'), quorum.increment('n');
@@ -221,7 +222,7 @@ sub write_events
 {
 	my ($prefix) = @_;
 	return store(
-		"SELECT quorum.put('w', 'other'); SET quorum.prefix = '$prefix'; SELECT quorum.put('w', '1'), quorum.put('\\x77ff'::bytea, '2'),
+		"SET pg_quorum.commit_mode = immediate; SELECT quorum.put('w', 'other'); SET quorum.prefix = '$prefix'; SELECT quorum.put('w', '1'), quorum.put('\\x77ff'::bytea, '2'),
 		quorum.put('wide', repeat('v', 9000)), quorum.put('wlast', '3')");
 }
 

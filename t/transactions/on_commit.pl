@@ -88,7 +88,7 @@ for my $i (1 .. 60)
 	answer($first, "SELECT quorum.put('behind/$i', 'x');");
 	$deleted += answer($second, "SELECT quorum.delete('behind/$i');");
 	my $lease = answer($first, "SELECT quorum.lease_grant('1h');");
-	$leased++ if answer($second, "SELECT quorum.put('leased/$i', 'x', lease => $lease);") eq '';
+	$leased++ if answer($second, "SELECT quorum.put('leased/$i', 'x', lease => $lease);") =~ /^\d+$/;
 }
 is($deleted, 60, 'delete() finds each key');
 is(answer($first, "SELECT quorum.count('behind/', prefix => true);"), 0, 'and deletes it');
@@ -152,7 +152,7 @@ SET pg_quorum.commit_mode = on_commit;
 CREATE TABLE lost (x int);
 BEGIN;
 INSERT INTO lost VALUES (1);
-SELECT quorum.put('lost', '1') IS NULL AS pending;
+SELECT quorum.put('lost', '1') = -1 AS pending;
 SET pg_quorum.request_timeout = '3s';
 SQL
 $cluster->hear($session, qr/^t$/m);

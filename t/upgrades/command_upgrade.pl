@@ -145,7 +145,7 @@ sub make_cluster
 			  . (1 + @others) . "\n";
 		});
 
-	sql($old, $first, "SELECT quorum.put('saved', 'no'), quorum.put('saved', 'yes')");
+	sql($old, $first, "SELECT quorum.put('saved', 'no'); SELECT quorum.put('saved', 'yes')");
 	works('and a backup', $old, 'backup', '--name', $first, "$home.snapshot");
 	sql($old, $first, "SELECT quorum.put('later', 'yes', lease => quorum.lease_grant('1h'))");
 	return;

@@ -40,7 +40,7 @@ sub serves_all
 {
 	my ($cluster, $i) = @_;
 	return $cluster->sql($i,
-		"SELECT quorum.put(repeat('k', 2500), 'v') > 0 AND quorum.login_revoke('nobody')") eq 't';
+		"SELECT quorum.put(repeat('k', 2500), 'v') <> 0 AND quorum.login_revoke('nobody')") eq 't';
 }
 
 sub restart_with

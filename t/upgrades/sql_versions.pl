@@ -248,7 +248,7 @@ CREATE MATERIALIZED VIEW copied AS SELECT key, mod_revision FROM quorum.keys;
 CREATE UNIQUE INDEX ON copied (mod_revision);
 CREATE FUNCTION lookup(wanted text) RETURNS SETOF quorum.keys BEGIN ATOMIC SELECT * FROM quorum.keys WHERE key = wanted; END;
 CREATE FUNCTION revoke_new() RETURNS void BEGIN ATOMIC SELECT quorum.lease_revoke(quorum.lease_grant(60)); END;
-CREATE FUNCTION put_json() RETURNS boolean RETURN quorum.put('B', '{"n": 2}'::jsonb) > 0;
+CREATE FUNCTION put_json() RETURNS boolean RETURN quorum.put('B', '{"n": 2}'::jsonb) <> 0;
 CREATE TABLE guarded AS SELECT unnest('{a, hidden}'::text[]) AS name;
 ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
 CREATE POLICY listed ON guarded USING (name IN (SELECT key FROM quorum.keys));
@@ -306,7 +306,7 @@ sub watch_works
 	my ($node, $name, $writer) = @_;
 	my $listener = $node->background_psql('postgres');
 	my $heard    = $listener->query_safe('LISTEN changes');
-	$writer->safe_psql('postgres', "SELECT quorum.put('watched', '$name'), quorum.delete('watched')");
+	$writer->safe_psql('postgres', "SELECT quorum.put('watched', '$name'); SELECT quorum.delete('watched')");
 	happens_within($PostgreSQL::Test::Utils::timeout_default, sub { $heard .= $listener->query_safe('SELECT 1'); $heard =~ /\Q$name\E/ });
 	like($heard, qr/notification "changes" with payload .*\Q$name\E/, "$name: the named watch");
 	$listener->quit;
@@ -369,7 +369,7 @@ sub use_as_proxy
 }
 
 my $proxy_calls = <<'SQL';
-SELECT quorum.get('a'), quorum.put('a', 1) > 0, quorum.count('a'), quorum.count_keys('a'), quorum.lease_revoke(quorum.lease_grant(60)),
+SELECT quorum.get('a'), quorum.put('a', 1) <> 0, quorum.count('a'), quorum.count_keys('a'), quorum.lease_revoke(quorum.lease_grant(60)),
 	(SELECT value FROM quorum.keys WHERE key = 'a'), (SELECT count(*) > 0 FROM quorum.scan_keys());
 SQL
 my $proxy_results = '1|t|1|1|t|1|t';

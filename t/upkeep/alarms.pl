@@ -99,7 +99,8 @@ for my $round (1 .. 5)
 	$cluster->wait_until('a full store',
 		sub { ($cluster->sql_error($follower, q{SELECT quorum.put('fill/last', repeat('x', 20000))}))[0] eq '53100' });
 	($state) = $cluster->sql_error($follower,
-		q{SELECT quorum.delete('fill/', prefix => true), quorum.compact(quorum.revision()), quorum.alarm_disarm(), quorum.put('more', repeat('x', 20000))});
+		q{SET pg_quorum.commit_mode = immediate;
+			SELECT quorum.delete('fill/', prefix => true), quorum.compact(quorum.revision()), quorum.alarm_disarm(), quorum.put('more', repeat('x', 20000))});
 	is("$state|" . $cluster->sql($leader, 'SELECT count(*) FROM quorum.alarms'), '|0', "round $round: a put right after the way out raises no alarm");
 	$cluster->sql($leader, 'SELECT quorum.alarm_disarm()');
 }
@@ -167,7 +168,6 @@ is($cluster->sql($other, 'SELECT proposals, proposals_forwarded FROM quorum.pg_s
 # A leader that cannot read a page of its own is judged like any other member
 set_on($_, 'pg_quorum.corrupt_check_interval', '0') for $cluster->members;
 $cluster->sql($leader, q{SET pg_quorum.commit_mode = on_commit;
-	SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('cold/' || i, repeat('a-page-to-lose ', 20))) FROM generate_series(1, 1000) AS i});
 is($cluster->differences, '', 'members are equal before the damage');
 my $victim = $cluster->leader;

@@ -202,7 +202,7 @@ SELECT quorum.watch('f/', prefix => true, events => 'DELETE'); SELECT quorum.wat
 SELECT quorum.watch('\x662f31'::bytea, range_end => '\x662f33'::bytea, events => 'put')
 SQL
 sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('f/' || n, 'x') FROM generate_series(0, 4) n");
-sql("SELECT quorum.put('f/11', 'x'), quorum.delete('f/1')");
+sql("SELECT quorum.put('f/11', 'x'); SELECT quorum.delete('f/1')");
 is($watchers->settles_at(6), 6, 'filters and ranges');
 my $kinds = join(' ', sort map { "$_->{type}:$_->{key}" } $watchers->events);
 is($kinds, 'DELETE:f/1 DELETE:f/1 PUT:f/1 PUT:f/1 PUT:f/11 PUT:f/2', 'are kept to');

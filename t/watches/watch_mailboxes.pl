@@ -88,7 +88,7 @@ sub by_mail
 		sub {
 			PostgreSQL::Test::Utils::append_to_file($unread, 'note') unless -e $unread;
 			my $count = $watchers->payloads(0);
-			sql("SELECT quorum.put('other', ''), quorum.put('s/0/mail', '')");
+			sql("SELECT quorum.put('other', ''); SELECT quorum.put('s/0/mail', '')");
 			return $watchers->heard_until(sub { $watchers->payloads(0) > $count })
 			  && unlink($unread);
 		});

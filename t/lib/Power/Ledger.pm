@@ -52,7 +52,7 @@ sub begin_writing
 	my $prefix = 'ledger/' . ++$self->{writers};
 	my $put = "SELECT key, quorum.put(key, @{[VALUE]}), pg_sleep(@{[PAUSE_SECONDS]})";
 	my $script = join("\n",
-		"SET pg_quorum.request_timeout = '2min';",
+		"SET pg_quorum.request_timeout = '2min'; SET pg_quorum.commit_mode = immediate;",
 		map { "$put FROM lower('$prefix/$_') AS key;" } 1 .. PUTS);
 	$self->{writer} = $self->{host}->start([PSQL], stdin => $script);
 	$self->{writer}->hear(qr{^$prefix/$count\|}m) or croak $self->{writer}->errors;
