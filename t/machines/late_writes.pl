@@ -132,10 +132,8 @@ unlike($session{$_}->query("SELECT quorum.put('$_', 'v2')") // 'ERROR',
   for qw(put delete commit);
 $other->sql("SELECT quorum.put('read', 'news')");
 ok($session{read}->hear(qr/woken by news/), 'a read that waits goes on with another member');
-like(
-	$session{holder}->query("SELECT quorum.get('read')"),
-	qr/WARNING:  55000.*^news\z/ms,
-	'a holder learns that it has lost its lock');
+is($session{holder}->query("SELECT quorum.get('read')"), 'news', 'so does a holder');
+is($session{holder}->query("SELECT quorum.unlock('job')"), 't', 'which has kept its lock');
 $first->thaw;
 is(history($_), 'v0 v2', "$_: the write that was given up does not land") for qw(put delete commit);
 $_->stop('KILL') for values %session;

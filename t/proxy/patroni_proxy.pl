@@ -66,7 +66,7 @@ $patroni->start('p2');
 await('p2 replicates', sub { $patroni->replicates('p2') });
 
 my $listener = Watchers->new($patroni->conninfo('p1'), 1, 'LISTEN config');
-my $holder   = Watchers->new($patroni->conninfo('p1'), 1, "SELECT quorum.session_lease('1h'), quorum.lock('job')");
+my $holder   = Watchers->new($patroni->conninfo('p1'), 1, "SELECT quorum.session_lease('20s'), quorum.lock('job')");
 calls_work('p1', 'primary');
 calls_work('p2', 'standby');
 is(lock_is_free('p2'), 'f', 'a session of the primary holds a lock');

@@ -34,6 +34,7 @@
 #define LEASES					30
 #define TTL						60
 
+int			MyProcPid = 1;
 int			setting_election_timeout = 1000;
 
 typedef struct Granted
