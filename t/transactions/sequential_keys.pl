@@ -12,9 +12,12 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use MIME::Base64 'encode_base64';
+use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 
+local $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new('sequential', members => 2)->start;
 my ($follower) = $cluster->followers;
 my $member = $cluster->node($follower);
@@ -159,10 +162,39 @@ sub test_reads
 	return;
 }
 
+# The writer stops between the commit of its keys and that of its row.
+sub test_subscriber
+{
+	my ($name) = @_;
+	return if !$ENV{FAULT_POINTS};
+	my $since = run('SELECT quorum.revision()');
+	my $writer = $cluster->session_on($node->connstr('postgres'));
+	$cluster->send_to($writer, 'SELECT pg_backend_pid();');
+	$cluster->hear($writer, qr/^\d+\n/);
+	my ($pid) = $writer->{out} =~ /^(\d+)/;
+
+	my $point = $name eq 'member' ? 'keys_committed' : 'member_committed';
+	append_to_file($node->data_dir . "/fault.$point", 'stop');
+	$cluster->send_to($writer,
+		'BEGIN; INSERT INTO orders VALUES (2);' . put(1) . put(2) . 'COMMIT;');
+	$cluster->wait_until('the stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
+
+	my $watch = encode_base64('q/', '');
+	my $poll =
+	  qq{{"items": [{"id": 1, "watch": {"key": "$watch", "prefix": true, "since": $since}}]}};
+	my $events = sub { return scalar(() = run("SELECT quorum.poll('$poll')") =~ /"kv"/g) };
+	is($events->(), 0, "$name: no message is reported before its row is visible");
+	kill('CONT', $pid);
+	ok($cluster->wait_until('the events', sub { $events->() == 2 }), "$name: then both are");
+	$cluster->close_session($writer);
+	take();
+	return;
+}
+
 for my $server ([ member => $member ], [ proxy => $proxy ])
 {
 	(my $name, $node) = @$server;
-	$_->($name) for \&test_commit, \&test_refused_commits, \&test_reads;
+	$_->($name) for \&test_commit, \&test_refused_commits, \&test_reads, \&test_subscriber;
 }
 $proxy->stop;
 $node = $member;
