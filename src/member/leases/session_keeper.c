@@ -126,7 +126,7 @@ tell_session(SessionLease *lease, int64 id, int64 token)
 	int			i = 0;
 
 	SpinLockAcquire(&lease->mutex);
-	if (lease->state == SESSION_LEASE_HELD && lease->id == id)
+	if (lease->id == id && lease->state == SESSION_LEASE_HELD)
 	{
 		while (i < SESSION_DELETIONS && gauge_get(&lease->deleted[i]) != 0)
 			i++;
