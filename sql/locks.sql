@@ -3,6 +3,8 @@
 SET client_min_messages = warning;
 DROP EXTENSION IF EXISTS pg_quorum;
 CREATE EXTENSION pg_quorum;
+-- each call makes a revision, also where a statement has several
+SET pg_quorum.commit_mode = immediate;
 
 CREATE FUNCTION error_of(command text, OUT state text, OUT message text, OUT detail text, OUT hint text)
 LANGUAGE plpgsql AS $$
@@ -73,8 +75,9 @@ SELECT key = 'a/' || to_hex(quorum.session_lease()) AS key, value, create_revisi
 FROM quorum.range('a/', prefix => true);
 SELECT name, holder = quorum.session_lease() AS mine, token = :a AS token, waiters, name_bytes FROM quorum.locks;
 
--- Once more: the same token
-SELECT quorum.lock('a') = :a AS same, quorum.lock('a', timeout => '0') = :a AS same, quorum.try_lock('a') = :a AS same;
+-- Not a second time
+SELECT state, message, detail, hint FROM error_of($$SELECT quorum.lock('a')$$);
+SELECT state FROM error_of($$SELECT quorum.try_lock('a')$$);
 SELECT quorum.assert_token('a', :a), quorum.assert_token('a'::bytea, :a);
 SELECT state, message FROM error_of(format('SELECT quorum.assert_token(''a'', %s)', :a - 1));
 SELECT state, message = format('token %s is not that of the present holder', :a + 1)
@@ -126,19 +129,22 @@ SELECT quorum.delete('bin/', prefix => true);
 SELECT key FROM quorum.range('jobs/', prefix => true);
 SELECT quorum.delete('jobs/', prefix => true);
 SELECT quorum.lock('jobs') > 0 AS locked, quorum.put('jobs/later', '') > 0 AS put;
-SELECT quorum.try_lock('jobs') > 0 AS still_locked, quorum.unlock('jobs');
+SELECT quorum.unlock('jobs');
 SELECT quorum.delete('jobs/', prefix => true);
 
 -- The procedures that wait without a snapshot
 CALL quorum.wait_lock('p') \gset
-SELECT quorum.lock('p') = :token AS same;
+SELECT quorum.assert_token('p', :token) = :token AS same, quorum.unlock('p');
 CALL quorum.wait_lock('p'::bytea, timeout => '1s') \gset
 SELECT quorum.assert_token('p', :token), quorum.unlock('p');
 CALL quorum.wait_leadership('p', 'text') \gset
 SELECT value, create_revision = :token AS token FROM quorum.leader('p');
+SELECT quorum.resign('p') \gset
 CALL quorum.wait_leadership('p', '{"a": 1}'::jsonb) \gset
+SELECT quorum.resign('p') \gset
 CALL quorum.wait_leadership('p'::bytea, '[1]'::jsonb) \gset
 SELECT value, create_revision = :token AS token FROM quorum.leader('p');
+SELECT quorum.resign('p') \gset
 CALL quorum.wait_leadership('p'::bytea, '\xff'::bytea) \gset
 SELECT value, create_revision = :token AS token FROM quorum.leader('p'::bytea);
 SELECT quorum.resign('p');
@@ -168,9 +174,8 @@ SELECT quorum.lock(repeat('x', 2639)) > 0 AS locked, quorum.unlock(repeat('x', 2
 -- Elections
 SELECT quorum.campaign('e', 'one') AS e \gset
 SELECT value, create_revision = :e AS token FROM quorum.leader('e');
-SELECT quorum.campaign('e', 'two') = :e AS same;
+SELECT state FROM error_of($$SELECT quorum.campaign('e', 'two')$$);
 SELECT value, create_revision = :e AS token, version FROM quorum.leader('e');
-SELECT quorum.campaign('e', 'two') = :e AS same;
 SELECT quorum.proclaim('e', 'three');
 SELECT value, create_revision = :e AS token, version FROM quorum.leader('e'::bytea);
 SELECT quorum.proclaim('e', '{"a": 1}'::jsonb);
@@ -182,7 +187,7 @@ SELECT quorum.campaign('\xfe'::bytea, '\xff'::bytea) > 0 AS leads;
 SELECT value FROM quorum.leader('\xfe'::bytea);
 SELECT quorum.proclaim('\xfe'::bytea, '\xfd'::bytea);
 SELECT value FROM quorum.leader('\xfe'::bytea);
-SELECT quorum.campaign('\xfe'::bytea, '[]'::jsonb) > 0 AS leads;
+SELECT quorum.resign('\xfe'::bytea), quorum.campaign('\xfe'::bytea, '[]'::jsonb) > 0 AS leads;
 SELECT quorum.proclaim('\xfe'::bytea, '[1]'::jsonb), quorum.resign('\xfe'::bytea);
 SELECT quorum.put('f/other', 'x') > 0;
 SELECT value FROM quorum.leader('f');
@@ -198,8 +203,7 @@ SELECT state, message FROM error_of($$SELECT quorum.semaphore_acquire('s', 4, ti
 SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 100, 2, timeout => '20ms')$$);
 SELECT quorum.semaphore_acquire('s', 5) AS s \gset
 SELECT value FROM quorum.range('s/', prefix => true, sort_by => 'create_revision');
-SELECT quorum.semaphore_acquire('s', 5) = :s AS same;
-SELECT state, message, detail, hint FROM error_of($$SELECT quorum.semaphore_acquire('s', 5, 2)$$);
+SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 5)$$);
 SELECT quorum.assert_token('s', :s) = :s AS own, quorum.assert_token('s', :second, 4) = :second AS second;
 SELECT state FROM error_of(format('SELECT quorum.assert_token(''s'', %s, 4)', :s));
 -- another capacity does not cost what the session has
@@ -269,7 +273,7 @@ SELECT quorum.end_session_lease();
 SET SESSION AUTHORIZATION regress_locks;
 SELECT quorum.session_lease('1h') \gset
 SELECT quorum.lock('jobs') AS jobs \gset
-SELECT quorum.assert_token('jobs', :jobs), quorum.try_lock('jobs') = :jobs AS same;
+SELECT quorum.assert_token('jobs', :jobs) = :jobs AS same;
 SELECT state, message FROM error_of($$SELECT quorum.lock('admin')$$);
 SELECT state, message FROM error_of($$SELECT quorum.try_lock('look')$$);
 SELECT state, message FROM error_of($$SELECT quorum.lock('drop')$$);
