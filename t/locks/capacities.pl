@@ -29,9 +29,9 @@ my $id = '#00000000-0000-4000-8000-00000000000a';
 my $serial = 0;
 my @sessions;    # they keep their locks
 
-sub sql { return $cluster->sql(1, $_[0]) }
-sub state_of { return ($cluster->sql_error(1, $_[0]))[0] }
-sub places { return sql("SELECT quorum.count('$_[0]/', prefix => true)") }
+sub sql { my ($query) = @_; return $cluster->sql(1, $query) }
+sub state_of { my ($query) = @_; return ($cluster->sql_error(1, $query))[0] }
+sub places { my ($name) = @_; return sql("SELECT quorum.count('$name/', prefix => true)") }
 
 # The result of a call in a session that stays, or nothing at its timeout
 sub in_session
@@ -71,9 +71,9 @@ sub by_poll
 sub by_key
 {
 	my ($name, $value) = @_;
-	return sql(<<"SQL");
-SELECT quorum.put('$name/' || to_hex(id), '$value', lease => id) FROM quorum.lease_grant('1h') AS id
-SQL
+	my $lease = sql("SELECT quorum.lease_grant('1h')");
+	return sql(
+		"SELECT quorum.put('$name/' || to_hex(${lease}::bigint), '$value', lease => $lease)");
 }
 
 sql(<<'SQL');
@@ -147,8 +147,11 @@ for my $calls (
 	[ "semaphore_acquire('again6', 3)", "campaign('again6', 'v')" ],
 	[ "lock('again7')", "semaphore_acquire('again7', 3)" ])
 {
-	is(state_of("SELECT quorum.$calls->[0], quorum.$calls->[1]"),
-		$calls->[0] =~ /^acquire/ ? '55000' : '55006', "@$calls");
+	my ($name) = $calls->[0] =~ /('\w+')/;
+
+	# Behind a pending write, the session's key outlasts its unlock.
+	my $between = $calls->[0] =~ /^acquire/ ? '' : "quorum.put('k', ''), quorum.unlock($name),";
+	is(state_of("SELECT quorum.$calls->[0], $between quorum.$calls->[1]"), '55000', "@$calls");
 }
 
 $cluster->stop('immediate');

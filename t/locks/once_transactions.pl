@@ -27,7 +27,7 @@ my $cluster =
 my %nodes = (member => $cluster->node(1), proxy => $cluster->start_proxy);
 my $serial = 0;
 
-sub sql { return $cluster->sql(1, $_[0]) }
+sub sql { my ($query) = @_; return $cluster->sql(1, $query) }
 
 # All keys, each with the TTL of its lease
 sub stored

@@ -34,8 +34,9 @@ ends_in_id(ProtobufCBinaryData name)
 	for (size_t i = 0; i < ID_BYTES; i++)
 	{
 		uint8		byte = name.data[name.len - ID_BYTES + i];
+		uint8		wanted = (uint8) ID_PATTERN[i];
 
-		if (ID_PATTERN[i] == 'x' ? !isxdigit(byte) : byte != ID_PATTERN[i])
+		if (wanted == 'x' ? !isxdigit(byte) : byte != wanted)
 			return false;
 	}
 	return true;

@@ -138,7 +138,7 @@ leased_id(ProtobufCBinaryData prefix, const char *caller)
 		last_id = hash_names(prefix, caller);
 		last_len = prefix.len;
 		memcpy(last_names, prefix.data, prefix.len);
-		strcpy(last_names + prefix.len, caller);
+		memcpy(last_names + prefix.len, caller, strlen(caller) + 1);
 	}
 	return last_id;
 }
