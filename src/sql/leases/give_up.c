@@ -26,10 +26,12 @@
 #include "postgres.h"
 
 #include "storage/ipc.h"
+#include "tcop/utility.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
 #include "member/member.h"
+#include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
 #include "sql/pending.h"
 #include "store/auth/access.h"
@@ -62,6 +64,7 @@ typedef struct GivenUp
 static MemoryContext context = NULL;
 static List *given_up = NIL;	/* of GivenUp, in the order of the calls */
 static bool outlasts_commit = false;
+static ProcessUtility_hook_type next_utility;
 
 /* ----------------------------------------------------------------
  *	The end of the transaction
@@ -133,10 +136,20 @@ on_session_end(int code, Datum arg)
 		carry_out();
 }
 
-void
-give_up_after_next(void)
+/*
+ * ProcessUtility_hook of a proxy's session.  COMMIT AND CHAIN says that the
+ * proxy's rows are not visible before the next transaction ends.
+ */
+static void
+note_chain(PlannedStmt *pstmt, const char *query, bool read_only_tree,
+		   ProcessUtilityContext utility_context, ParamListInfo params,
+		   QueryEnvironment *environment, DestReceiver *dest,
+		   QueryCompletion *completion)
 {
-	outlasts_commit = given_up != NIL;
+	if (IsA(pstmt->utilityStmt, TransactionStmt))
+		outlasts_commit = ((TransactionStmt *) pstmt->utilityStmt)->chain;
+	next_utility(pstmt, query, read_only_tree, utility_context, params,
+				 environment, dest, completion);
 }
 
 /* ----------------------------------------------------------------
@@ -152,6 +165,12 @@ begin_session(void)
 	member_prepare_requests();
 	before_shmem_exit(on_session_end, (Datum) 0);
 	RegisterResourceReleaseCallback(on_release, NULL);
+	if (proxy_is_client())
+	{
+		/* not NULL, since the library has installed a hook when it was loaded */
+		next_utility = ProcessUtility_hook;
+		ProcessUtility_hook = note_chain;
+	}
 }
 
 /* Keep a copy.  Its command names the present role, which may change. */

@@ -51,7 +51,4 @@ extern void give_up_refuse_queue(ProtobufCBinaryData prefix);
  */
 extern void give_up_give_way(const char *what);
 
-/* The locks must outlast this COMMIT, and go when the next transaction ends. */
-extern void give_up_after_next(void);
-
 #endif							/* PGQ_SQL_GIVE_UP_H */
