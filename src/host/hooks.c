@@ -42,7 +42,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
-#include "transaction/reads.h"
+#include "sql/guarded.h"
 #include "vacate.h"
 
 #include "util/compat.h"
@@ -268,5 +268,5 @@ hooks_install(void)
 	sql_install_keys_hook();
 	system_columns_install_hook();
 	sql_install_count_hook();
-	serializable_install_hook();
+	snapshot_install_hook(guarded_find_changes);
 }

@@ -50,6 +50,7 @@
 
 #include "member/process/sent_write.h"
 #include "transaction/lone.h"
+#include "transaction/snapshot.h"
 #include "util/compat.h"
 #include "util/read_only.h"
 #include "util/reason.h"
@@ -495,6 +496,9 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 		client_watch_wait(false);
 	}
 	PG_END_TRY();
+	/* an error would hide a write that has been made */
+	if (kind < PROXY_WRITE || request.join == JOIN_WRITES)
+		snapshot_verify();
 }
 
 /*

@@ -14,6 +14,7 @@
 #define PGQ_PROXY_CONNECTION_H
 
 #include "libpq-fe.h"
+#include "nodes/pg_list.h"
 
 #include "pull.pb-c.h"
 
@@ -78,6 +79,9 @@ extern bool proxy_in_transaction(void);
 
 /* ERROR 40001 unless the reads hold: now, or at the end of that transaction */
 extern void proxy_check_reads(void);
+
+/* The ChangeFinder of a proxy; see transaction/snapshot.h */
+extern List *proxy_find_changes(const List *revisions);
 
 /* Lock a row of quorum.keys for the transaction; see row_locks_acquire() */
 extern bool proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait);

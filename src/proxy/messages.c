@@ -141,8 +141,8 @@ proxy_pass_notice(void *arg, const PGresult *result)
 	else if (sqlstate_of(result) != ERRCODE_READ_REPORT)
 		report(has_severity(result, "WARNING") ? WARNING : NOTICE,
 			   copy_message(result));
-	else if (proxy_takes_reports)
-		reads_take_report(copy_message(result).text);
+	else
+		reads_take_report(copy_message(result).text, proxy_takes_reports);
 	RESUME_INTERRUPTS();
 }
 

@@ -35,6 +35,8 @@ proxy_read_set_for(const ProxyRequest *request)
 		return NULL;
 	if (kind >= PROXY_WRITE)
 		reads_note_write();
+	if (kind == PROXY_WRITE && request->join != JOIN_WRITES)
+		serializable_check_write();
 	return reads_export(kind == PROXY_WRITE &&
 						(request->join != JOIN_WRITES ||
 						 reads_only_of_statement()),
@@ -57,4 +59,14 @@ proxy_check_reads(void)
 		reads_check_at_commit();
 	else
 		proxy_send_read_set(true);
+}
+
+List *
+proxy_find_changes(const List *revisions)
+{
+	const char *set = reads_export_question(revisions, proxy_loopback);
+
+	proxy_execute(proxy_with_read_set("SELECT quorum.read_barrier()", 1), 1,
+				  &set, PROXY_READ, NULL, NULL);
+	return read_set.changed;
 }

@@ -161,8 +161,8 @@ end_transaction(XactEvent event)
 		roll_back();
 	if (event == XACT_EVENT_PRE_COMMIT &&
 		(read_set.reads != NIL || read_set.exported) &&
-		(depth > 0 || reads_decide_commit(false)))
-		proxy_send_read_set(reads_decide_commit(depth > 0));
+		(depth > 0 || reads_decide_commit()))
+		proxy_send_read_set(reads_decide_commit());
 	if (depth == 0)
 		return;
 	switch (event)
@@ -179,7 +179,7 @@ end_transaction(XactEvent event)
 			}
 			proxy_commit(gave_up &&
 						 TransactionIdIsValid(GetTopTransactionIdIfAny()));
-			open_commit_applied(0);
+			open_commit_applied(0, 0);	/* unless the member has reported it */
 			FAULT_POINT("member_committed");
 			break;
 		case XACT_EVENT_PRE_PREPARE:

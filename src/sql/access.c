@@ -130,7 +130,7 @@ sql_begin_import_read(bool serializable)
 					 errreason("standby"),
 					 errmsg("linearizable reads are not possible on a standby"),
 					 errdetail("A standby is not a member of the cluster."),
-					 errhint("Pass serializable => true to read the state this standby has.")));
+					 errhint("To read the state this standby has, pass serializable => true to a function, or for quorum.keys and the views set \"pg_quorum.keys_consistency\" to \"serializable\".")));
 		member_read_barrier(-1);
 	}
 	else if (IsUnderPostmaster && !RecoveryInProgress())

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * guarded.c
- *	  Writes that depend on the reads of their transaction.
+ *	  Writes that depend on the reads of their transaction, and its snapshot.
  *
  * The session checks the reads against all changes that its member has applied.
  * The command's guard covers only the moment from then until it is applied.  So
@@ -21,6 +21,8 @@
 #include "utils/memutils.h"
 
 #include "member/member.h"
+#include "proxy/connection.h"
+#include "proxy/proxy.h"
 #include "sql/guarded.h"
 #include "store/auth/access.h"
 #include "store/command.h"
@@ -32,6 +34,9 @@
 
 /* To look a key up costs as much as to read the changes of so many revisions */
 #define LOOKUP_REVISIONS	32
+
+/* Beyond so many changed keys, neighbors are merged into wider spans */
+#define MAX_CHANGED_KEYS	1000
 
 typedef struct Check
 {
@@ -105,6 +110,16 @@ advance_old_keys(const Check *check)
 	MemoryContextDelete(context);
 }
 
+static void
+raise_compacted(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("compacted"),
+			 errmsg("a compaction has removed the revision that this transaction has read"),
+			 errhint("Run the transaction again.")));
+}
+
 /* The revision of this member's state if the reads hold there, otherwise 0 */
 static int64
 check_reads(List *reads, bool serializable)
@@ -118,11 +133,7 @@ check_reads(List *reads, bool serializable)
 							  conflicts, &check, &until);
 	sql_end_read(check.store);
 	if (error == STORE_COMPACTED)
-		ereport(ERROR,
-				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				 errreason("compacted"),
-				 errmsg("a compaction has removed the revision that this transaction has read"),
-				 errhint("Run the transaction again.")));
+		raise_compacted();
 	if (error == STORE_GUARD_FAILED)
 		return 0;
 	if (error != STORE_OK)
@@ -284,4 +295,206 @@ guarded_write(Quorum__Command *command, List *further_reads)
 	}
 	reads_held_until(result->revision);
 	return result;
+}
+
+/* ----------------------------------------------------------------
+ *	The snapshot
+ * ----------------------------------------------------------------
+ */
+
+/* A proxy may have its snapshot from a member that was further ahead */
+Relation
+guarded_begin_read(int64 snapshot, bool serializable, int64 max_staleness)
+{
+	Relation	store;
+	int64		revision;
+	int64		compacted;
+
+	if (likely(snapshot == 0))
+		return sql_begin_bounded_read(serializable, max_staleness);
+	store = sql_begin_read(true);
+	store_read_revisions(store, &revision, &compacted);
+	if (revision >= snapshot)
+		return store;
+	sql_end_read(store);
+	return sql_begin_read(false);
+}
+
+void
+guarded_check_read(int64 snapshot, StoreError error, int64 revision,
+				   int64 compacted)
+{
+	if (error == STORE_COMPACTED && snapshot != 0 && snapshot < compacted)
+		raise_compacted();
+	if (error != STORE_OK)
+		sql_raise(error, revision, compacted);
+	snapshot_verify();
+}
+
+int64
+guarded_take_snapshot(void)
+{
+	int64		snapshot = snapshot_revision();
+	Relation	store = guarded_begin_read(snapshot, false, -1);
+	int64		compacted;
+
+	if (snapshot == 0)
+		store_read_revisions(store, &snapshot, &compacted);
+	sql_end_read(store);
+	snapshot_keep(snapshot);
+	return snapshot;
+}
+
+static List *
+add_range(List *reads, ProtobufCBinaryData key, ProtobufCBinaryData range_end)
+{
+	Read	   *read = palloc0(sizeof(Read));
+
+	read->span = span_of_range(key, range_end);
+	return span_contains(&read->span, key) ? lappend(reads, read) : reads;
+}
+
+static List *add_ranges_of_txn(List *reads,
+							   const Etcdserverpb__TxnRequest *txn);
+
+static List *
+add_ranges_of_op(List *reads, const Etcdserverpb__RequestOp *op)
+{
+	switch (op->request_case)
+	{
+		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE:
+			return op->request_range->revision > 0 ? reads :
+				add_range(reads, op->request_range->key,
+						  op->request_range->range_end);
+		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT:
+			return add_range(reads, op->request_put->key, bytes_of("", 0));
+		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
+			return add_range(reads, op->request_delete_range->key,
+							 op->request_delete_range->range_end);
+		case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN:
+			return add_ranges_of_txn(reads, op->request_txn);
+		default:
+			return reads;
+	}
+}
+
+/* Both branches count.  The depth has been checked by validation. */
+static List *
+add_ranges_of_txn(List *reads, const Etcdserverpb__TxnRequest *txn)
+{
+	for (size_t i = 0; i < txn->n_compare; i++)
+		reads = add_range(reads, txn->compare[i]->key,
+						  txn->compare[i]->range_end);
+	for (size_t i = 0; i < txn->n_success; i++)
+		reads = add_ranges_of_op(reads, txn->success[i]);
+	for (size_t i = 0; i < txn->n_failure; i++)
+		reads = add_ranges_of_op(reads, txn->failure[i]);
+	return reads;
+}
+
+/* A list of Reads that have only their spans */
+static List *
+ranges_of_command(const Quorum__Command *command)
+{
+	switch (command->op_case)
+	{
+		case QUORUM__COMMAND__OP_TXN:
+			return add_ranges_of_txn(NIL, command->txn);
+		case QUORUM__COMMAND__OP_INCREMENT:
+			return add_range(NIL, command->increment->key, bytes_of("", 0));
+		case QUORUM__COMMAND__OP_PUT:
+			return add_range(NIL, command->put->key, bytes_of("", 0));
+		case QUORUM__COMMAND__OP_DELETE_RANGE:
+			return add_range(NIL, command->delete_range->key,
+							 command->delete_range->range_end);
+		default:
+			return NIL;			/* a sequential key is new */
+	}
+}
+
+void
+guarded_note_command(const Quorum__Command *command, int64 snapshot)
+{
+	List	   *reads = ranges_of_command(command);
+
+	for (int i = 0; i < list_length(reads); i++)
+	{
+		Read	   *read = list_nth(reads, i);
+
+		read->revision = snapshot;
+		read->role = GetUserId();
+	}
+	if (reads != NIL && check_reads(reads, true) == 0)
+		sql_raise(STORE_GUARD_FAILED, 0, 0);
+	for (int i = 0; i < list_length(reads); i++)
+		reads_note_span(((Read *) list_nth(reads, i))->span, snapshot);
+	snapshot_verify();
+}
+
+typedef struct Changes
+{
+	Relation	store;
+	int64		until;
+	List	   *keys;			/* Read */
+} Changes;
+
+/* GuardFilter, which ends the scan after changes->until */
+static bool
+add_changed_key(ProtobufCBinaryData key, int64 revision, void *arg)
+{
+	Changes    *changes = arg;
+	Read		read = {.revision = revision};
+	MemoryContext old;
+
+	if (revision > changes->until)
+		return true;
+	if (reads_is_own(revision) ||
+		(read_set.of_proxy && !may_read(changes->store, GetUserId(), key)))
+		return false;
+	read.span = span_of_range(key, bytes_of("", 0));
+	old = MemoryContextSwitchTo(read_set.context);
+	changes->keys = lappend(changes->keys, read_copy(read_set.context, &read));
+	if (list_length(changes->keys) > 2 * MAX_CHANGED_KEYS)
+		changes->keys = spans_shorten(changes->keys, MAX_CHANGED_KEYS);
+	MemoryContextSwitchTo(old);
+	pfree(read.span.end.data);
+	return false;
+}
+
+static void
+find_changes_in(Changes *changes, const Quorum__Revisions *revisions)
+{
+	Quorum__Span all = span_of_range(bytes_of("", 1), bytes_of("", 1));
+	Quorum__Span *spans = &all;
+	Quorum__Guard guard = QUORUM__GUARD__INIT;
+	StoreError	error;
+	int64		revision;
+	int64		compacted;
+
+	CHECK_FOR_INTERRUPTS();
+	guard.revision = revisions->after;
+	guard.spans = &spans;
+	guard.n_spans = 1;
+	changes->until = revisions->until;
+	error = store_check_guard(changes->store, &guard, add_changed_key, changes,
+							  &revision);
+	store_read_revisions(changes->store, &revision, &compacted);
+	if (revisions->after < compacted)
+		raise_compacted();
+	if (error != STORE_OK && error != STORE_GUARD_FAILED)
+		sql_raise(error, 0, 0);
+}
+
+List *
+guarded_find_changes(const List *revisions)
+{
+	Changes		changes = {0};
+
+	if (proxy_is_on())
+		return proxy_find_changes(revisions);
+	changes.store = sql_begin_read(true);
+	for (int i = 0; i < list_length(revisions); i++)
+		find_changes_in(&changes, list_nth(revisions, i));
+	sql_end_read(changes.store);
+	return changes.keys;
 }

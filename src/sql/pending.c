@@ -143,20 +143,21 @@ begin_change(Relation store)
  * further read barrier.
  */
 static Quorum__Result *
-collect(Quorum__Command *command, bool depends, bool must_hold)
+collect(Quorum__Command *command, int64 snapshot, bool depends, bool must_hold)
 {
-	Relation	store = sql_begin_read(true);
+	bool		is_current = depends || trial == NULL;
+	Relation	store = guarded_begin_read(snapshot, !is_current, -1);
 	uint64		auth_revision;
 	Quorum__Result *result;
 
-	if (trial == NULL || depends || store_auth_enabled(store, &auth_revision))
+	if (!is_current && store_auth_enabled(store, &auth_revision))
 	{
 		sql_end_read(store);
 		store = sql_begin_read(false);
 	}
 	begin_change(store);
 	result = store_trial_execute(trial, store, sql_caller(store), command,
-								 must_hold);
+								 snapshot, must_hold);
 	sql_end_read(store);
 	return result;
 }
@@ -181,13 +182,13 @@ validate(const Quorum__Command *command)
 }
 
 static Quorum__Result *
-try_out(Quorum__Command *command, bool depends, bool must_hold)
+try_out(Quorum__Command *command, int64 snapshot, bool depends, bool must_hold)
 {
 	Quorum__Result *result;
 
 	validate(command);
 	sequential_calls_check_command(command);
-	result = collect(command, depends, must_hold);
+	result = collect(command, snapshot, depends, must_hold);
 	if (result->error == STORE_TOO_MANY_OPS)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -195,25 +196,15 @@ try_out(Quorum__Command *command, bool depends, bool must_hold)
 				 errdetail("The limit is %d writes and conditions, or %d conditions without writes.",
 						   TRIAL_MAX_OPERATIONS, TRIAL_MAX_COLLECTED),
 				 errhint(LIMIT_HINT)));
-	return unless_refused(result);
-}
-
-/* A loop that reads quorum.keys until cas() succeeds must end */
-static void
-renew_snapshot_after_failure(const Quorum__Command *command,
-							 const Quorum__Result *result)
-{
-	if (command->op_case == QUORUM__COMMAND__OP_TXN && !result->txn->succeeded)
-		reads_release_snapshot();
+	guarded_check_read(snapshot, (StoreError) result->error, result->revision,
+					   result->compacted_revision);
+	return result;
 }
 
 Quorum__Result *
-pending_execute(WriteMode mode, Quorum__Command *command)
+pending_execute(WriteMode mode, Quorum__Command *command, int64 snapshot)
 {
-	Quorum__Result *result = try_out(command, true, mode == WRITE_PENDING);
-
-	renew_snapshot_after_failure(command, result);
-	return result;
+	return try_out(command, snapshot, true, mode == WRITE_PENDING);
 }
 
 static void
@@ -261,7 +252,7 @@ current_mark(void)
 static Quorum__Result *
 collect_sequential(Quorum__Command *command)
 {
-	Quorum__Result *result = try_out(command,
+	Quorum__Result *result = try_out(command, 0,
 									 command->put_sequential->lease != 0, false);
 	Relation	store = sql_begin_read(true);
 
@@ -279,13 +270,25 @@ write_at_commit(Quorum__Command *command, bool depends)
 	if (command->op_case == QUORUM__COMMAND__OP_PUT_SEQUENTIAL)
 		result = collect_sequential(command);
 	else
-		result = try_out(command, depends, true);
+		result = try_out(command, 0, depends, true);
 	check_operations(TRIAL_MAX_COLLECTED);
 	if (store_trial_exceeds(trial, MAX_COLLECTED_BYTES) ||
 		sequential_calls_bytes() > MAX_COLLECTED_BYTES)
 		raise_too_large();
 	if (!is_declined(command, result) && wrote_in == InvalidSubTransactionId)
 		wrote_in = GetCurrentSubTransactionId();
+	return result;
+}
+
+/* write_at_commit() for a function; a statement has read the snapshot itself */
+static Quorum__Result *
+write_call(Quorum__Command *command, bool depends)
+{
+	int64		snapshot = snapshot_is_needed() ? guarded_take_snapshot() : 0;
+	Quorum__Result *result = write_at_commit(command, depends);
+
+	if (snapshot != 0)
+		guarded_note_command(command, snapshot);
 	return result;
 }
 
@@ -302,6 +305,7 @@ write_at_once(WriteMode mode, Quorum__Command *command)
 				 errmsg("cannot immediately change a key that this transaction writes or checks at its commit"),
 				 errdetail("The commit would overwrite the change, or fail because of it."),
 				 errhint("Use SET LOCAL pg_quorum.commit_mode = on_commit for this write too, or commit first.")));
+	serializable_check_write();
 	if (mode == WRITE_LONE)
 		sent_write_expect();
 	result = guarded_write(command, fences_as_reads());
@@ -313,13 +317,9 @@ write_at_once(WriteMode mode, Quorum__Command *command)
 Quorum__Result *
 sql_write(WriteMode mode, Quorum__Command *command)
 {
-	Quorum__Result *result;
-
 	if (likely(mode != WRITE_PENDING))
 		return unless_refused(write_at_once(mode, command));
-	result = write_at_commit(command, store_trial_depends(command));
-	renew_snapshot_after_failure(command, result);
-	return result;
+	return write_call(command, store_trial_depends(command));
 }
 
 static void
@@ -353,9 +353,8 @@ sql_write_row(WriteMode mode, Quorum__Command *command, ProtobufCBinaryData key,
 	is_own = trial != NULL && store_trial_has_written(trial, key);
 	if (!is_own)
 		lock_row(key);
-	result = write_at_commit(command, !is_own || lease != 0);
+	result = write_call(command, !is_own || lease != 0);
 	row_locks_hold();
-	renew_snapshot_after_failure(command, result);
 	return result;
 }
 
@@ -432,9 +431,11 @@ note_range(const Etcdserverpb__RangeRequest *request, ProtobufCBinaryData last,
 
 StoreError
 pending_range(Relation store, const StoreCaller *caller,
-			  const Etcdserverpb__RangeRequest *request, bool need_count,
-			  StoreKvVisit visit, void *arg, StoreRangeInfo *info)
+			  const Etcdserverpb__RangeRequest *request, int64 snapshot,
+			  bool need_count, StoreKvVisit visit, void *arg,
+			  StoreRangeInfo *info)
 {
+	Etcdserverpb__RangeRequest at = *request;
 	bool		counts = request->revision <= 0 && reads_count();
 	LastKey		last = {visit, arg, {0}};
 	StoreError	error;
@@ -447,17 +448,25 @@ pending_range(Relation store, const StoreCaller *caller,
 		arg = &last;
 	}
 	if (likely(trial == NULL) || request->revision > 0)
-		error = store_range(store, caller, request, need_count, visit, arg,
-							info);
+	{
+		if (snapshot != 0)
+			at.revision = snapshot;
+		error = store_range(store, caller, &at, need_count, visit, arg, info);
+		if (snapshot != 0)
+			info->revision = snapshot;
+	}
 	else
 	{
 		sequential_calls_check_range(request->key, request->range_end,
 									 pending_writes());
-		error = store_trial_range(trial, store, caller, request, need_count,
-								  visit, arg, info);
+		error = store_trial_range(trial, store, caller, request, snapshot,
+								  need_count, visit, arg, info);
 	}
 	if (error == STORE_OK && counts)
+	{
+		snapshot_keep(info->revision);
 		note_range(request, last.key, info);
+	}
 	return error;
 }
 
@@ -493,17 +502,18 @@ keep_kv(const Mvccpb__KeyValue *kv, void *arg)
 
 StoreError
 pending_get(Relation store, ProtobufCBinaryData key, int64 revision,
-			Mvccpb__KeyValue **kv, StoreRangeInfo *info)
+			int64 snapshot, Mvccpb__KeyValue **kv, StoreRangeInfo *info)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 
-	if (likely(trial == NULL && !reads_count()) || revision > 0)
+	if (likely(trial == NULL && snapshot == 0 && !reads_count()) ||
+		revision > 0)
 		return store_get(store, sql_caller(store), (const char *) key.data,
 						 (uint32) key.len, revision, kv, info);
 	*kv = NULL;
 	request.key = key;
-	return pending_range(store, sql_caller(store), &request, false, keep_kv, kv,
-						 info);
+	return pending_range(store, sql_caller(store), &request, snapshot, false,
+						 keep_kv, kv, info);
 }
 
 /* ----------------------------------------------------------------
@@ -559,6 +569,18 @@ check_conditions(const Etcdserverpb__TxnRequest *txn)
 	require_success(result);
 }
 
+/* Each sequential key has a revision, and the other writes share the last */
+static void
+note_commit(int64 revision, size_t n_sequential)
+{
+	int64		after = revision - (int64) Max(n_sequential, 1);
+
+	last_revision = revision;
+	open_commit_applied(after, revision);
+	if (proxy_is_client())
+		reads_report_commit(after, revision);
+}
+
 /*
  * Send the writes.  The permissions of whoever made them have been checked; by
  * now the role may be another one.  If users or roles of the store have
@@ -595,10 +617,10 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 				 errmsg("could not commit, because users or roles of the store have changed"),
 				 errhint("Run the transaction again.")));
 	require_success(result);
-	/* the result does not name the earlier revisions of sequential keys */
-	open_commit_applied(command.n_sequential > 1 ? 0 : result->revision);
 	if (result->changed)
-		last_revision = result->revision;
+		note_commit(result->revision, command.n_sequential);
+	else
+		open_commit_applied(0, 0);
 }
 
 /*
@@ -629,7 +651,7 @@ settle(void)
 	}
 	if (txn != NULL && needs_conditions())
 		check_conditions(txn);
-	if (wrote_in != InvalidSubTransactionId || reads_decide_commit(true))
+	if (wrote_in != InvalidSubTransactionId || reads_decide_commit())
 		guarded_check();
 }
 

@@ -51,10 +51,11 @@ extern Quorum__Result *sql_try_write(WriteMode mode, Quorum__Command *command);
 
 /*
  * Execute a command that only reads, on the pending writes.  With WRITE_PENDING,
- * its result must still hold at the commit.
+ * its result must still hold at the commit.  It reads the revision "snapshot",
+ * or with 0 the newest.
  */
-extern Quorum__Result *pending_execute(WriteMode mode,
-									   Quorum__Command *command);
+extern Quorum__Result *pending_execute(WriteMode mode, Quorum__Command *command,
+									   int64 snapshot);
 
 /* The revision of this session's last write that has changed a key, or 0 */
 extern int64 pending_last_revision(void);
@@ -64,15 +65,17 @@ extern bool pending_exist(void);
 
 /*
  * store_range() and store_get() with the writes of this transaction.  They do
- * not affect reads of old revisions.
+ * not affect reads that name a revision.  The others read "snapshot", or with 0
+ * the newest revision.
  */
 extern StoreError pending_range(Relation store, const StoreCaller *caller,
 								const Etcdserverpb__RangeRequest *request,
-								bool need_count, StoreKvVisit visit, void *arg,
+								int64 snapshot, bool need_count,
+ StoreKvVisit visit, void *arg,
 								StoreRangeInfo *info);
 extern StoreError pending_get(Relation store, ProtobufCBinaryData key,
-							  int64 revision, Mvccpb__KeyValue **kv,
-							  StoreRangeInfo *info);
+							  int64 revision, int64 snapshot,
+ Mvccpb__KeyValue **kv, 							  StoreRangeInfo *info);
 
 /*
  * store_trial_writes() and store_trial_range_at() for this transaction.

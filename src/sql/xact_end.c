@@ -18,7 +18,6 @@
 #include "postgres.h"
 
 #include "member/process/sent_write.h"
-#include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "sql/guarded.h"
 #include "sql/pending.h"
@@ -39,9 +38,9 @@ static pg_noinline void
 end_transaction(XactEvent event)
 {
 	if (event == XACT_EVENT_PRE_COMMIT && !pending_exist() && !proxy_is_on() &&
-		!sent_write_exists() && reads_decide_commit(false))
+		!sent_write_exists() && reads_decide_commit())
 		guarded_check();
-	reads_end_transaction(event, pending_exist() || proxy_in_transaction());
+	reads_end_transaction(event);
 	pending_end_transaction(event);
 	if (last_callback != NULL)
 		last_callback(event, NULL);

@@ -79,13 +79,17 @@ overlay_of(StoreTrial *trial)
 	return trial->store->overlay;
 }
 
-/* Let the store's view show the trial on top of what is published now */
+/* Let the store's view show the trial on top of a snapshot; 0: the newest */
 static void
-refresh(StoreTrial *trial, Relation tree)
+refresh(StoreTrial *trial, Relation tree, int64 snapshot)
 {
+	StoreView  *view = &trial->store->view;
+
 	overlay_evict_replaced(overlay_of(trial));
 	lease_edits_reset(trial->store->lease_edits);
 	store_refresh_trial(trial->store, tree, trial->revision);
+	if (snapshot > 0)
+		view->tree_latest = Min(view->tree_latest, snapshot);
 }
 
 void
@@ -303,17 +307,17 @@ deletes_too_many(StoreView *published, const Quorum__Command *command)
 /* Execute a command on what is published now, and set *published to that */
 static Quorum__Result *
 execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
-			 const Quorum__Command *command, bool must_hold,
-			 StoreView *published)
+			 const Quorum__Command *command, int64 snapshot,
+			 bool must_hold, StoreView *published)
 {
 	Store	   *store = trial->store;
 	Quorum__Result *result;
 	StoreError	error;
 
 	read_view(published, tree);
-	refresh(trial, tree);
+	refresh(trial, tree, snapshot);
 	/* the conditions must describe the very state that the command sees */
-	published->current = published->latest = store->view.current;
+	published->current = published->latest = store->view.tree_latest;
 	published->compacted = store->view.compacted;
 	published->set = store->view.set;
 	FAULT_POINT("trial");
@@ -326,6 +330,8 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	/* before any key is read: even an error tells something about them */
 	if (error == STORE_OK)
 		error = auth_permit_trial(store, command);
+	if (error == STORE_OK && published->latest < published->compacted)
+		error = STORE_COMPACTED;
 	if (error == STORE_OK && must_hold)
 		error = conditions_add_reads(&trial->conditions, published, command);
 	if (error == STORE_OK && deletes_too_many(published, command))
@@ -356,7 +362,8 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
  */
 Quorum__Result *
 store_trial_execute(StoreTrial *trial, Relation tree, const StoreCaller *caller,
-					const Quorum__Command *command, bool must_hold)
+					const Quorum__Command *command, int64 snapshot,
+					bool must_hold)
 {
 	StoreTrialMark before = store_trial_mark(trial);
 
@@ -368,8 +375,8 @@ store_trial_execute(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 		int64		lowest;
 		int64		compacted;
 
-		result = execute_once(trial, tree, caller, command, must_hold,
-							  &published);
+		result = execute_once(trial, tree, caller, command, snapshot,
+							  must_hold, &published);
 		lowest = published.latest;
 		if (command->op_case == QUORUM__COMMAND__OP_TXN)
 			lowest = read_lowest_revision(command->txn, lowest);
@@ -404,8 +411,9 @@ visit_hiding(const Mvccpb__KeyValue *kv, void *arg)
 
 StoreError
 store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
-				  const Etcdserverpb__RangeRequest *request, bool need_count,
-				  StoreKvVisit visit, void *arg, StoreRangeInfo *info)
+				  const Etcdserverpb__RangeRequest *request, int64 snapshot,
+				  bool need_count, StoreKvVisit visit, void *arg,
+				  StoreRangeInfo *info)
 {
 	StoreView  *view = &trial->store->view;
 	HidingVisit hiding = {visit, arg};
@@ -422,13 +430,13 @@ store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	if (error != STORE_OK)
 		return error;
 
-	refresh(trial, tree);
-	info->revision = view->current;
+	refresh(trial, tree, snapshot);
+	info->revision = view->tree_latest;
 	info->compacted_revision = view->compacted;
 	(void) view_range(view, request, need_count, 0,
 					  visit == NULL ? NULL : visit_hiding, &hiding,
 					  &info->count, &info->more);
-	error = read_verify(tree, generation, view->current,
+	error = read_verify(tree, generation, view->tree_latest,
 						&info->compacted_revision);
 	view->tree = NULL;
 	return error;

@@ -41,13 +41,16 @@ extern StoreTrial *store_trial_create(Relation tree);
  * writes nothing.  The result is palloc'd; revisions in it that the trial has
  * made up are 0.
  *
+ * A command that only reads can name the "snapshot" on which the changes of the
+ * trial lie.  With 0 it is the published revision.
+ *
  * The caller's permissions are checked as for a read, in the published state.
  * STORE_TOO_MANY_OPS: the command deletes or reads more than the limits allow.
  */
 extern Quorum__Result *store_trial_execute(StoreTrial *trial, Relation tree,
 										   const StoreCaller *caller,
 										   const Quorum__Command *command,
-										   bool must_hold);
+										   int64 snapshot, bool must_hold);
 
 /*
  * Can the command change a key that the trial has written, or that is in one of
@@ -67,14 +70,15 @@ extern bool store_trial_has_written(StoreTrial *trial,
 extern bool store_trial_depends(const Quorum__Command *command);
 
 /*
- * Like store_range() without a revision, but with the changes of the trial.
+ * Like store_range() at "snapshot", but with the changes of the trial.
  * store_trial_range() must not be used for requests that name a revision.
  */
 extern StoreError store_trial_range(StoreTrial *trial, Relation tree,
 									const StoreCaller *caller,
 									const Etcdserverpb__RangeRequest *request,
-									bool need_count, StoreKvVisit visit,
-									void *arg, StoreRangeInfo *info);
+									int64 snapshot, bool need_count,
+									StoreKvVisit visit, void *arg,
+ StoreRangeInfo *info);
 
 /* The writes and conditions that a commit would send; 0 if no key is changed */
 extern size_t store_trial_operations(StoreTrial *trial);

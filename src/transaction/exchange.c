@@ -26,6 +26,7 @@
 #include "utils/memutils.h"
 
 #include "transaction/internal.h"
+#include "transaction/open_commits.h"
 #include "util/pbmem.h"
 
 static char *
@@ -69,6 +70,17 @@ message_of(const Read *read, bool with_role)
 	return message;
 }
 
+Quorum__Revisions *
+reads_revisions(int64 after, int64 until)
+{
+	Quorum__Revisions *revisions = palloc(sizeof(*revisions));
+
+	quorum__revisions__init(revisions);
+	revisions->after = after;
+	revisions->until = until;
+	return revisions;
+}
+
 static bool
 is_valid(const Quorum__Read *read)
 {
@@ -93,6 +105,11 @@ reads_export(bool with_reads, bool check, bool same_roles)
 	set.recording = reads_count();
 	set.in_statement = read_set.statements != NIL;
 	set.check = check;
+	set.repeatable = IsolationUsesXactSnapshot();
+	set.snapshot = set.repeatable ? snapshot_revision() : 0;
+	read_set.awaits_snapshot = set.snapshot == 0;
+	if (set.snapshot != 0)
+		oldest = set.snapshot;
 	set.n_reads = with_reads ? list_length(read_set.reads) : 0;
 	read_set.exported |= set.n_reads > 0;
 	set.reads = palloc(set.n_reads * sizeof(void *));
@@ -110,19 +127,62 @@ reads_export(bool with_reads, bool check, bool same_roles)
 	return as_text(&set.base);
 }
 
-void
-reads_take_report(const char *text)
+char *
+reads_export_question(const List *revisions, bool same_roles)
 {
-	Quorum__ReadReport *report;
+	Quorum__ReadSet set = QUORUM__READ_SET__INIT;
 
-	if (read_set.context == NULL ||
-		(report = from_text(&quorum__read_report__descriptor, text)) == NULL)
+	set.asked = palloc(list_length(revisions) * sizeof(void *));
+	for (int i = 0; i < list_length(revisions); i++)
+		set.asked[set.n_asked++] = list_nth(revisions, i);
+	set.same_roles = same_roles;
+	read_set.changed = NIL;
+	return as_text(&set.base);
+}
+
+/* A call that is repeated on another member returns what it has read last */
+static void
+take_read(const Quorum__Read *read)
+{
+	if (read_set.awaits_snapshot)
+	{
+		read_set.snapshot = 0;
+		snapshot_keep(read->revision);
+	}
+	reads_note_span(*read->span, read->revision);
+}
+
+static void
+take_changed(const Quorum__Read *changed)
+{
+	MemoryContext old = MemoryContextSwitchTo(read_set.context);
+	Read		read = {.span = *changed->span};
+
+	read_set.changed = lappend(read_set.changed,
+							   read_copy(read_set.context, &read));
+	MemoryContextSwitchTo(old);
+}
+
+void
+reads_take_report(const char *text, bool of_call)
+{
+	Quorum__ReadReport *report = from_text(&quorum__read_report__descriptor,
+										   text);
+
+	if (report == NULL)
+		return;
+	if (report->event_case == QUORUM__READ_REPORT__EVENT_COMMITTED)
+		open_commit_applied(report->committed->after, report->committed->until);
+	if (report->event_case == QUORUM__READ_REPORT__EVENT_CHANGED &&
+		read_set.context != NULL && is_valid(report->changed))
+		take_changed(report->changed);
+	if (!of_call || read_set.context == NULL)
 		return;
 	switch (report->event_case)
 	{
 		case QUORUM__READ_REPORT__EVENT_READ:
 			if (is_valid(report->read) && reads_count())
-				reads_note_span(*report->read->span, report->read->revision);
+				take_read(report->read);
 			break;
 		case QUORUM__READ_REPORT__EVENT_FORGET:
 			if (is_valid(report->forget))
@@ -136,7 +196,7 @@ reads_take_report(const char *text)
 			reads_held_until(report->held_until);
 			break;
 		case QUORUM__READ_REPORT__EVENT_RELEASE_SNAPSHOT:
-			reads_release_snapshot();
+			snapshot_release();
 			break;
 		default:
 			break;
@@ -161,22 +221,24 @@ may_read_history(void)
 
 /*
  * A conflict tells that a span has a key, so made-up reads would reveal names.
- * Only the loopback, which names the roles, vouches for its reads.  Others get
- * no ERROR, since the login of a proxy may have just a few functions.
+ * Only the loopback, which has the roles of this server, vouches for its set.
  */
-static void
-import_reads(const Quorum__ReadSet *set)
+static bool
+require_trust(bool same_roles)
 {
-	bool		vouched = OidIsValid(set->reads[0]->role) &&
-		superuser_arg(GetSessionUserId());
+	bool		vouched = same_roles && superuser_arg(GetSessionUserId());
 
 	if (!vouched && !may_read_history())
-	{
-		ereport(WARNING,
-				(errmsg("keys that this transaction has read do not protect its writes"),
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied to check the keys that this transaction has read"),
 				 errhint("Grant SELECT on quorum.mvcc to the login of the proxy.")));
-		return;
-	}
+	return vouched;
+}
+
+static void
+import_reads(const Quorum__ReadSet *set, bool vouched)
+{
 	for (size_t i = 0; i < set->n_reads; i++)
 	{
 		const Quorum__Read *sent = set->reads[i];
@@ -190,18 +252,37 @@ import_reads(const Quorum__ReadSet *set)
 }
 
 static void
+import_question(const Quorum__ReadSet *set)
+{
+	MemoryContext old = MemoryContextSwitchTo(read_set.context);
+
+	for (size_t i = 0; i < set->n_asked; i++)
+		read_set.asked = lappend(read_set.asked,
+								 reads_revisions(set->asked[i]->after,
+												 set->asked[i]->until));
+	MemoryContextSwitchTo(old);
+}
+
+static void
 import_set(void)
 {
 	Quorum__ReadSet *set = from_text(&quorum__read_set__descriptor,
 									 setting_read_set);
-	bool		valid = set != NULL;
+	bool		valid = set != NULL && set->snapshot >= 0;
+	bool		vouched = false;
 
 	for (size_t i = 0; valid && i < set->n_reads; i++)
 		valid = is_valid(set->reads[i]);
+	for (size_t i = 0; valid && i < set->n_asked; i++)
+		valid = set->asked[i]->after > 0;
 	if (!valid)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for parameter \"%s\"", READS_SETTING)));
+	if (set->n_reads > 0)
+		vouched = require_trust(OidIsValid(set->reads[0]->role));
+	if (set->n_asked > 0)
+		(void) require_trust(set->same_roles);
 	if (read_set.context != NULL)
 		MemoryContextDelete(read_set.context);
 	reads_reset();
@@ -210,10 +291,12 @@ import_set(void)
 	read_set.recording = set->recording;
 	read_set.in_statement = set->in_statement;
 	read_set.check = set->check;
+	read_set.repeatable = set->repeatable;
+	read_set.snapshot = set->snapshot;
+	import_question(set);
 	for (size_t i = 0; i < set->n_own_revisions; i++)
 		reads_add_own(set->own_revisions[i]);
-	if (set->n_reads > 0)
-		import_reads(set);
+	import_reads(set, vouched);
 }
 
 /*
@@ -245,6 +328,15 @@ reads_leave_proxy(void)
 	(void) reads_context();
 }
 
+static void
+send_report(const Quorum__ReadReport *report)
+{
+	ereport(INFO,
+			(errcode(ERRCODE_READ_REPORT),
+			 errmsg_internal("%s", as_text(&report->base)),
+			 errhidestmt(true)));
+}
+
 void
 reads_report(Quorum__ReadReport__EventCase event, const Read *read,
 			 int64 revision)
@@ -257,8 +349,23 @@ reads_report(Quorum__ReadReport__EventCase event, const Read *read,
 		report.read = message_of(read, false);
 	else
 		report.own_revision = revision;
-	ereport(INFO,
-			(errcode(ERRCODE_READ_REPORT),
-			 errmsg_internal("%s", as_text(&report.base)),
-			 errhidestmt(true)));
+	send_report(&report);
+}
+
+void
+reads_report_commit(int64 after, int64 until)
+{
+	Quorum__ReadReport report = QUORUM__READ_REPORT__INIT;
+
+	report.event_case = QUORUM__READ_REPORT__EVENT_COMMITTED;
+	report.committed = reads_revisions(after, until);
+	send_report(&report);
+}
+
+void
+reads_answer_proxy(const List *changed)
+{
+	for (int i = 0; i < list_length(changed); i++)
+		reads_report(QUORUM__READ_REPORT__EVENT_CHANGED, list_nth(changed, i),
+					 0);
 }

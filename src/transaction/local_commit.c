@@ -27,6 +27,8 @@
 
 #include "local_commit.h"
 #include "transaction/open_commits.h"
+#include "transaction/snapshot.h"
+#include "util/fault.h"
 
 /* No extension has this OID.  The tag is the same in all databases. */
 static LOCKTAG
@@ -43,10 +45,16 @@ local_commit_begin(void)
 {
 	LOCKTAG		tag = commit_tag();
 
+	/* its keys may tell of the rows that it has read */
+	if (snapshot_serializes_tables())
+		(void) GetTopTransactionId();
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return;					/* it has changed no rows */
 	(void) LockAcquire(&tag, RowExclusiveLock, false, false);
 	open_commit_begin();
+	/* with the lock, so that a later conflict has something to wait for */
+	serializable_check_write();
+	FAULT_POINT("keys_checked");
 
 	/* the keys will survive a crash, whatever synchronous_commit says */
 	ForceSyncCommit();

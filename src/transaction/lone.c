@@ -33,6 +33,7 @@
 #include "utils/lsyscache.h"
 
 #include "transaction/lone.h"
+#include "transaction/snapshot.h"
 #include "util/compat.h"
 
 /* Types of messages from the client */
@@ -243,6 +244,9 @@ is_lone(const Node *writer)
 	Portal		portal;
 
 	if (writer == NULL || ActivePortal == NULL || IsTransactionBlock())
+		return false;
+	/* the checks of serializable.c need a commit that sends the write */
+	if (snapshot_serializes_tables())
 		return false;
 	statement = only_statement(ActivePortal);
 	if (statement == NULL || !only_writes(statement, writer))

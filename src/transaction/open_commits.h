@@ -38,13 +38,26 @@ extern void open_commits_shmem_init(void);
 extern void open_commit_begin(void);
 
 /*
- * The cluster has executed them, at this revision; 0 if that is not known.
- * Does nothing without open_commit_begin().
+ * The cluster has executed them, at revisions above "after" and up to "until".
+ * Both are 0 if these are not known, or nothing has changed.  Does nothing
+ * without open_commit_begin().
  */
-extern void open_commit_applied(int64 revision);
+extern void open_commit_applied(int64 after, int64 until);
 
 /* A linearizable read that began at this time has returned this revision. */
 extern void open_commits_note_read(int64 revision, ClockTime began);
+
+/* Any read has returned this revision; the last one that was noted, or 0 */
+extern void open_commits_note_revision(int64 revision);
+extern int64 open_commits_last_revision(void);
+
+/*
+ * A new list of the OpenCommits of this database, also of those that have
+ * ended, whose revisions are known and whose rows the transaction's snapshot does
+ * not show.  For a "complete" list it waits for the keys that are on their way,
+ * and raises 40001 if the snapshot is older than what is remembered.
+ */
+extern List *unseen_commits(bool complete);
 
 /* A new list of the OpenCommits that began by this time; usually NIL */
 extern List *open_commits(ClockTime began_by);

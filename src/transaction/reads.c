@@ -43,9 +43,6 @@
 /* Changes in a row that may fail before a loop of retries counts as endless */
 #define MAX_CONFLICTS		1000
 
-#define ON_COMMIT_HINT \
-	"Begin the transaction with SET LOCAL pg_quorum.commit_mode = on_commit."
-
 ReadSet		read_set;
 void		(*reads_observer) (Quorum__Span span) = NULL;
 
@@ -88,6 +85,7 @@ reads_append(const Read *read)
 	}
 	read_set.reads = lappend(read_set.reads, copy);
 	MemoryContextSwitchTo(old);
+	snapshot_note_read(&copy->span);
 	return copy;
 }
 
@@ -237,23 +235,6 @@ reads_only_of_statement(void)
 	return !reads_exist(READ_FOR_KEYS) && reads_in_statement();
 }
 
-void
-reads_keep_snapshot(int64 revision)
-{
-	if (!IsolationUsesXactSnapshot() || read_set.snapshot != 0)
-		return;
-	(void) reads_context();
-	read_set.snapshot = revision;
-}
-
-void
-reads_release_snapshot(void)
-{
-	if (reads_current()->of_proxy)
-		reads_report(QUORUM__READ_REPORT__EVENT_RELEASE_SNAPSHOT, NULL, 0);
-	read_set.snapshot = 0;
-}
-
 /* ----------------------------------------------------------------
  *	Writes
  * ----------------------------------------------------------------
@@ -265,7 +246,8 @@ reads_begin_statement(void)
 	MemoryContext old;
 
 	reads_leave_proxy();
-	if (read_set.conflicts >= MAX_CONFLICTS && reads_exist(READ_FOR_KEYS))
+	if (read_set.conflicts >= MAX_CONFLICTS &&
+		(read_set.snapshot != 0 || reads_exist(READ_FOR_KEYS)))
 		ereport(ERROR,
 				(errcode(ERRCODE_TRANSACTION_ROLLBACK),
 				 errreason("too_many_retries"),
@@ -349,9 +331,9 @@ reads_add_own(int64 revision)
 void
 reads_note_write(void)
 {
-	/* for serializable_warn_of_cycle() */
-	if (unlikely(IsolationIsSerializable()) && !reads_current()->of_proxy)
-		(void) reads_context();
+	/* for reads_note_own() */
+	if (unlikely(IsolationUsesXactSnapshot()))
+		reads_leave_proxy();
 	read_set.nwrites++;
 }
 
@@ -364,7 +346,9 @@ reads_note_own(int64 revision)
 		reads_report(QUORUM__READ_REPORT__EVENT_OWN_REVISION, NULL, revision);
 	reads_add_own(revision);
 	read_set.nwrites++;
-	read_set.snapshot = 0;		/* the transaction must see its change */
+	/* the transaction must see its immediate writes, but not its locks */
+	if (setting_commit_mode == COMMIT_IMMEDIATE && !read_set.of_proxy)
+		snapshot_release();
 }
 
 static int
@@ -407,24 +391,6 @@ reads_miss_change(ProtobufCBinaryData key, int64 mod_revision)
 	return false;
 }
 
-/* Note an immediate write that depended on reads; warn at the second one */
-static void
-note_immediate_write(void)
-{
-	bool		again = read_set.wrote_in != InvalidSubTransactionId;
-
-	read_set.wrote_in = GetCurrentSubTransactionId();
-	if (!again)
-		return;
-	read_set.reads = spans_shorten(read_set.reads, MAX_REPEATED_READS);
-	if (!read_set.warned)
-		ereport(WARNING,
-				(errmsg("the writes of this transaction to pg_quorum are not atomic"),
-				 errdetail("Each takes effect at once, and stays if a later one fails because of a conflict."),
-				 errhint(ON_COMMIT_HINT)));
-	read_set.warned = true;
-}
-
 /* A write has found no conflict up to this revision: move the reads there */
 void
 reads_held_until(int64 revision)
@@ -437,12 +403,13 @@ reads_held_until(int64 revision)
 	for (int i = 0; i < list_length(read_set.reads); i++)
 		((Read *) list_nth(read_set.reads, i))->revision = revision;
 	read_set.snapshot = 0;
-	reads_keep_snapshot(revision);
+	snapshot_keep(revision);
 	if (revision > read_set.wrote && reads_is_own(revision) &&
 		reads_exist(READ_FOR_KEYS))
 	{
 		read_set.wrote = revision;
-		note_immediate_write();
+		if (++read_set.nguarded > 1)
+			read_set.reads = spans_shorten(read_set.reads, MAX_REPEATED_READS);
 	}
 }
 
@@ -461,11 +428,9 @@ rows_depend_on_reads(void)
 }
 
 bool
-reads_decide_commit(bool pending)
+reads_decide_commit(void)
 {
-	return reads_current()->check ||
-		((pending || setting_commit_mode == COMMIT_ON_COMMIT) &&
-		 rows_depend_on_reads());
+	return reads_current()->check || rows_depend_on_reads();
 }
 
 void
@@ -475,38 +440,16 @@ reads_check_at_commit(void)
 	read_set.check = true;
 }
 
-/* Immediate writes stay: to repeat the transaction would be to write twice */
-static void
-warn_of_rollback(void)
-{
-	read_set.wrote_in = InvalidSubTransactionId;
-	ereport(WARNING,
-			(errmsg("the rollback does not undo writes to pg_quorum"),
-			 errdetail("They were made while \"pg_quorum.commit_mode\" was \"immediate\"."),
-			 errhint(ON_COMMIT_HINT)));
-}
-
 void
-reads_end_transaction(XactEvent event, bool pending)
+reads_end_transaction(XactEvent event)
 {
-	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
-	{
-		if (rows_depend_on_reads() &&
-			(event == XACT_EVENT_PRE_PREPARE || !reads_decide_commit(pending)))
-			ereport(WARNING,
-					(errmsg("keys that this transaction has read do not protect its changes of tables"),
-					 errdetail("Functions such as put() ignore row locks, and the commit does not check the keys."),
-					 event == XACT_EVENT_PRE_COMMIT ?
-					 errhint(ON_COMMIT_HINT) : 0));
-		return;
-	}
-	if (event == XACT_EVENT_ABORT &&
-		read_set.wrote_in != InvalidSubTransactionId)
-		warn_of_rollback();
-	if ((event == XACT_EVENT_COMMIT || event == XACT_EVENT_PREPARE) &&
-		read_set.context != NULL)
-		serializable_warn_of_cycle();
-	reads_reset();
+	if (event == XACT_EVENT_PRE_PREPARE && rows_depend_on_reads())
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("cannot PREPARE a transaction that has written to pg_quorum or relies on its keys"),
+				 errdetail("Its changes of tables depend on keys, which COMMIT PREPARED could not check.")));
+	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE)
+		reads_reset();
 }
 
 /* Later subtransactions have greater numbers */
@@ -523,6 +466,4 @@ reads_abort_subtransaction(SubTransactionId id)
 		   (SubTransactionId) llast_int(read_set.statements) >= id)
 		pop_statement();
 	drop_reads(is_owned_by, &id);
-	if (read_set.wrote_in >= id)
-		warn_of_rollback();
 }

@@ -17,6 +17,7 @@
 
 #include "access/xact.h"
 
+#include "reads.pb-c.h"
 #include "transaction/spans.h"
 #include "settings/settings.h"
 
@@ -33,18 +34,23 @@ typedef struct ReadSet
 	int			conflicts;		/* of changes, since one has succeeded */
 	int64		nreads;			/* that were ever noted */
 	int64		nwrites;		/* grows with each call that writes */
-	int64		snapshot;		/* revision for REPEATABLE READ, or 0 */
+	int64		snapshot;		/* see snapshot.h; 0 if there is none */
 	bool		check;			/* at the commit, even without writes */
 
-	/* the last immediate write that depended on reads of the transaction */
-	int64		wrote;			/* its revision */
-	SubTransactionId wrote_in;
-	bool		warned;			/* that such writes are not atomic */
+	/* the immediate writes that depended on reads of the transaction */
+	int			nguarded;
+	int64		wrote;			/* the revision of the last one */
 
 	bool		of_proxy;		/* on a member: a proxy has sent all this */
 	bool		recording;		/* and wants to know what the call reads */
 	bool		in_statement;	/* it runs a change of quorum.keys */
+	bool		repeatable;		/* it is above READ COMMITTED */
+	List	   *asked;			/* it wants the keys of these
+								 * Quorum__Revisions */
+
 	bool		exported;		/* on a proxy: it has sent reads */
+	bool		awaits_snapshot;	/* the running call was sent without one */
+	List	   *changed;		/* the answer to reads_export_question() */
 } ReadSet;
 
 extern ReadSet read_set;
@@ -57,10 +63,10 @@ reads_in_use(void)
 }
 
 /* For the transaction callback, if reads_in_use() */
-extern void reads_end_transaction(XactEvent event, bool pending);
+extern void reads_end_transaction(XactEvent event);
 
-/* In _PG_init(): have SERIALIZABLE transactions note that they use tables */
-extern void serializable_install_hook(void);
+/* Before keys are written: ERROR 40001 if SERIALIZABLE forbids that by now */
+extern void serializable_check_write(void);
 
 /* Forget the statements and the reads that an aborted subtransaction owns */
 extern void reads_abort_subtransaction(SubTransactionId id);
@@ -74,6 +80,9 @@ extern bool reads_count(void);
 /* Note a read of a range of etcd, if reads_count() */
 extern void reads_note(ProtobufCBinaryData key, ProtobufCBinaryData range_end,
 					   int64 revision);
+
+/* The same for a span, if the caller knows that it counts */
+extern void reads_note_span(Quorum__Span span, int64 revision);
 
 /* If set, it is told of each such read, also of those that a member reports */
 extern void (*reads_observer) (Quorum__Span span);
@@ -123,30 +132,33 @@ extern void reads_held_until(int64 revision);
 /* Drop the reads with this span and revision */
 extern void reads_forget(const Read *read);
 
-/* Begin the transaction's snapshot if it needs one; let a later one begin */
-extern void reads_keep_snapshot(int64 revision);
-extern void reads_release_snapshot(void);
-
 /* Is there a read with this scope, or a wider one? */
 extern bool reads_exist(ReadScope scope);
 
-/*
- * Must the commit check the reads even if it writes no key?  "pending": the
- * transaction has used on_commit.
- */
-extern bool reads_decide_commit(bool pending);
+/* Must the commit check the reads even if it writes no key? */
+extern bool reads_decide_commit(void);
 extern void reads_check_at_commit(void);
 
 /*
  * exchange.c: a proxy passes reads_export() in this setting, and gives the
  * member's messages with this SQLSTATE to reads_take_report().  "same_roles":
- * both are on one server.
+ * both are on one server.  "of_call": the member executes the call of a user.
  */
 #define READS_SETTING		"pg_quorum.read_set"
 #define ERRCODE_READ_REPORT	MAKE_SQLSTATE('0', '0', 'Q', 'R', 'R')
 
 extern char *reads_export(bool with_reads, bool check, bool same_roles);
-extern void reads_take_report(const char *text);
+extern void reads_take_report(const char *text, bool of_call);
+
+/*
+ * A set that asks for the keys which these revisions have changed.  The member
+ * passes them to reads_answer_proxy(), and they arrive in read_set.changed.
+ */
+extern char *reads_export_question(const List *revisions, bool same_roles);
+extern void reads_answer_proxy(const List *changed);
+
+/* Tell the proxy the revisions of its commit, for open_commit_applied() */
+extern void reads_report_commit(int64 after, int64 until);
 
 /* Drop a set that a proxy has sent, and begin one of this transaction's own */
 extern void reads_leave_proxy(void);

@@ -1,13 +1,21 @@
 /*-------------------------------------------------------------------------
  *
  * serializable.c
- *	  Warns where SERIALIZABLE cannot vouch for keys and tables together.
+ *	  Prevents cycles of dependencies that pass through keys and tables.
  *
  * PostgreSQL follows the dependencies between transactions through tables, and
  * the guards follow those through keys.  Neither sees a cycle through both.
  * Guards order transactions as they commit, so such a cycle needs one that has
  * not seen a concurrent change of a table.  PostgreSQL calls that a conflict
- * out.  It may arise until the keys are written, when it is too late to fail.
+ * out, and orders the transaction before that change.  So with a conflict out:
+ *
+ * - A transaction must not write keys, since whoever has read them earlier may
+ *   have seen the change.
+ * - The keys that it has read must be as old as the snapshot of its tables.
+ *
+ * A conflict can also arise while the keys are on their way, when it is too late
+ * to fail.  Then the transaction that has changed the table waits, and so comes
+ * second.
  *
  * PostgreSQL does not keep the conflicts of a transaction that is READ ONLY from
  * its start: among tables alone it can be ordered at its snapshot.  For such a
@@ -23,65 +31,15 @@
 #include "postgres.h"
 
 #include "access/transam.h"
-#include "catalog/pg_class.h"
-#include "executor/executor.h"
 #include "lib/ilist.h"
 #include "storage/predicate.h"
 #include "storage/predicate_internals.h"
-#include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
 #include "transaction/internal.h"
+#include "transaction/local_commit.h"
 #include "util/compat.h"
-
-static ExecutorCheckPerms_hook_type next_check;
-
-/* Is the transaction SERIALIZABLE, and has it used a table? */
-static bool used_table = false;
-
-/* As in predicate.c, catalogs and materialized views do not count */
-static bool
-has_table(List *range_table)
-{
-	for (int i = 0; i < list_length(range_table); i++)
-	{
-		RangeTblEntry *entry = list_nth(range_table, i);
-
-		if (entry->rtekind == RTE_RELATION &&
-			entry->relkind == RELKIND_RELATION &&
-			entry->relid >= FirstNormalObjectId)
-			return true;
-	}
-	return false;
-}
-
-static void
-forget_tables(void *arg)
-{
-	used_table = false;
-}
-
-/* Unlike the executor's other hooks, this one also sees COPY */
-static bool
-note_tables(List *range_table PGQ_SINCE_16(List *permissions), bool report)
-{
-	static MemoryContextCallback at_end = {.func = forget_tables};
-
-	if (IsolationIsSerializable() && !used_table && has_table(range_table))
-	{
-		used_table = true;
-		MemoryContextRegisterResetCallback(TopTransactionContext, &at_end);
-	}
-	return next_check == NULL ||
-		next_check(range_table PGQ_SINCE_16(permissions), report);
-}
-
-void
-serializable_install_hook(void)
-{
-	next_check = ExecutorCheckPerms_hook;
-	ExecutorCheckPerms_hook = note_tables;
-}
+#include "util/reason.h"
 
 /* Is there a transaction ID that had not ended when the snapshot was taken? */
 static bool
@@ -92,11 +50,14 @@ has_concurrent_writer(void)
 
 /* One with a transaction that can no longer commit does not count */
 static bool
-has_conflict_out(SERIALIZABLEXACT *own)
+has_conflict_out(void)
 {
+	SERIALIZABLEXACT *own = ShareSerializableXact();
 	dlist_iter	iter;
 	bool		has;
 
+	if (own == InvalidSerializableXact || (own->flags & SXACT_FLAG_READ_ONLY))
+		return has_concurrent_writer();
 	LWLockAcquire(SerializableXactHashLock, LW_SHARED);
 	has = (own->flags & SXACT_FLAG_SUMMARY_CONFLICT_OUT) != 0;
 	dlist_foreach(iter, pgq_conflict_list(&own->outConflicts))
@@ -110,22 +71,68 @@ has_conflict_out(SERIALIZABLEXACT *own)
 	return has;
 }
 
-void
-serializable_warn_of_cycle(void)
+/* Is a transaction committing that has not seen a change of this one? */
+static bool
+has_committing_reader(void)
 {
 	SERIALIZABLEXACT *own = ShareSerializableXact();
+	dlist_iter	iter;
+	bool		has = false;
 
-	if (own == InvalidSerializableXact || (own->flags & SXACT_FLAG_READ_ONLY))
+	if (own == InvalidSerializableXact)
+		return false;
+	LWLockAcquire(SerializableXactHashLock, LW_SHARED);
+	dlist_foreach(iter, pgq_conflict_list(&own->inConflicts))
 	{
-		if (used_table && has_concurrent_writer())
-			ereport(WARNING,
-					(errmsg("SERIALIZABLE does not protect keys and tables together"),
-					 errdetail("This read-only transaction has used keys, and a concurrent one may have changed what it has read from a table."),
-					 errhint("Without READ ONLY, PostgreSQL tracks whether that is so.")));
+		RWConflict	conflict = (RWConflict)
+			((char *) iter.cur - offsetof(RWConflictData, inLink));
+
+		has |= (conflict->sxactOut->flags &
+				(SXACT_FLAG_PREPARED | SXACT_FLAG_COMMITTED)) ==
+			SXACT_FLAG_PREPARED;
 	}
-	else if (has_conflict_out(own))
-		ereport(WARNING,
-				(errmsg("SERIALIZABLE does not protect keys and tables together"),
-				 errdetail("This transaction has used keys, and a concurrent one has changed what it has read from a table."),
-				 errhint("Read the rows with FOR SHARE, or lock the table.")));
+	LWLockRelease(SerializableXactHashLock);
+	return has;
+}
+
+static void
+raise_cycle(const char *detail)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			 errreason("keys_changed"),
+			 errmsg("could not serialize access due to dependencies among tables and keys"),
+			 errdetail_internal("%s", detail),
+			 errhint("Run the transaction again.")));
+}
+
+void
+serializable_check_write(void)
+{
+	if (snapshot_serializes_tables() && has_conflict_out())
+		raise_cycle("This transaction writes keys, and a concurrent one has changed what it has read from a table.");
+}
+
+static void
+before_commit(XactEvent event, void *arg)
+{
+	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) ||
+		!snapshot_serializes_tables())
+		return;
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()) &&
+		has_committing_reader())
+		local_commit_await();
+	if (read_set.reads != NIL && has_conflict_out() && snapshot_may_be_ahead())
+		raise_cycle("Both rows and keys that this transaction has read may have been changed by concurrent ones.");
+}
+
+/* The newest callback is called first, so before those that check the keys */
+void
+serializable_watch_commit(void)
+{
+	static bool is_registered = false;
+
+	if (!is_registered)
+		RegisterXactCallback(before_commit, NULL);
+	is_registered = true;
 }

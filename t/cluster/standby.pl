@@ -31,6 +31,7 @@ pg_quorum.initial_cluster = 'm1=host=127.0.0.1 port=5432 password=hidden applica
 $member->start;
 $member->safe_psql('postgres', q{
 	CREATE EXTENSION pg_quorum;
+	SET pg_quorum.commit_mode = immediate;
 	SELECT quorum.put('a', '1'), quorum.put('a', '2'), quorum.put('b', '3');
 	SELECT count(quorum.put('many/' || i, repeat('v', i))) FROM generate_series(1, 500) AS i;
 });
@@ -39,7 +40,7 @@ $member->backup('base');
 my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($member, 'base', has_streaming => 1);
 $standby->start;
-$member->safe_psql('postgres', q{SELECT quorum.put('a', 'streamed'), quorum.delete('many/1', prefix => true)});
+$member->safe_psql('postgres', q{SELECT quorum.put('a', 'streamed'); SELECT quorum.delete('many/1', prefix => true)});
 
 # The writes of the member are its WAL; any commit's position is behind them.
 $member->safe_psql('postgres', 'CREATE TABLE mark ()');

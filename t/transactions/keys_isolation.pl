@@ -64,8 +64,7 @@ sub check
 		SELECT '=' || quorum.get('out')",
 		VERBOSITY => 'verbose',
 		ON_ERROR_STOP => 0);
-	my @warnings = map { /(not atomic|not undo|not protect|apply only)/ ? $1 : $_ }
-	  $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
+	my @warnings = map { /(apply only)/ ? $1 : $_ } $err =~ /(?:WARNING|NOTICE|INFO):(.*)/g;
 	is(join(' ', $out =~ /^=(.*)/mg, $err =~ /ERROR:\s+(\w{5}):/g, @warnings),
 		$expected, "$place, $mode: $name")
 	  or diag($err);
@@ -167,8 +166,8 @@ sub locks_and_savepoints
 	check(
 		'a table depends on a key',
 		"BEGIN; $read FOR SHARE; $change INSERT INTO notes VALUES (1); COMMIT",
-		by_mode('old not protect', 'old 40001'));
-	check('ROLLBACK', "BEGIN; $read FOR UPDATE; $write; ROLLBACK", by_mode('new not undo', 'old'));
+		'old 40001');
+	check('ROLLBACK', "BEGIN; $read FOR UPDATE; $write; ROLLBACK", by_mode('new', 'old'));
 	return;
 }
 
@@ -180,7 +179,7 @@ sub write_skew
 	  "SELECT dblink_exec(\$\$$conninfo\$\$, \$\$$serializable SET LOCAL pg_quorum.commit_mode = on_commit;
 		INSERT INTO notes SELECT count(*) FROM $keys WHERE key = 'out'; COMMIT\$\$);";
 	my $begin = "$serializable TABLE notes;";
-	check("a cycle through a table: $_", "$begin $reverse $_; COMMIT", 'new not protect')
+	check("a cycle through a table: $_", "$begin $reverse $_; COMMIT", 'old 40001')
 	  for $write, "SELECT quorum.put('out', 'new')";
 	check('no cycle without the other transaction', "$begin $write; COMMIT", 'new');
 	check('nor without keys', "$begin $reverse COMMIT", 'old');
@@ -193,7 +192,7 @@ sub no_conflicts
 		'own writes',
 		"$serializable SELECT quorum.put(key || 'x', value) FROM $keys WHERE key ^@ 'k';
 		SELECT '=' || count(*) FROM $keys WHERE key ^@ 'k'; $write; COMMIT",
-		by_mode('6 new not atomic', '6 new'));
+		'6 new');
 	check(
 		'own locks',
 		"$serializable SELECT FROM $keys WHERE key ^@ 'k'; SELECT quorum.acquire('k', 'me', ttl => '1h'); $write; COMMIT",
@@ -205,24 +204,26 @@ sub no_conflicts
 		"$repeatable SELECT mod_revision AS r FROM quorum.get_kv('out') \\gset\n"
 		  . meanwhile("put('out', 'x')")
 		  . "SELECT '=' || quorum.cas('out', :r, 'y'); SELECT quorum.cas('out', (quorum.get_kv('out')).mod_revision, 'new'); COMMIT",
-		by_mode('false new', 'false x 40001'));
+		by_mode('false new', 'x 40001 25P02'));
 	check(
 		'and so does INSERT',
 		"INSERT INTO $keys (key, value) SELECT 'k3', "
 		  . other("put('k3', 'x')")
 		  . " WHERE NOT EXISTS (SELECT FROM $keys WHERE key = 'k3')",
-		by_mode('old 23505', 'old'));
+		'old 23505');
 	check(
 		'a compaction',
 		"BEGIN; SELECT FROM $keys WHERE key = 'k2' FOR UPDATE;"
-		  . meanwhile("compact(quorum.put('l', 'x'))")
+		  . meanwhile("put('l', 'x')")
+		  . meanwhile('compact(quorum.revision())')
 		  . "$write; COMMIT",
 		'new');
 	check(
 		'a compaction hides no deletion',
 		"$repeatable SELECT quorum.count('k', 'l');"
 		  . meanwhile("delete('k2')")
-		  . meanwhile("compact(quorum.put('l', 'x'), true)")
+		  . meanwhile("put('l', 'x')")
+		  . meanwhile('compact(quorum.revision(), true)')
 		  . "$write; COMMIT",
 		'old 40001');
 	return if !$ENV{PGQ_SOAK} && $place ne by_mode('member', 'proxy');
@@ -273,9 +274,12 @@ sub functions_and_retries
 		"SAVEPOINT s; UPDATE $keys SET value = value || "
 	  . other("put('out', 'x')")
 	  . " WHERE key = 'out'; ROLLBACK TO s;";
-	check('a statement is run again', "$repeatable $attempt $write; COMMIT", 'new 40001');
 	check(
-		'but an earlier read stays',
+		'the snapshot outlasts a conflict',
+		"$repeatable $attempt $write; COMMIT",
+		'x 40001 40001');
+	check(
+		'and so does an earlier read',
 		"$repeatable SELECT quorum.get('out'); $attempt $write; COMMIT",
 		'x 40001 40001');
 	return;
@@ -387,7 +391,7 @@ check('the keys of a view are not reported', "$with_set 'x1801'; TABLE lookup; C
 check(
 	'a set of reads needs a privilege',
 	"$with_set 'x0a070a030a017010012801'; COMMIT",
-	'old not protect');
+	'old 42501');
 check(
 	'and then counts',
 	"GRANT quorum_reader TO nobody; $with_set 'x0a070a030a017010012801'; COMMIT",

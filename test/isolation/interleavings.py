@@ -68,7 +68,6 @@ class Transaction:
     has_failed: bool = False
     written: dict[str, set[str]] = field(default_factory=lambda: {verb: set() for verb in CHANGES})
     is_overtaken: bool = False  # another has committed a change since its snapshot
-    has_left_snapshot: bool = False  # it has then changed keys, which reads the newest state
     deleted_meanwhile: set[str] = field(default_factory=set)
 
 
@@ -141,9 +140,6 @@ class Round:
         for number, outcome in expected.items():
             if outcome == "COMMIT" or (number == 0 and outcome.startswith(CHANGES)):
                 self.note_commit(self.transactions[number], expected)
-        for number in expected:
-            own = self.transactions[number]
-            own.has_left_snapshot |= own.is_overtaken and own.statement.verb in CHANGES
 
     def judge(self, expected: Outcomes, got: Outcomes) -> str:
         differing = [number for number in got if got[number] != expected[number]]
@@ -158,8 +154,6 @@ class Round:
                 return "only the table fails to serialize"
             if own.is_overtaken and own.statement.verb == "COMMIT" and got[number] == "40001":
                 return "a read is a condition"
-            if own.has_left_snapshot:
-                return "a change reads the newest state"
         return "a waiter meets new rows" if self.has_met_new_rows else "wrong"
 
     def take(self, number: int, statement: Statement) -> str:

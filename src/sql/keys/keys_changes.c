@@ -368,13 +368,12 @@ keys_note_unchanged(KeysModify *modify, TupleTableSlot *row)
  * ----------------------------------------------------------------
  */
 
-/* The write or the commit would fail anyway, but a table fails at once */
-void
-keys_check_row_was_seen(const KeysModify *modify, ProtobufCBinaryData key,
-						int64 mod_revision)
+/* As on a table, a row that the snapshot does not show must not decide */
+static void
+check_row_is_in_snapshot(int64 mod_revision)
 {
-	if (IsolationUsesXactSnapshot() && modify->follows_reads &&
-		reads_miss_change(prefix_add(modify->prefix, key), mod_revision))
+	if (IsolationUsesXactSnapshot() && read_set.snapshot != 0 &&
+		mod_revision > read_set.snapshot && !reads_is_own(mod_revision))
 		keys_raise_changed();
 }
 
@@ -465,7 +464,7 @@ note_outcome(const KeysModify *modify, KeysChange *change,
 	change->skipped = !response->succeeded;
 	if (!change->skipped || since == 0 || modify->mode != WRITE_PENDING)
 		return;
-	keys_check_row_was_seen(modify, change->kv.key, since);
+	check_row_is_in_snapshot(since);
 	if (IsolationIsSerializable())
 		reads_note(prefix_add(modify->prefix, change->kv.key), bytes_of("", 0),
 				   since);
@@ -489,8 +488,6 @@ keys_send_changes(KeysModify *modify, bool may_be_blind, bool recheck_unchanged,
 	{
 		KeysChange *change = list_nth(modify->changes, i);
 
-		keys_check_row_was_seen(modify, change->kv.key,
-								change->old_mod_revision);
 		change->blind &= may_be_blind;
 		txn.compare[i] = condition_for(change);
 		txn.success[i] = operation_for(modify, change);
@@ -499,7 +496,6 @@ keys_send_changes(KeysModify *modify, bool may_be_blind, bool recheck_unchanged,
 	{
 		Quorum__UnchangedRow *row = list_nth(modify->unchanged, i);
 
-		keys_check_row_was_seen(modify, row->key, row->mod_revision);
 		if (!recheck_unchanged)
 			row->mod_revision = 0;
 	}

@@ -24,6 +24,7 @@
 
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "transaction/snapshot.h"
 
 /* The key of the row at which the scan stands; empty if there is none */
 static ProtobufCBinaryData
@@ -103,11 +104,12 @@ keys_guard_note(KeysScan *scan)
 		return;
 	/* a report would tell what a view or a policy looks up */
 	reads_leave_proxy();
-	reads_keep_snapshot(revision);
+	snapshot_keep(revision);
 	if (!span_is_single(&scan->sought[0]))
 		scan->open_read = reads_open(scan->sought[0], revision);
 	for (int i = 0; i < scan->nsought && scan->open_read == NULL; i++)
 		reads_note(scan->sought[i].start, scan->sought[i].end, revision);
+	snapshot_verify();
 }
 
 void

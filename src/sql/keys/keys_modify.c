@@ -75,6 +75,7 @@ finish_reading(KeysModify *modify, KeysSnapshot *snapshot)
 {
 	for (int i = 0; i < list_length(snapshot->scans); i++)
 		keys_guard_stop(list_nth(snapshot->scans, i));
+	keys_snapshot_repeat(snapshot);
 	if (snapshot->scans != NIL && snapshot->revision == 0 &&
 		modify->changes != NIL)
 	{
@@ -104,7 +105,8 @@ check_duplicate_was_seen(KeysModify *modify, ProtobufCBinaryData key)
 	if (row != NULL)
 		revision = DatumGetInt64(heap_getattr(row, KEYS_MOD_REVISION, desc,
 											  &isnull));
-	keys_check_row_was_seen(modify, key, revision);
+	if (reads_miss_change(prefix_add(modify->prefix, key), revision))
+		keys_raise_changed();
 }
 
 static void
@@ -219,19 +221,18 @@ write_guarded(KeysModify *modify, KeysRepeat *repeat)
 	pending = modify->changes != NIL && modify->mode == WRITE_PENDING;
 	reads_end_statement(pending);
 
-	/* it has seen a later state than the snapshot, even if it is undone */
+	/* an insertion has seen the newest state, even if it is undone */
 	if (pending && IsolationUsesXactSnapshot())
 		reads_check_at_commit();
 
 	/* it may have found no row because a locked one was deleted */
-	if (modify->changes == NIL && modify->follows_reads)
+	if (modify->changes == NIL && modify->follows_reads &&
+		!IsolationUsesXactSnapshot())
 	{
 		if (proxy_is_on())
 			proxy_check_reads();
 		else
 			guarded_check();
-		reads_release_snapshot();
-		reads_keep_snapshot(snapshot->revision);
 	}
 }
 

@@ -149,11 +149,6 @@ extern TupleTableSlot *keys_take_row(KeysModify *modify, CmdType command,
 /* ON CONFLICT leaves this row as it is, but must wait for it or lock it */
 extern void keys_note_unchanged(KeysModify *modify, TupleTableSlot *row);
 
-/* Above READ COMMITTED: ERROR 40001 if the transaction has read an older row */
-extern void keys_check_row_was_seen(const KeysModify *modify,
-									ProtobufCBinaryData key,
-									int64 mod_revision);
-
 /*
  * Write the changes of the attempt, and set modify->revision.  After a
  * conflict, fills *conflict and returns false.  With recheck_unchanged, it is

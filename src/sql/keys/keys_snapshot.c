@@ -31,11 +31,9 @@
 
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
-#include "transaction/reads.h"
-#include "sql/sql.h"
+#include "sql/guarded.h"
 #include "sql/keys/keys.h"
 #include "sql/pending.h"
-#include "store/read/meta.h"
 
 /* Lives in the memory of its query */
 typedef struct QuerySnapshot
@@ -139,18 +137,6 @@ is_scan_of_proxy(const ScanState *node)
 	return true;
 }
 
-/* The proxy may have read the revision from a member that was further ahead */
-static void
-await_revision(int64 revision)
-{
-	Relation	store = sql_begin_read(true);
-	bool		behind = store_read_meta(store)->revision < revision;
-
-	sql_end_read(store);
-	if (behind)
-		sql_end_read(sql_begin_read(false));
-}
-
 /* Before a read of a member: use the snapshot that a proxy has sent, if any */
 void
 keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node)
@@ -162,22 +148,19 @@ keys_snapshot_adopt(KeysSnapshot *snapshot, const ScanState *node)
 	snapshot->of_proxy = true;
 	sent = keys_snapshot_parse(setting_keys_snapshot);
 	if (sent.revision != 0)
-		await_revision(sent.revision);
+		sql_end_read(guarded_begin_read(sent.revision, false, -1));
 	snapshot->writes = Min(snapshot->writes, sent.writes);
 	if (sent.revision != 0)
 		keys_snapshot_fix(snapshot, sent.revision);
 }
 
-/*
- * Before a read: use the revision of the transaction, if it has one.  That may
- * be an old one of a member that was behind, in which a change would miss keys.
- * So changes read the newest state.
- */
+/* Before a read: use the revision of the transaction, if it has one */
 void
 keys_snapshot_repeat(KeysSnapshot *snapshot)
 {
-	if (snapshot->revision == 0 && !snapshot->of_proxy && !snapshot->for_change)
-		snapshot->revision = read_set.snapshot;
+	if (snapshot->revision == 0 && !snapshot->of_proxy &&
+		IsolationUsesXactSnapshot())
+		snapshot->revision = snapshot_revision();
 }
 
 /*

@@ -151,6 +151,7 @@ keys_upsert_flush(KeysModify *modify)
 	old = MemoryContextSwitchTo(modify->proposed_context);
 	for (int i = 0; i < n; i++)
 		keys[i] = ((KeysChange *) list_nth(modify->proposed, i))->kv.key;
+	keys_snapshot_repeat(keys_snapshot_of(estate));
 	found = keys_look_up(keys_snapshot_of(estate),
 						 modify->old_slot->tts_tupleDescriptor, keys, n);
 	for (int i = 0; i < n; i++)

@@ -4,7 +4,8 @@
  *	  SQL functions that read keys, revisions and history.
  *
  * A linearizable read waits for a read barrier and then reads this member's
- * store.  A serializable read omits the barrier.
+ * store.  A serializable read omits the barrier.  So does one of the snapshot
+ * that a transaction above READ COMMITTED has.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -27,8 +28,8 @@
 #include "migration/catalog.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
-#include "transaction/reads.h"
 #include "util/recode.h"
+#include "sql/guarded.h"
 #include "sql/kv/stand_in.h"
 #include "sql/sql.h"
 #include "sql/pending.h"
@@ -46,15 +47,16 @@ get_one(FunctionCallInfo fcinfo)
 	int64		revision = sql_arg_count(fcinfo, 1, "revision");
 	bool		serializable = sql_arg_bool(fcinfo, 2);
 	int64		max_staleness = sql_arg_max_staleness(fcinfo, 3, serializable);
+	int64		snapshot = revision > 0 ? 0 : snapshot_revision_for(fcinfo);
 	Mvccpb__KeyValue *kv = NULL;
 	StoreRangeInfo info = {0};
 	StoreError	error;
 	Relation	store;
 
-	store = sql_begin_bounded_read(serializable, max_staleness);
-	error = pending_get(store, key, revision, &kv, &info);
+	store = guarded_begin_read(snapshot, serializable, max_staleness);
+	error = pending_get(store, key, revision, snapshot, &kv, &info);
 	sql_end_read(store);
-	sql_check(error, &info);
+	guarded_check_read(snapshot, error, info.revision, info.compacted_revision);
 	return kv;
 }
 
@@ -89,16 +91,18 @@ read_range(FunctionCallInfo fcinfo, const Etcdserverpb__RangeRequest *request,
 {
 	int64		max_staleness = sql_arg_max_staleness(fcinfo, staleness_argno,
 													  request->serializable);
+	int64		snapshot = request->revision > 0 ? 0 :
+		snapshot_revision_for(fcinfo);
 	StoreError	error = store_validate_range(request);
 	StoreRangeInfo info = {0};
 	Relation	store;
 
 	sql_check(error, &info);
-	store = sql_begin_bounded_read(request->serializable, max_staleness);
-	error = pending_range(store, sql_caller(store), request,
+	store = guarded_begin_read(snapshot, request->serializable, max_staleness);
+	error = pending_range(store, sql_caller(store), request, snapshot,
 						  request->count_only, visit, arg, &info);
 	sql_end_read(store);
-	sql_check(error, &info);
+	guarded_check_read(snapshot, error, info.revision, info.compacted_revision);
 	return info.count;
 }
 
@@ -220,7 +224,10 @@ SQL_FUNCTION(quorum_read_barrier)
 
 	sql_require_member();
 	member_read_barrier(timeout);
-	reads_release_snapshot();
+	/* this is also how a proxy asks for changed keys */
+	if (reads_current()->asked != NIL)
+		reads_answer_proxy(guarded_find_changes(read_set.asked));
+	snapshot_release();
 	PG_RETURN_INT64(read_meta(true)->revision);
 }
 

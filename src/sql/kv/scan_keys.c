@@ -14,7 +14,7 @@
 
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
-#include "sql/sql.h"
+#include "sql/guarded.h"
 #include "sql/pending.h"
 #include "store/auth/access.h"
 
@@ -40,6 +40,7 @@ SQL_FUNCTION(quorum_scan_keys)
 {
 	static uint8_t all_keys[] = {0};
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	int64		snapshot = snapshot_revision_for(fcinfo);
 	StoreRangeInfo info = {0};
 	PermittedKeys keys;
 	StoreError	error;
@@ -50,13 +51,14 @@ SQL_FUNCTION(quorum_scan_keys)
 	prefix_add_to_range(prefix_current(), &request.key, &request.range_end);
 
 	sql_sink_begin(&keys.sink, fcinfo, SQL_BYTES);
-	store = sql_begin_read(setting_keys_consistency == KEYS_SERIALIZABLE);
+	store = guarded_begin_read(snapshot,
+							   setting_keys_consistency == KEYS_SERIALIZABLE, -1);
 	error = store_permissions(store, sql_caller(store), &keys.permissions);
 	if (error == STORE_OK)
-		error = pending_range(store, NULL, &request, false, add_if_permitted,
-							  &keys, &info);
+		error = pending_range(store, NULL, &request, snapshot, false,
+							  add_if_permitted, &keys, &info);
 	sql_end_read(store);
-	sql_check(error, &info);
+	guarded_check_read(snapshot, error, info.revision, info.compacted_revision);
 	sql_sink_end(&keys.sink);
 	return (Datum) 0;
 }

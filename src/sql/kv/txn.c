@@ -25,9 +25,8 @@
 #include "json/pbjson.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
-#include "transaction/reads.h"
 #include "settings/settings.h"
-#include "sql/sql.h"
+#include "sql/guarded.h"
 #include "sql/pending.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
@@ -63,7 +62,7 @@ all_serializable(Etcdserverpb__RequestOp *const *ops, size_t n)
  * read in it is serializable.
  */
 static Quorum__Result *
-run_read_only(Quorum__Command *command)
+run_read_only(Quorum__Command *command, int64 snapshot)
 {
 	const Etcdserverpb__TxnRequest *request = command->txn;
 	Quorum__Result *result;
@@ -79,12 +78,13 @@ run_read_only(Quorum__Command *command)
 	serializable = request->n_success + request->n_failure > 0 &&
 		all_serializable(request->success, request->n_success) &&
 		all_serializable(request->failure, request->n_failure);
-	store = sql_begin_read(serializable);
-	error = store_read_txn(store, sql_caller(store), request, &result);
+	store = guarded_begin_read(snapshot, serializable, -1);
+	error = store_read_txn_at(store, sql_caller(store), request, snapshot,
+							  &result);
 	sql_end_read(store);
-	if (error != STORE_OK || result->error != STORE_OK)
-		sql_raise(error != STORE_OK ? error : (StoreError) result->error,
-				  result->revision, result->compacted_revision);
+	guarded_check_read(snapshot,
+					   error != STORE_OK ? error : (StoreError) result->error,
+					   result->revision, result->compacted_revision);
 	return result;
 }
 
@@ -156,23 +156,35 @@ refuse_no_revision(const Etcdserverpb__TxnRequest *txn)
 	refuse_no_revision_in(txn->failure, txn->n_failure);
 }
 
+/* Only the call of txn() reads the snapshot of its transaction */
 static Quorum__Result *
-run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
+read_txn(WriteMode mode, Quorum__Command *command, FunctionCallInfo fcinfo)
+{
+	const Etcdserverpb__TxnRequest *request = command->txn;
+	int64		snapshot = fcinfo != NULL ? snapshot_revision_for(fcinfo) : 0;
+	Quorum__Result *result = reads_pending(mode) ?
+		pending_execute(mode, command, snapshot) :
+		run_read_only(command, snapshot);
+
+	for (size_t i = 0; i < request->n_compare; i++)
+		reads_note(request->compare[i]->key, request->compare[i]->range_end,
+				   result->revision);
+	note_ranges(request, result->txn, result->revision);
+	snapshot_keep(result->revision);
+	snapshot_verify();
+	return result;
+}
+
+static Quorum__Result *
+run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request,
+		FunctionCallInfo fcinfo)
 {
 	Quorum__Command *command = sql_command(&request->base);
 	Quorum__Result *result;
 
 	refuse_no_revision(request);
 	if (store_txn_is_read_only(request))
-	{
-		result = reads_pending(mode) ? pending_execute(mode, command) :
-			run_read_only(command);
-		for (size_t i = 0; i < request->n_compare; i++)
-			reads_note(request->compare[i]->key, request->compare[i]->range_end,
-					   result->revision);
-		note_ranges(request, result->txn, result->revision);
-		return result;
-	}
+		return read_txn(mode, command, fcinfo);
 	sql_require_writable("txn");
 	result = sql_write(mode, command);
 	/* a trial has its own conditions; a statement only looks for duplicates */
@@ -181,22 +193,26 @@ run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
 	return result;
 }
 
-/*
- * sql_run_txn() -- see sql.h.  The request has the keys of the session, and so
- * has the response.
- */
-Quorum__Result *
-sql_run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
+/* The request has the keys of the session, and so has the response */
+static Quorum__Result *
+run_with_prefix(WriteMode mode, Etcdserverpb__TxnRequest *request,
+				FunctionCallInfo fcinfo)
 {
 	ProtobufCBinaryData prefix = prefix_current();
 	Quorum__Result *result;
 
 	if (prefix.len == 0)
-		return run_txn(mode, request);
+		return run_txn(mode, request, fcinfo);
 	prefix_add_to_txn(prefix, request);
-	result = run_txn(mode, request);
+	result = run_txn(mode, request, fcinfo);
 	prefix_remove_from_txn(prefix, result->txn);
 	return result;
+}
+
+Quorum__Result *
+sql_run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
+{
+	return run_with_prefix(mode, request, NULL);
 }
 
 /* ----------------------------------------------------------------
@@ -323,7 +339,7 @@ quorum_txn(PG_FUNCTION_ARGS)
 	sql_arg_txn(fcinfo, 0, &request);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(&request));
-	result = sql_run_txn(sql_call_mode(fcinfo), &request);
+	result = run_with_prefix(sql_call_mode(fcinfo), &request, fcinfo);
 	session_after_call();
 
 	initStringInfo(&buf);
@@ -397,7 +413,7 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 								 packed);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(request));
-	result = sql_run_txn(sql_call_mode(fcinfo), request);
+	result = run_with_prefix(sql_call_mode(fcinfo), request, fcinfo);
 	session_after_call();
 
 	member_get_status(&status);

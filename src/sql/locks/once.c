@@ -28,7 +28,7 @@ read_key(ProtobufCBinaryData key, bool serializable)
 	Relation	store = sql_begin_read(serializable);
 	Mvccpb__KeyValue *kv = NULL;
 	StoreRangeInfo info = {0};
-	StoreError	error = pending_get(store, key, 0, &kv, &info);
+	StoreError	error = pending_get(store, key, 0, 0, &kv, &info);
 
 	sql_end_read(store);
 	sql_check(error, &info);

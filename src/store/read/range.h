@@ -125,6 +125,11 @@ extern StoreError store_read_txn(Relation tree, const StoreCaller *caller,
 								 const Etcdserverpb__TxnRequest *txn,
 								 Quorum__Result **result);
 
+/* The same as of a revision that is not in the future; 0 is the latest */
+extern StoreError store_read_txn_at(Relation tree, const StoreCaller *caller,
+									const Etcdserverpb__TxnRequest *txn,
+									int64 revision, Quorum__Result **result);
+
 /*
  * The same in slices, all of which read at the revision of the first one.
  *

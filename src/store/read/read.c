@@ -344,15 +344,16 @@ read_check_txn_access(Relation tree, const StoreCaller *caller,
 }
 
 /*
- * store_read_txn
+ * store_read_txn_at
  *		Run a transaction that consists of ranges on the published state.
  *
  * The request must have been validated.  The result has the same form as that
  * of store_apply() and is in the current memory context.
  */
 StoreError
-store_read_txn(Relation tree, const StoreCaller *caller,
-			   const Etcdserverpb__TxnRequest *txn, Quorum__Result **result)
+store_read_txn_at(Relation tree, const StoreCaller *caller,
+				  const Etcdserverpb__TxnRequest *txn, int64 revision,
+				  Quorum__Result **result)
 {
 	Quorum__Result *answer = palloc(sizeof(*answer));
 	ResultSpace space;
@@ -369,7 +370,11 @@ store_read_txn(Relation tree, const StoreCaller *caller,
 		etcdserverpb__txn_response__init(response);
 		result_space_init(&space, CurrentMemoryContext);
 		read_view(&view, tree);
+		if (revision > 0)
+			view.latest = Min(view.latest, revision);
 		error = read_check_txn_access(tree, caller, &view.head, txn);
+		if (error == STORE_OK && view.latest < view.compacted)
+			error = STORE_COMPACTED;
 		if (error == STORE_OK)
 			error = view.corrupt ? STORE_CORRUPT :
 				txn_run(&view, NULL, txn, &space, response);
@@ -383,13 +388,13 @@ store_read_txn(Relation tree, const StoreCaller *caller,
 
 		quorum__result__init(answer);
 		answer->error = error;
-		answer->revision = view.current;
+		answer->revision = view.latest;
 		answer->compacted_revision = view.compacted;
 		if (error != STORE_OK)
 			break;
 		if (verified == STORE_OK || compacted == view.compacted)
 		{
-			response->header = make_header(CurrentMemoryContext, view.current);
+			response->header = make_header(CurrentMemoryContext, view.latest);
 			answer->response_case = QUORUM__RESULT__RESPONSE_TXN;
 			answer->txn = response;
 			break;
@@ -405,4 +410,11 @@ store_read_txn(Relation tree, const StoreCaller *caller,
 	}
 	*result = answer;
 	return error;
+}
+
+StoreError
+store_read_txn(Relation tree, const StoreCaller *caller,
+			   const Etcdserverpb__TxnRequest *txn, Quorum__Result **result)
+{
+	return store_read_txn_at(tree, caller, txn, 0, result);
 }
