@@ -232,10 +232,12 @@ append_kv(StringInfo buf, const Mvccpb__KeyValue *kv, bool keys_only)
 	}
 	appendStringInfo(buf, ", \"create_revision\": " INT64_FORMAT
 					 ", \"mod_revision\": " INT64_FORMAT
-					 ", \"version\": " INT64_FORMAT ", \"lease\": " INT64_FORMAT "}",
+					 ", \"version\": " INT64_FORMAT ", \"lease\": ",
 					 sql_shown_revision(kv->create_revision),
 					 sql_shown_revision(kv->mod_revision),
-					 (int64) kv->version, (int64) kv->lease);
+					 (int64) kv->version);
+	pbjson_append_exact(buf, kv->lease);
+	appendStringInfoChar(buf, '}');
 }
 
 static void
