@@ -241,6 +241,11 @@ proxy_lease_needs_sweep(void)
 	return orphaned && (call_is_open || unlock_is_due);
 }
 
+/* A lease can have keys below several prefixes.  Not every login may set one. */
+static const char *const without_prefix =
+"SELECT set_config(name, reset_val, true) FROM pg_settings"
+" WHERE name = '" PREFIX_SETTING "' AND setting <> reset_val; ";
+
 char *
 proxy_lease_adoption(void)
 {
@@ -259,9 +264,10 @@ proxy_lease_adoption(void)
 	}
 	sent_at = clock_now_ms();
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "SET LOCAL " PREFIX_SETTING " TO DEFAULT;"
-					 " SET LOCAL " PROXY_LEASE_SETTING " = '" PROXY_LEASE_KEPT
-					 " " INT64_FORMAT " %d", lease_id, proxy_lease_needs_sweep());
+	appendStringInfoString(&sql, without_prefix);
+	appendStringInfo(&sql, "SET LOCAL " PROXY_LEASE_SETTING " = '"
+					 PROXY_LEASE_KEPT " " INT64_FORMAT " %d",
+					 lease_id, proxy_lease_needs_sweep());
 	for (int i = 0; i < session_locks_count(); i++)
 		appendStringInfo(&sql, " " INT64_FORMAT, session_locks_token(i));
 	appendStringInfoString(&sql, "'; SELECT quorum.session_lease()");

@@ -22,7 +22,9 @@ local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
 my $ttl = 12;
 my $cluster = QuorumCluster->new('kept', members => 3)->start;
-my $proxy = $cluster->start_proxy;
+$cluster->sql($_, 'CREATE ROLE app LOGIN IN ROLE quorum_writer') for $cluster->members;
+my $members = join('; ', map { $cluster->conninfo($_) . ' user=app' } $cluster->members);
+my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '$members'");
 $proxy->safe_psql('postgres', 'CREATE TABLE work (n int)');
 
 sub request
