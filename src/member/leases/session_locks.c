@@ -36,6 +36,7 @@
 #include "member/process/sent_write.h"
 #include "member/reports/staleness.h"
 #include "member/requests/client.h"
+#include "member/shmem/status.h"
 #include "settings/settings.h"
 #include "util/clock.h"
 #include "util/reason.h"
@@ -184,7 +185,8 @@ session_locks_loss(void)
 bool
 session_locks_member_lags(void)
 {
-	return member_staleness() / 1000 > setting_election_timeout;
+	return member_staleness() / 1000 > setting_election_timeout ||
+		member_lacks_leader(0);
 }
 
 /*
