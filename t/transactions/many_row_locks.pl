@@ -58,6 +58,10 @@ for my $place (sort keys %conninfo)
 	is($two->probe(nth_key(7500)), 'locked', "$place: locks its last unchanged row");
 	is($one->run("$insert " . rows(7501) . " $keep; ROLLBACK"),
 		'54000', "$place: a larger one fails");
+	is( $one->run(
+			"$insert " . rows(7501) . ' ON CONFLICT (key) DO UPDATE SET value = 1 WHERE false'),
+		'54000',
+		"$place: also if it changes no row");
 	$two->await_free($first);
 	is( $one->run("$insert SELECT '" . nth_key(6000) . "', '' FROM generate_series(1, 8000) $keep"),
 		'',

@@ -31,7 +31,6 @@
 #include "sql/keys/keys_modify.h"
 #include "sql/request_limits.h"
 #include "util/bytes.h"
-#include "util/secret_hash.h"
 
 typedef struct ChangeEntry
 {
@@ -44,31 +43,13 @@ typedef struct ChangeEntry
  * ----------------------------------------------------------------
  */
 
-static uint32
-hash_key(const void *key, Size size)
-{
-	const ProtobufCBinaryData *bytes = key;
-
-	return secret_hash(bytes->data, bytes->len);
-}
-
-static int
-match_key(const void *a, const void *b, Size size)
-{
-	return keys_compare(a, b);
-}
-
 void
 keys_begin_attempt(KeysModify *modify)
 {
-	HASHCTL		control = {.keysize = sizeof(ProtobufCBinaryData),
-		.entrysize = sizeof(ChangeEntry), .hash = hash_key, .match = match_key,
-	.hcxt = modify->context};
-
 	MemoryContextReset(modify->context);
-	modify->by_key = hash_create("quorum.keys changes", 16, &control,
-								 HASH_ELEM | HASH_FUNCTION | HASH_COMPARE |
-								 HASH_CONTEXT);
+	modify->by_key = keys_create_hash("quorum.keys changes",
+									  sizeof(ChangeEntry), modify->context);
+	modify->unchanged_keys = NULL;
 	modify->changes = modify->rows = modify->unchanged = NIL;
 	modify->bytes = 0;
 	if (modify->origins != NULL)
@@ -348,14 +329,21 @@ keys_note_unchanged(KeysModify *modify, TupleTableSlot *row)
 	ProtobufCBinaryData key;
 	MemoryContext old;
 
-	if (list_length(modify->unchanged) == MAX_LOCKED_ROWS)
-		return;
 	slot_getallattrs(row);
 	key = bytes_of_datum(row->tts_values[KEYS_KEY_BYTES - 1]);
+	if (modify->unchanged_keys == NULL)
+		modify->unchanged_keys = keys_create_hash("quorum.keys unchanged rows",
+												  sizeof(key), modify->context);
+	if (hash_search(modify->unchanged_keys, &key, HASH_FIND, NULL) != NULL)
+		return;
+	keys_check_locked(list_length(modify->changes) +
+					  list_length(modify->unchanged) + 1);
 	old = MemoryContextSwitchTo(modify->context);
 	unchanged = palloc(sizeof(*unchanged));
 	quorum__unchanged_row__init(unchanged);
 	unchanged->key = bytes_copy(key.data, key.len);
+	(void) hash_search(modify->unchanged_keys, &unchanged->key, HASH_ENTER,
+					   NULL);
 	unchanged->only_awaited = modify->on_conflict == ONCONFLICT_NOTHING;
 	unchanged->mod_revision =
 		stored_revision(row->tts_values[KEYS_MOD_REVISION - 1]);
