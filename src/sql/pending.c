@@ -92,6 +92,19 @@ pending_last_revision(void)
 	return last_revision;
 }
 
+void
+pending_refuse_wait(const char *function)
+{
+	if (wrote_in != InvalidSubTransactionId)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("pending_write"),
+				 errmsg("cannot call quorum.%s() in a transaction that has written keys",
+						function),
+				 errdetail("Nobody sees the writes before the commit, so nobody can respond to them."),
+				 errhint("Commit first.  The driver may have begun the transaction by itself.")));
+}
+
 WriteMode
 sql_write_mode(const Node *writer)
 {
@@ -582,6 +595,28 @@ note_commit(int64 revision, size_t n_sequential)
 }
 
 /*
+ * A change of users or roles cannot forbid the writes while authentication is
+ * off, nor those of an administrator.  Otherwise a script that puts a key and
+ * adds a user in one transaction could never commit.
+ */
+static void
+accept_harmless_auth_change(Quorum__Command *command)
+{
+	Relation	store = sql_begin_read(true);
+	uint64		revision;
+	bool		enabled = store_auth_enabled(store, &revision);
+
+	if ((revision != command->auth_revision ||
+		 enabled != command->auth_enabled) &&
+		store_check_admin(store, sql_caller(store)) == STORE_OK)
+	{
+		command->auth_revision = revision;
+		command->auth_enabled = enabled;
+	}
+	sql_end_read(store);
+}
+
+/*
  * Send the writes.  The permissions of whoever made them have been checked; by
  * now the role may be another one.  If users or roles of the store have
  * changed since, or authentication was turned on, the store refuses the writes.
@@ -599,6 +634,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	command.op_case = QUORUM__COMMAND__OP_TXN;
 	sequential_calls_attach(&command);
 	store_trial_name_auth(trial, &command);
+	accept_harmless_auth_change(&command);
 	check_operations(TRIAL_MAX_OPERATIONS);
 	if (quorum__command__get_packed_size(&command) >
 		(size_t) setting_max_request_bytes)

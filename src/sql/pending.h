@@ -60,6 +60,9 @@ extern Quorum__Result *pending_execute(WriteMode mode, Quorum__Command *command,
 /* The revision of this session's last write that has changed a key, or 0 */
 extern int64 pending_last_revision(void);
 
+/* For a function that waits for other clients: ERROR if writes are pending */
+extern void pending_refuse_wait(const char *function);
+
 /* Does the commit of this transaction have to send writes or check keys? */
 extern bool pending_exist(void);
 

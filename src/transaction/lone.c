@@ -30,6 +30,7 @@
 #include "nodes/nodeFuncs.h"
 #include "tcop/pquery.h"
 #include "tcop/tcopprot.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "transaction/lone.h"
@@ -51,11 +52,12 @@ typedef struct Search
 	int			found;
 } Search;
 
-/* A leakproof function raises no error for any arguments */
+/* A leakproof function raises no error, and nor does making a message */
 static bool
 function_may_fail(Oid function, void *arg)
 {
-	return !get_func_leakproof(function);
+	return function != F_TEXTCAT && function != F_TEXT_BOOL &&
+		!get_func_leakproof(function);
 }
 
 /* Counts the calls of the writer.  Its arguments are evaluated before it. */
@@ -181,10 +183,13 @@ only_statement(Portal portal)
 	return list_length(portal->stmts) == 1 ? linitial(portal->stmts) : NULL;
 }
 
+/* A cursor has the text of its DECLARE, but other options */
 static bool
 is_from_client(Portal portal)
 {
-	return portal != NULL && portal->sourceText == debug_query_string;
+	return portal != NULL && portal->cursorOptions == CURSOR_OPT_NO_SCROLL &&
+		debug_query_string != NULL &&
+		strcmp(portal->sourceText, debug_query_string) == 0;
 }
 
 /*

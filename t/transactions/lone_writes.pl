@@ -97,6 +97,8 @@ SQL
 		q{UPDATE quorum.keys SET value = 'w' RETURNING mod_revision},
 		q{UPDATE quorum.keys SET value = 'x' WHERE key IN (SELECT key FROM quorum.keys FOR UPDATE SKIP LOCKED) RETURNING mod_revision},
 		q{DECLARE c CURSOR WITH HOLD FOR SELECT quorum.put('a', 'v'); SELECT quorum.last_commit_revision()},
+		q{SELECT '' || quorum.put('a', 'v')},
+		q{SELECT quorum.put('a', 'v'), quorum.role_add('r' || random()); SELECT quorum.last_commit_revision()},
 		q{BEGIN; SELECT quorum.put('a', 'v'); COMMIT; SELECT quorum.last_commit_revision()})
 	{
 		my $before = revision();
@@ -126,6 +128,7 @@ SQL
 		[ '22023', q{BEGIN; SELECT quorum.history('c', since => quorum.put('c', 'v'))} ],
 		[ '22023', q{BEGIN; SELECT quorum.put('a', 'y'); SELECT quorum.cas('a', mod_revision, 'z') FROM quorum.keys} ],
 		[ '22023', q{BEGIN; SELECT quorum.txn(ARRAY[quorum.if_mod_revision('c', '=', quorum.put('c', 'v'))], '{}')} ],
+		[ '55000', q{BEGIN; SELECT quorum.put('c', 'v'); SELECT quorum.wait('reply', since => 1, timeout => '1s')} ],
 		[ '55000', q{SELECT quorum.last_commit_revision()} ])
 	{
 		my ($state, $sql) = @$case;

@@ -25,6 +25,7 @@
 #include "sql/locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
+#include "sql/pending.h"
 #include "util/reason.h"
 
 #define CONFIRM_TTL				30	/* s */
@@ -184,6 +185,7 @@ SQL_FUNCTION(quorum_wait_confirmed)
 	groups = key_groups_of_key((char *) prefix.data, prefix.len);
 	sql_require_argument(fcinfo, 1, "revision");
 	scan.revision = sql_arg_count(fcinfo, 1, "revision");
+	pending_refuse_wait("wait_confirmed");
 	if (scan.revision == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

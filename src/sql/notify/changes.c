@@ -27,6 +27,7 @@
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
+#include "sql/pending.h"
 #include "util/compat.h"
 
 #define WAIT_MAX_MS				30000
@@ -170,6 +171,7 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 	KeyGroups	groups;
 	ClockTime	deadline;
 
+	pending_refuse_wait("wait");
 	argument_range(fcinfo, 0, range);
 	groups = key_groups_of_range(range->key, range->key_len, range->end,
 								 range->end_len);
