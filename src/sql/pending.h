@@ -45,7 +45,8 @@ extern Quorum__Result *sql_write_row(WriteMode mode, Quorum__Command *command,
 /*
  * sql_write() for the txn of a statement that may be repeated.  A conflict with
  * reads is the result STORE_GUARD_FAILED.  Neither that nor a failed comparison
- * leaves a condition for the commit.
+ * leaves a condition for the commit.  A leased put that is sent at once can have
+ * the result STORE_CONDITION_FAILED.
  */
 extern Quorum__Result *sql_try_write(WriteMode mode, Quorum__Command *command);
 
