@@ -42,6 +42,7 @@
 #include "transaction/local_commit.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/session_lease.h"
+#include "member/leases/session_locks.h"
 #include "member/process/procedure.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
@@ -462,6 +463,39 @@ tie_to_transaction(FunctionCallInfo fcinfo, int traits, ProxyRequest *request)
 		request->join = JOIN_CONDITIONS;
 }
 
+/*
+ * An unlock has failed, and no member has reported that it has taken it over.
+ * The keeper would renew the lock for as long as the session lives, and only a
+ * member knows which of the session's locks has this name.
+ */
+static void
+abandon_locks(void)
+{
+	if (geterrcode() == ERRCODE_CANNOT_CONNECT_NOW ||
+		geterrcode() == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN)
+		session_locks_lose(LOSS_LEASE_ABANDONED);
+}
+
+/* Run a call that gives up a lock or a lease */
+static void
+run_give_up(const ProxyRequest *request)
+{
+	int			held = session_locks_count();
+
+	PG_TRY();
+	{
+		proxy_expect_give_up();
+		proxy_run(request);
+	}
+	PG_CATCH();
+	{
+		if (request->kind == PROXY_SESSION && session_locks_count() == held)
+			abandon_locks();
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
 static void
 call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 			  ProxyStatement kind, ProxyRows *rows)
@@ -473,8 +507,6 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 
 	if (function->traits & (FN_KEYS | FN_FENCE))
 		tie_to_transaction(fcinfo, function->traits, &request);
-	if (function->traits & FN_GIVES_UP)
-		proxy_expect_give_up();
 
 	texts[fcinfo->nargs] = proxy_read_set_for(&request);
 	if (texts[fcinfo->nargs] != NULL)
@@ -487,7 +519,10 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	PG_TRY();
 	{
 		proxy_takes_reports = true;
-		proxy_run(&request);
+		if (function->traits & FN_GIVES_UP)
+			run_give_up(&request);
+		else
+			proxy_run(&request);
 	}
 	PG_FINALLY();
 	{
