@@ -92,6 +92,7 @@ AS 'MODULE_PATHNAME', 'quorum_last_commit_revision'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION quorum.last_commit_revision
 IS 'revision of the last change of keys that this session has committed';
+REVOKE ALL ON FUNCTION quorum.last_commit_revision FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION quorum.last_commit_revision
 TO quorum_writer, quorum_admin;
 

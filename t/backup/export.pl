@@ -70,6 +70,7 @@ my $import = q{SELECT quorum.import('SELECT chunk FROM copy ORDER BY n'};
 # ---------------------------------------------------------------------------
 
 $source->sql($leader, <<"SQL");
+SET pg_quorum.commit_mode = immediate;
 SELECT count(t) FROM (
 	SELECT array_agg(quorum.op_put('k/' || i, repeat('v', i % 600))) AS ops FROM generate_series(1, $many) i GROUP BY i / 100
 ) s, quorum.txn(NULL::quorum.compare[], s.ops) t

@@ -34,6 +34,7 @@ my ($away, $other) = grep { $_ != $home } $cluster->members;
 # A copy of a dozen chunks.  An import reads it twice; gate() holds the second run.
 $cluster->sql($home, <<"SQL");
 SELECT quorum.lease_grant(3600, 7);
+SET pg_quorum.commit_mode = immediate;
 SELECT count(t) FROM (
 	SELECT array_agg(quorum.op_put('k/' || i, repeat(md5(i::text), 30))) AS ops FROM generate_series(1, $KEYS) i GROUP BY i / 100
 ) s, quorum.txn(NULL::quorum.compare[], s.ops) t;

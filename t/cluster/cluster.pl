@@ -66,9 +66,8 @@ is($cluster->sql(2, "SELECT quorum.cas('from/1', $revision - 2, 'again')"), 'f',
 is($cluster->sql(1, "SELECT quorum.delete('from/', prefix => true)"), 3, 'delete by prefix');
 is($cluster->sql(3, "SELECT quorum.count('from/', prefix => true)"), 0, 'seen by the others');
 
-# Its effects do not wait for the transaction around it and survive its end.
-$cluster->sql(2, "BEGIN; SELECT quorum.put('kept', 'yes'); ROLLBACK");
-is($cluster->sql(3, "SELECT quorum.get('kept')"), 'yes', 'a put is not undone by ROLLBACK');
+$cluster->sql(2, "BEGIN; SET LOCAL pg_quorum.commit_mode = immediate; SELECT quorum.put('kept', 'yes'); ROLLBACK");
+is($cluster->sql(3, "SELECT quorum.get('kept')"), 'yes', 'an immediate put is not undone by ROLLBACK');
 
 # A restart of all members loses nothing.
 allow_elections($cluster);

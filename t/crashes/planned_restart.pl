@@ -65,7 +65,7 @@ sub longest_put
 		$status = $? if waitpid($pid, WNOHANG) == $pid;
 		my $from = time();
 		$session->{out} = '';
-		$cluster->send_to($session, "SELECT 'written' WHERE quorum.put('during', '$mode') > 0;");
+		$cluster->send_to($session, "SELECT 'written', quorum.put('during', '$mode');");
 		$session->{run}->pump until $session->{out} =~ /written|ERROR/;
 		$failed .= $session->{out} if $session->{out} !~ /written/;
 		my $took = time() - $from;

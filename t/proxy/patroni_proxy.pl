@@ -47,7 +47,11 @@ sub calls_work
 {
 	my ($name, $as) = @_;
 	push @written, "w/$as";
-	is($patroni->value($name, "SELECT quorum.put('w/$as', '$name') > 0, quorum.get('w/$as')"), "t|$name", "$name writes and reads as $as");
+	my $put = "SELECT quorum.put('w/$as', '$name')";
+	my $is_primary = $patroni->leads($name);
+	is(defined $patroni->value($name, $put), !!$is_primary, "$name writes only as the primary");
+	$cluster->sql(1, $put) unless $is_primary;
+	is($patroni->value($name, "SELECT quorum.get('w/$as')"), $name, "$name reads as $as");
 	return;
 }
 
@@ -69,7 +73,7 @@ my $listener = Watchers->new($patroni->conninfo('p1'), 1, 'LISTEN config');
 my $holder   = Watchers->new($patroni->conninfo('p1'), 1, "SELECT quorum.session_lease('20s'), quorum.lock('job')");
 calls_work('p1', 'primary');
 calls_work('p2', 'standby');
-is(lock_is_free('p2'), 'f', 'a session of the primary holds a lock');
+is(lock_is_free('p1'), 'f', 'a session of the primary holds a lock');
 my @before = heard($listener);
 is_deeply(\@before, \@written, 'the named watch reports the writes');
 

@@ -110,6 +110,7 @@ is(px(q{SELECT count(*), quorum.get('n') FROM t}), '2|1', 'and one that is rolle
 
 my $script = "$PostgreSQL::Test::Utils::tmp_check/count.sql";
 append_to_file($script, <<'SQL');
+SET pg_quorum.commit_mode = immediate;
 DO $$
 BEGIN
 	WHILE NOT EXISTS (TABLE finished) LOOP

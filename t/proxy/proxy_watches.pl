@@ -77,6 +77,7 @@ my $script = "$PostgreSQL::Test::Utils::tmp_check/load.sql";
 append_to_file($script, <<'SQL');
 \set a random(0, 9)
 \set b random(0, 9)
+SET pg_quorum.commit_mode = immediate;
 DO $$ BEGIN PERFORM FROM quorum.txn(NULL, ARRAY[quorum.op_put('w/:a/t1', 'x'), quorum.op_put('w/:a/t2', 'y'), quorum.op_put('w/:b/t3', 'z')], NULL);
 EXCEPTION WHEN OTHERS THEN NULL; END $$;
 DO $$ BEGIN PERFORM quorum.delete('w/:a/', prefix => true); EXCEPTION WHEN OTHERS THEN NULL; END $$;

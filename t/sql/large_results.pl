@@ -38,8 +38,8 @@ for my $i ($ENV{PGQ_SOAK} ? @members : ($cluster->followers)[0])
 {
 	my $revision = $cluster->sql($i, 'SELECT quorum.revision()');
 	my ($state, $message) = $cluster->sql_error($i,
-		"SELECT quorum.txn(NULL, ARRAY[quorum.op_put('sql/$i', 'x')] || array_agg($all)) FROM generate_series(1, 120)");
-	is($state, '54000', "n$i: the client of a transaction with many ranges gets an error");
+		"SELECT quorum.txn(NULL, ARRAY[quorum.op_put('sql/$i', 'x')] || ARRAY(SELECT $all FROM generate_series(1, 120)))");
+	is($state, '08007', "n$i: the client of a transaction with many ranges gets an error");
 	like($message, qr/request was carried out, but its result is too large/, "n$i: which says what has happened");
 	is($cluster->sql($i, "SELECT mod_revision - $revision FROM quorum.range('sql/$i')"), '1', "n$i: the put is there");
 
@@ -64,7 +64,7 @@ is($cluster->sql(2, "SELECT length(responses::text) > 40000000 FROM quorum.txn(N
 $cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('big/' || i, repeat('y', 1000000))) FROM generate_series(11, 72) i");
 my ($state, $message) = $cluster->sql_error(2, "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_delete('big/', prefix => true, prev_kv => true)])");
-is($state, '54000', 'a delete with a large result');
+is($state, '08007', 'a delete with a large result');
 like($message, qr/request was carried out, but its result is too large/, 'says that it was carried out');
 is($cluster->sql(1, "SELECT count(*) FROM quorum.range('big/', prefix => true)"), '0', 'and was');
 

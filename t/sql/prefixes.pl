@@ -136,7 +136,7 @@ my $keyless = join(
 
 # Behind a view or a table, or tested further down
 my $elsewhere =
-  'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|lock_row|unlock_rows|count_keys';
+  'scan_(?:leases|locks|watches)|watch|unwatch|create_watch|drop_watch|watch_stream|watches|write_keys|lock_row|unlock_rows|count_keys|last_commit_revision';
 my @names = split(
 	/\n/,
 	store(

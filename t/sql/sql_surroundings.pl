@@ -160,7 +160,8 @@ for my $case (
 	])
 {
 	like(
-		run("SELECT quorum.delete('k'), quorum.put('k', 'old') \\g /dev/null\n$case->[0]; SELECT version FROM quorum.get_kv('k')"
+		run("SET pg_quorum.commit_mode = immediate;
+			SELECT quorum.delete('k'), quorum.put('k', 'old') \\g /dev/null\n$case->[0]; SELECT version FROM quorum.get_kv('k')"
 		),
 		$case->[1],
 		"executed once: $case->[0]");

@@ -36,6 +36,7 @@ sub write_past
 {
 	my ($transactions) = @_;
 	$cluster->sql($leader, qq{
+		SET pg_quorum.commit_mode = immediate;
 		SELECT count(t.revision) FROM generate_series(1, $transactions) AS r,
 			LATERAL quorum.txn(NULL,
 				(SELECT array_agg(quorum.op_put('past/' || ((r * 100 + k) % 1000), repeat('v', 200)))

@@ -40,6 +40,7 @@ sub fill
 {
 	my ($count, $bytes, $one_in) = @_;
 	sql(qq{
+		SET pg_quorum.commit_mode = immediate;
 		SELECT count(t.revision) FROM generate_series(1, $count, 10) AS first, LATERAL quorum.txn(NULL,
 			(SELECT array_agg(quorum.op_put(CASE i % $one_in WHEN 0 THEN 'kept/' ELSE 'gone/' END || '$bytes/' || i,
 				repeat(md5(i::text), $bytes / 32))) FROM generate_series(first, first + 9) AS i), NULL) AS t});
