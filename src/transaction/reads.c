@@ -43,6 +43,8 @@
 /* Changes in a row that may fail before a loop of retries counts as endless */
 #define MAX_CONFLICTS		1000
 
+typedef bool (*ReadTest) (const Read *read, const void *arg);
+
 ReadSet		read_set;
 void		(*reads_observer) (Quorum__Span span) = NULL;
 
@@ -76,7 +78,8 @@ reads_append(const Read *read)
 	MemoryContext old = MemoryContextSwitchTo(reads_context());
 	Read	   *copy = read_copy(CurrentMemoryContext, read);
 
-	read_set.nreads++;
+	copy->number = ++read_set.nreads;
+	copy->noted_in = GetCurrentSubTransactionId();
 	copy->depth = list_length(read_set.statements);
 	if (list_length(read_set.reads) > read_set.shorten_at)
 	{
@@ -89,13 +92,31 @@ reads_append(const Read *read)
 	return copy;
 }
 
-/* Remove the reads that pass the test.  An open one is left to its scan. */
-static void
-drop_reads(bool (*test) (const Read *read, const void *arg), const void *arg)
+/*
+ * The position of the first read among the last ones that all pass the test.
+ * The set is in the order of time.  So the end of a statement or subtransaction
+ * need not look at the earlier reads, which would take quadratic time.
+ */
+static int
+first_of_last(ReadTest test, const void *arg)
 {
-	int			kept = 0;
+	int			first = list_length(read_set.reads);
 
-	for (int i = 0; i < list_length(read_set.reads); i++)
+	while (first > 0 && test(list_nth(read_set.reads, first - 1), arg))
+		first--;
+	return first;
+}
+
+/*
+ * Remove the reads from this position on that pass the test.  An open one is
+ * left to its scan.
+ */
+static void
+drop_reads(int first, ReadTest test, const void *arg)
+{
+	int			kept = first;
+
+	for (int i = first; i < list_length(read_set.reads); i++)
 	{
 		Read	   *read = list_nth(read_set.reads, i);
 
@@ -213,7 +234,7 @@ reads_forget(const Read *read)
 {
 	if (read_set.of_proxy)
 		reads_report(QUORUM__READ_REPORT__EVENT_FORGET, read, 0);
-	drop_reads(is_same_read, read);
+	drop_reads(0, is_same_read, read);
 }
 
 bool
@@ -272,10 +293,17 @@ is_as_deep(const Read *read, const void *depth)
 	return read->depth >= *(const int *) depth;
 }
 
+/* The position of the first read of the running change at this depth */
+static int
+first_at_depth(int depth)
+{
+	return first_of_last(is_as_deep, &depth);
+}
+
 void
 reads_note_conflict(int depth)
 {
-	drop_reads(is_as_deep, &depth);
+	drop_reads(first_at_depth(depth), is_as_deep, &depth);
 	read_set.conflicts++;
 }
 
@@ -289,20 +317,20 @@ reads_note_success(void)
 static void
 pop_statement(void)
 {
-	read_set.statements = list_delete_last(read_set.statements);
-	for (int i = 0; i < list_length(read_set.reads); i++)
-	{
-		Read	   *read = list_nth(read_set.reads, i);
+	int			depth = list_length(read_set.statements);
 
-		read->depth = Min(read->depth, list_length(read_set.statements));
-	}
+	read_set.statements = list_delete_last(read_set.statements);
+	for (int i = first_at_depth(depth); i < list_length(read_set.reads); i++)
+		((Read *) list_nth(read_set.reads, i))->depth = depth - 1;
 }
 
 void
 reads_end_statement(bool pending)
 {
+	int			first = first_at_depth(1);
+
 	/* pending writes depend on the reads until the commit */
-	for (int i = 0; pending && i < list_length(read_set.reads); i++)
+	for (int i = first; pending && i < list_length(read_set.reads); i++)
 	{
 		Read	   *read = list_nth(read_set.reads, i);
 
@@ -310,7 +338,7 @@ reads_end_statement(bool pending)
 	}
 	pop_statement();
 	if (read_set.statements == NIL)
-		drop_reads(is_for_statement, NULL);
+		drop_reads(first, is_for_statement, NULL);
 }
 
 /* Append a revision that this transaction has made; they must ascend */
@@ -459,11 +487,17 @@ is_owned_by(const Read *read, const void *id)
 	return read->owner >= *(const SubTransactionId *) id;
 }
 
+static bool
+is_noted_since(const Read *read, const void *id)
+{
+	return read->noted_in >= *(const SubTransactionId *) id;
+}
+
 void
 reads_abort_subtransaction(SubTransactionId id)
 {
 	while (read_set.statements != NIL &&
 		   (SubTransactionId) llast_int(read_set.statements) >= id)
 		pop_statement();
-	drop_reads(is_owned_by, &id);
+	drop_reads(first_of_last(is_noted_since, &id), is_owned_by, &id);
 }

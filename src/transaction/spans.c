@@ -86,6 +86,11 @@ absorb(Read *read, Read *next)
 	read->scope = Max(read->scope, next->scope);
 	read->owner = Min(read->owner, next->owner);
 	read->depth = Min(read->depth, next->depth);
+	if (next->number < read->number)
+	{
+		read->number = next->number;
+		read->noted_in = next->noted_in;
+	}
 	read_free(next);
 }
 
@@ -153,11 +158,22 @@ merge_closest(List *reads, int most)
 	return merge(reads, closeness, least);
 }
 
+static int
+compare_numbers(const ListCell *left, const ListCell *right)
+{
+	const Read *a = lfirst(left);
+	const Read *b = lfirst(right);
+
+	return (a->number > b->number) - (a->number < b->number);
+}
+
 List *
 spans_shorten(List *reads, int most)
 {
 	list_sort(reads, compare_reads);
-	return merge_closest(merge(reads, are_same, 1), most);
+	reads = merge_closest(merge(reads, are_same, 1), most);
+	list_sort(reads, compare_numbers);
+	return reads;
 }
 
 Quorum__Guard *

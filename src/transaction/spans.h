@@ -34,6 +34,10 @@ typedef struct Read
 	SubTransactionId owner;		/* whose abort ends it; can be invalid */
 	bool		open;			/* a scan points to it */
 	int			depth;			/* running changes that it is a part of */
+
+	/* when it was noted; a merged read has the earliest */
+	int64		number;
+	SubTransactionId noted_in;
 } Read;
 
 /* The span of a range of etcd.  It can point into the arguments. */
@@ -47,7 +51,8 @@ extern void read_free(Read *read);
 
 /*
  * Drop repeated reads.  If more than "most" are left, merge neighbors, which
- * then include the keys between them.  Changes the list in place.
+ * then include the keys between them.  Changes the list in place, and leaves it
+ * in the order of the numbers.
  */
 extern List *spans_shorten(List *reads, int most);
 
