@@ -118,8 +118,11 @@ static bool
 has_written_in(StoreTrial *trial, const KeyRange *range)
 {
 	Overlay    *overlay = overlay_of(trial);
-	int			i = overlay_seek(overlay, range->start, range->start_len);
+	int			i;
 
+	if (range->kind == KEY_RANGE_POINT)
+		return overlay_find(overlay, range->start, range->start_len) != NULL;
+	i = overlay_seek(overlay, range->start, range->start_len);
 	return i < overlay->nkeys &&
 		key_range_contains(range, overlay->keys[i]->key,
 						   overlay->keys[i]->key_len);
@@ -418,7 +421,20 @@ store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	StoreView  *view = &trial->store->view;
 	HidingVisit hiding = {visit, arg};
 	uint32		generation = tree_generation(tree);
+	KeyRange	range = range_of(request->key, request->range_end);
 	StoreError	error = store_validate_range(request);
+
+	/* only a plain read can count keys, or find the last ones, without a scan */
+	if (error == STORE_OK && !has_written_in(trial, &range))
+	{
+		Etcdserverpb__RangeRequest at = *request;
+
+		at.revision = snapshot;
+		error = store_range(tree, caller, &at, need_count, visit, arg, info);
+		if (snapshot != 0)
+			info->revision = snapshot;
+		return error;
+	}
 
 	memset(info, 0, sizeof(*info));
 	if (error == STORE_OK)
