@@ -117,7 +117,7 @@ SKIP:
 	append_to_file($fault, 'stop');
 	$waiter = calling("quorum.acquire('compacted', 'w')");
 	$cluster->wait_until('its stop', sub { slurp_file("/proc/$waiter->{pid}/stat") =~ /\) T / });
-	sql("SELECT quorum.compact(quorum.put('other', ''))");
+	sql("SELECT quorum.put('other', ''); SELECT quorum.compact(quorum.revision())");
 	kill('CONT', $waiter->{pid});
 	is(result_of($waiter), 'null', 'a compaction does not fail a call that reads the queue');
 }

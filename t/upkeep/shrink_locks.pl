@@ -58,7 +58,8 @@ sub bloat
 	sql("SET pg_quorum.commit_mode = immediate;
 		SELECT count(quorum.put('gone/' || i, repeat('x', 100000))) FROM generate_series(1, 60) i"
 	);
-	sql("SELECT quorum.delete('gone/', prefix => true); SELECT quorum.compact(quorum.put('k', ''), physical => true)"
+	sql("SELECT quorum.delete('gone/', prefix => true); SELECT quorum.put('k', '');
+		SELECT quorum.compact(quorum.revision(), physical => true)"
 	);
 	replay();
 	return;
