@@ -380,6 +380,7 @@ sub update_beside_sessions
 	my ($node, $name) = @_;
 	my $standby = PostgreSQL::Test::Cluster->new("standby_$name");
 	$standby->init_from_backup($node, 'standby', has_streaming => 1);
+	$standby->append_conf('postgresql.conf', 'pg_quorum.keys_consistency = serializable');
 	$standby->start;
 	$node->wait_for_catchup($standby);
 	my @sessions = map { $_->background_psql('postgres') } $node, $standby;
