@@ -21,6 +21,8 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
 
 #include "json/pbjson.h"
 #include "member/member.h"
@@ -31,6 +33,14 @@
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
 #include "store/command.h"
+#include "util/reason.h"
+
+/*
+ * What the ranges of a result may have.  The conversion to jsonb takes about
+ * three times this memory, if each key counts as so many more bytes.
+ */
+#define MAX_RANGES_BYTES	((Size) 40 * 1024 * 1024)
+#define BYTES_OF_KEY		1024
 
 static void append_responses(StringInfo buf,
 							 const Etcdserverpb__TxnRequest *request,
@@ -216,6 +226,85 @@ sql_run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request)
 }
 
 /* ----------------------------------------------------------------
+ * The memory for results
+ * ----------------------------------------------------------------
+ */
+
+/* Previous values do not count: unlike a range, they cannot be read again */
+static Size
+bytes_of_ranges(const Etcdserverpb__TxnResponse *response)
+{
+	Size		bytes = 0;
+
+	for (size_t i = 0; i < response->n_responses; i++)
+	{
+		const Etcdserverpb__ResponseOp *op = response->responses[i];
+
+		if (op->response_case ==
+			ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN)
+			bytes += bytes_of_ranges(op->response_txn);
+		if (op->response_case !=
+			ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE)
+			continue;
+		for (size_t j = 0; j < op->response_range->n_kvs; j++)
+			bytes += BYTES_OF_KEY + op->response_range->kvs[j]->key.len +
+				op->response_range->kvs[j]->value.len;
+	}
+	return bytes;
+}
+
+static void
+check_result_size(const Quorum__Result *result)
+{
+	bool		carried_out = result->changed && result->revision > 0;
+	char	   *limit;
+
+	if (bytes_of_ranges(result->txn) <= MAX_RANGES_BYTES)
+		return;
+	limit = psprintf("The ranges of txn() may return %zu bytes, and each key counts %d more.",
+					 MAX_RANGES_BYTES, BYTES_OF_KEY);
+	if (carried_out)
+		sql_raise_because(STORE_DONE_RESULT_TOO_LARGE,
+						  psprintf("The revision after the request is %lld.  %s",
+								   (long long) result->revision, limit));
+	sql_raise_because(STORE_RESULT_TOO_LARGE, limit);
+}
+
+/*
+ * Run a transaction of txn().  Its result is in a new current memory context,
+ * which make_jsonb() ends.
+ */
+static Quorum__Result *
+run_for_json(FunctionCallInfo fcinfo, Etcdserverpb__TxnRequest *request)
+{
+	Quorum__Result *result;
+
+	MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext,
+												"pg_quorum txn result",
+												ALLOCSET_DEFAULT_SIZES));
+	result = run_with_prefix(sql_call_mode(fcinfo), request, fcinfo);
+	session_after_call();
+	check_result_size(result);
+	return result;
+}
+
+/* Convert the text of that result.  Each form is freed before the next grows. */
+static Datum
+make_jsonb(StringInfo text)
+{
+	MemoryContext work = CurrentMemoryContext;
+	Datum		jsonb;
+
+	MemoryContextReset(work);
+	jsonb = DirectFunctionCall1(jsonb_in, CStringGetDatum(text->data));
+	pfree(text->data);
+	MemoryContextSwitchTo(MemoryContextGetParent(work));
+	jsonb = datumCopy(jsonb, false, -1);
+	MemoryContextDelete(work);
+	return jsonb;
+}
+
+/* ----------------------------------------------------------------
  * Responses in readable JSON
  * ----------------------------------------------------------------
  */
@@ -337,19 +426,22 @@ quorum_txn(PG_FUNCTION_ARGS)
 	Quorum__Result *result;
 	StringInfoData buf;
 	SqlRow		row = {0};
+	Datum		responses;
+	Datum		tuple;
 
 	sql_arg_txn(fcinfo, 0, &request);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(&request));
-	result = run_with_prefix(sql_call_mode(fcinfo), &request, fcinfo);
-	session_after_call();
-
 	initStringInfo(&buf);
+	result = run_for_json(fcinfo, &request);
 	append_responses(&buf, &request, result->txn);
 	row_add(&row, BoolGetDatum(result->txn->succeeded));
 	row_add(&row, Int64GetDatum(sql_shown_revision(result->revision)));
-	row_add(&row, DirectFunctionCall1(jsonb_in, CStringGetDatum(buf.data)));
-	return row_result(fcinfo, &row);
+	responses = make_jsonb(&buf);
+	row_add(&row, responses);
+	tuple = row_result(fcinfo, &row);
+	pfree(DatumGetPointer(responses));
+	return tuple;
 }
 
 /* ----------------------------------------------------------------
@@ -407,6 +499,7 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 	Quorum__Result *result;
 	ProtobufCBinaryData packed;
 	MemberStatus status;
+	StringInfoData buf;
 
 	sql_require_argument(fcinfo, 0, "request");
 	packed = pbjson_pack_jsonb(&etcdserverpb__txn_request__descriptor,
@@ -415,8 +508,8 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 								 packed);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(request));
-	result = run_with_prefix(sql_call_mode(fcinfo), request, fcinfo);
-	session_after_call();
+	initStringInfo(&buf);
+	result = run_for_json(fcinfo, request);
 
 	member_get_status(&status);
 	header.cluster_id = status.cluster_id;
@@ -425,5 +518,6 @@ quorum_txn_json(PG_FUNCTION_ARGS)
 	header.revision = sql_shown_revision(result->revision);
 	show_revisions(result->txn);
 	result->txn->header = &header;
-	PG_RETURN_JSONB_P(pbjson_to_jsonb(&result->txn->base, PBJSON_WIRE));
+	pbjson_append(&buf, &result->txn->base, PBJSON_WIRE);
+	return make_jsonb(&buf);
 }
