@@ -19,8 +19,6 @@
 
 #include "member/process/session.h"
 
-static void (*call_callback) (void) = NULL;
-
 /*
  * session_check_client() -- see session.h.
  */
@@ -45,17 +43,4 @@ session_refuse_parallel_worker(void)
 				(errcode(ERRCODE_INVALID_TRANSACTION_STATE),
 				 errmsg("cannot use pg_quorum in a parallel worker"),
 				 errhint("Mark the calling function PARALLEL UNSAFE.")));
-}
-
-void
-session_at_end_of_call(void (*callback) (void))
-{
-	call_callback = callback;
-}
-
-void
-session_after_call(void)
-{
-	if (call_callback != NULL)
-		call_callback();
 }

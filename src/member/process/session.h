@@ -26,11 +26,4 @@ extern void session_check_client(void);
  */
 extern void session_refuse_parallel_worker(void);
 
-/*
- * Have one function called whenever an SQL function of the extension has
- * succeeded.  It warns the client of locks that the session has lost.
- */
-extern void session_at_end_of_call(void (*callback) (void));
-extern void session_after_call(void);
-
 #endif							/* PGQ_MEMBER_SESSION_H */

@@ -283,7 +283,6 @@ run_for_json(FunctionCallInfo fcinfo, Etcdserverpb__TxnRequest *request)
 												"pg_quorum txn result",
 												ALLOCSET_DEFAULT_SIZES));
 	result = run_with_prefix(sql_call_mode(fcinfo), request, fcinfo);
-	session_after_call();
 	check_result_size(result);
 	return result;
 }
