@@ -22,6 +22,7 @@
 
 #include "sql/keys/keys_modify.h"
 #include "sql/pending.h"
+#include "transaction/snapshot.h"
 
 typedef struct WantedRow
 {
@@ -255,9 +256,10 @@ stop_awaiting(WantedRows *wanted)
 }
 
 static bool
-are_still_unchanged(const WantedRows *wanted, const Quorum__KeysLocks *locks)
+are_still_unchanged(const WantedRows *wanted, const Quorum__KeysLocks *locks,
+					bool serializable)
 {
-	Relation	store = sql_begin_read(false);
+	Relation	store = sql_begin_read(serializable);
 	bool		unchanged = true;
 
 	for (size_t i = 0; i < locks->n_rows && unchanged; i++)
@@ -269,6 +271,26 @@ are_still_unchanged(const WantedRows *wanted, const Quorum__KeysLocks *locks)
 	}
 	sql_end_read(store);
 	return unchanged;
+}
+
+/* Has this member a newer version of a row that the statement has read? */
+static bool
+has_outdated_row(const WantedRows *wanted, const Etcdserverpb__TxnRequest *txn,
+				 const Quorum__KeysLocks *locks)
+{
+	Relation	store = sql_begin_read(true);
+	bool		has = false;
+
+	for (size_t i = 0; i < txn->n_compare && !has; i++)
+	{
+		const Etcdserverpb__Compare *compare = txn->compare[i];
+
+		has = compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD &&
+			look_up(store, wanted, compare->key).mod_revision !=
+			compare->mod_revision;
+	}
+	sql_end_read(store);
+	return has || !are_still_unchanged(wanted, locks, true);
 }
 
 static int
@@ -288,6 +310,9 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 	.skip_existing = skip_existing};
 	bool		has_new_keys = false;
 
+	/* as on a table, it fails at once, whoever has locked that row since */
+	if (snapshot_is_needed() && has_outdated_row(&wanted, txn, locks))
+		return false;
 	wanted.rows = palloc((txn->n_compare + nunchanged) * sizeof(WantedRow));
 	for (size_t i = 0; i < txn->n_compare; i++)
 	{
@@ -316,5 +341,5 @@ keys_claim_change(const Etcdserverpb__TxnRequest *txn,
 		claim(&wanted);
 	if (stop_awaiting(&wanted))
 		claim(&wanted);
-	return nunchanged == 0 || are_still_unchanged(&wanted, locks);
+	return nunchanged == 0 || are_still_unchanged(&wanted, locks, false);
 }
