@@ -55,7 +55,8 @@ for (
 		"$fetched keys in $round_trips round trips");
 }
 
-my $cursor = "BEGIN; DECLARE c CURSOR FOR SELECT value FROM quorum.keys WHERE key > 'x/1'; MOVE c; SELECT quorum.put('x/3000', 'later') > 0;";
+my $cursor = "SET pg_quorum.commit_mode = immediate;
+	BEGIN; DECLARE c CURSOR FOR SELECT value FROM quorum.keys WHERE key > 'x/1'; MOVE c; SELECT quorum.put('x/3000', 'later') > 0;";
 is($proxy->safe_psql('postgres', "$cursor MOVE 1998 c; FETCH c"), "t\n750", 'later batches have the revision of the first');
 
 SKIP:

@@ -42,6 +42,7 @@ sub cursor_after
 {
 	my ($change) = @_;
 	return answer($member, qq{
+		SET pg_quorum.commit_mode = immediate;
 		BEGIN;
 		SET ROLE app;
 		DECLARE c CURSOR FOR SELECT quorum.as_text(key), left(quorum.as_text(value), 6) FROM quorum.mvcc;
