@@ -154,6 +154,8 @@ class Round:
                 return "only the table fails to serialize"
             if own.is_overtaken and own.statement.verb == "COMMIT" and got[number] == "40001":
                 return "a read is a condition"
+            if own.is_overtaken and "DO UPDATE" in own.statement.text and got[number] == "40001":
+                return "an upsert reads the snapshot"
         return "a waiter meets new rows" if self.has_met_new_rows else "wrong"
 
     def take(self, number: int, statement: Statement) -> str:
