@@ -46,7 +46,7 @@
 #include "sql/sql.h"
 #include "storage/storage.h"
 #include "storage/gate.h"
-#include "sql/xact_end.h"
+#include "sql/commit/xact_end.h"
 #include "store/mvcc/items.h"
 
 #ifdef PG_MODULE_MAGIC_EXT

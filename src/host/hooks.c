@@ -42,7 +42,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "storage/storage.h"
-#include "sql/guarded.h"
+#include "sql/commit/guarded.h"
 #include "vacate.h"
 
 #include "util/compat.h"

@@ -39,7 +39,7 @@
 #include "settings/settings.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
-#include "sql/xact_end.h"
+#include "sql/commit/xact_end.h"
 #include "util/reason.h"
 
 typedef struct Change

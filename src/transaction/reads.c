@@ -6,7 +6,7 @@
  * No lock protects a read against all writers.  So a transaction notes in
  * read_set which spans of keys it has read at which revision, and its writes
  * fail with 40001 if somebody else has changed one since.  This file keeps the
- * set; sql/guarded.c checks it.  reads.h describes the functions.
+ * set; sql/commit/guarded.c checks it.  reads.h describes the functions.
  *
  * A "statement" is here only a running change of the table quorum.keys.  Such
  * statements can nest.  Writes are "pending" if they wait for the commit, and

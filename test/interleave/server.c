@@ -23,6 +23,7 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "member/process/sent_write.h"
 #include "util/fault.h"
 #include "interleave.h"
 #include "member/lineage/search.h"
@@ -47,6 +48,7 @@ Latch	   *MyLatch;
 int			MyProcNumber;
 uint32	   *my_wait_event_info = &wait_event;
 volatile sig_atomic_t InterruptPending;
+volatile sig_atomic_t ProcDiePending;
 volatile sig_atomic_t postmaster_possibly_dead;
 sigjmp_buf *PG_exception_stack;
 ErrorContextCallback *error_context_stack;
@@ -322,6 +324,19 @@ fault_wanted(const char *name)
 void
 member_require_preload(void)
 {
+}
+void
+sent_write_begin(void)
+{
+}
+void
+sent_write_refused(void)
+{
+}
+bool
+sent_write_is_interrupted(void)
+{
+	return false;
 }
 bool
 member_is_quarantined(void)

@@ -21,7 +21,7 @@
 #include "utils/memutils.h"
 
 #include "sql/keys/keys_modify.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "transaction/snapshot.h"
 
 typedef struct WantedRow

@@ -33,10 +33,10 @@
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
-#include "sql/guarded.h"
+#include "sql/commit/guarded.h"
 #include "sql/keys/keys_modify.h"
 
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "util/compat.h"
 #include "util/reason.h"
 

@@ -17,7 +17,7 @@
 
 #include "util/bytes.h"
 #include "sql/keys/keys_scan.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "store/read/stretch.h"
 #include "util/reason.h"
 

@@ -31,9 +31,9 @@
 
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
-#include "sql/guarded.h"
+#include "sql/commit/guarded.h"
 #include "sql/keys/keys.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 
 /* Lives in the memory of its query */
 typedef struct QuerySnapshot

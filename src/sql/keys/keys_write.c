@@ -29,7 +29,7 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
 #include "util/pbmem.h"

@@ -14,7 +14,7 @@
 
 #include "proxy/proxy.h"
 #include "sql/sql.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "settings/prefix.h"
 
 /* increment(key, by) */

@@ -29,10 +29,10 @@
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "util/recode.h"
-#include "sql/guarded.h"
+#include "sql/commit/guarded.h"
 #include "sql/kv/stand_in.h"
 #include "sql/sql.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 
 #include "store/command.h"
 #include "store/read/events.h"

@@ -14,8 +14,8 @@
 
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
-#include "sql/guarded.h"
-#include "sql/pending.h"
+#include "sql/commit/guarded.h"
+#include "sql/commit/pending.h"
 #include "store/auth/access.h"
 
 /* The keys that the current role may read, on their way to the rows */

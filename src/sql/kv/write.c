@@ -32,7 +32,7 @@
 #include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/sql.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 
 #include "store/command.h"
 #include "store/read/meta.h"

@@ -33,7 +33,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "store/auth/access.h"
 #include "store/leases/lease_read.h"
 #include "store/leases/leased_key.h"

@@ -28,7 +28,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 

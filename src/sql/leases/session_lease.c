@@ -18,7 +18,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "sql/sql.h"
 
 /* end_session_lease(): false if the session had no lease */

@@ -31,7 +31,7 @@
 #include "sql/leases/give_up.h"
 #include "sql/locks/attempt.h"
 #include "sql/locks/leased.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
 #include "util/reason.h"

@@ -25,7 +25,7 @@
 #include "sql/locks/leased.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "util/reason.h"
 
 #define CONFIRM_TTL				30	/* s */

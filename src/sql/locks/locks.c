@@ -17,7 +17,7 @@
 #include "sql/locks/leased.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 
 #include "util/compat.h"
 #include "util/reason.h"

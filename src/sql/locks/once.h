@@ -13,7 +13,7 @@
 #ifndef PGQ_LOCKS_ONCE_H
 #define PGQ_LOCKS_ONCE_H
 
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 
 /*
  * As the time to keep a key: it gets no lease.  The libraries send this TTL, so

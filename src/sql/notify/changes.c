@@ -27,7 +27,7 @@
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
-#include "sql/pending.h"
+#include "sql/commit/pending.h"
 #include "util/compat.h"
 
 #define WAIT_MAX_MS				30000

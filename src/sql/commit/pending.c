@@ -19,7 +19,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/pending.c
+ *	  src/sql/commit/pending.c
  *
  *-------------------------------------------------------------------------
  */
@@ -39,12 +39,12 @@
 #include "transaction/lone.h"
 #include "member/process/sent_write.h"
 #include "member/rows/row_locks.h"
-#include "sql/fences.h"
+#include "sql/commit/fences.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
-#include "sql/guarded.h"
-#include "sql/pending.h"
+#include "sql/commit/guarded.h"
+#include "sql/commit/pending.h"
 #include "store/auth/access.h"
 #include "store/command.h"
 #include "store/trial.h"

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/pending.h
+ *	  src/sql/commit/pending.h
  *
  *-------------------------------------------------------------------------
  */
@@ -15,7 +15,7 @@
 
 #include "access/xact.h"
 
-#include "sql.h"
+#include "sql/sql.h"
 
 /*
  * How the write of a call or change is sent.  "writer" is as for is_lone().

@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/fences.c
+ *	  src/sql/commit/fences.c
  *
  *-------------------------------------------------------------------------
  */
@@ -19,7 +19,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
-#include "sql/fences.h"
+#include "sql/commit/fences.h"
 #include "sql/sql.h"
 #include "store/read/meta.h"
 #include "transaction/spans.h"

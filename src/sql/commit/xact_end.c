@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/xact_end.c
+ *	  src/sql/commit/xact_end.c
  *
  *-------------------------------------------------------------------------
  */
@@ -19,9 +19,9 @@
 
 #include "member/process/sent_write.h"
 #include "proxy/proxy.h"
-#include "sql/guarded.h"
-#include "sql/pending.h"
-#include "sql/xact_end.h"
+#include "sql/commit/guarded.h"
+#include "sql/commit/pending.h"
+#include "sql/commit/xact_end.h"
 #include "transaction/reads.h"
 
 /* See xact_end_call_last() */

@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/guarded.c
+ *	  src/sql/commit/guarded.c
  *
  *-------------------------------------------------------------------------
  */
@@ -23,7 +23,7 @@
 #include "member/member.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
-#include "sql/guarded.h"
+#include "sql/commit/guarded.h"
 #include "store/auth/access.h"
 #include "store/command.h"
 #include "store/read/meta.h"

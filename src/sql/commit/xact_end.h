@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/xact_end.h
+ *	  src/sql/commit/xact_end.h
  *
  *-------------------------------------------------------------------------
  */

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/guarded.h
+ *	  src/sql/commit/guarded.h
  *
  *-------------------------------------------------------------------------
  */

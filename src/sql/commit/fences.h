@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/fences.h
+ *	  src/sql/commit/fences.h
  *
  *-------------------------------------------------------------------------
  */
