@@ -30,7 +30,7 @@ $proxy->start;
 $proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 
 my %conninfo = (member => $cluster->conninfo(1), proxy => $proxy->connstr('postgres'));
-my $begin = 'BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit;';
+my $begin = 'BEGIN;';
 my $immediate = 'SET LOCAL pg_quorum.commit_mode = immediate;';
 
 sub session
@@ -90,9 +90,9 @@ sub test_revisions
 	my $old = $cluster->sql(1, "SELECT quorum.put('k', '1')");
 
 	ask($s, "$begin SELECT quorum.put('k', '2');");
-	is(attempt($s, "quorum.cas('k', (quorum.get_kv('k')).mod_revision, '3')"), '55000', "$where: cas with a revision that is not known yet");
-	is(attempt($s, "quorum.txn('{}', ARRAY[quorum.op_txn(ARRAY[quorum.if_mod_revision('k', '<>', 0)], '{}', '{}')])"), '55000', "$where: the same in txn");
-	is(attempt($s, "quorum.cas('k', $old, '3'), quorum.put_if_absent('k', '3')"), 'f|f', "$where: the key has changed, and exists");
+	is(attempt($s, "quorum.cas('k', (quorum.get_kv('k')).mod_revision, '3')"), '22023', "$where: cas with a revision that is not known yet");
+	is(attempt($s, "quorum.txn('{}', ARRAY[quorum.op_txn(ARRAY[quorum.if_mod_revision('k', '<>', -1)], '{}', '{}')])"), '22023', "$where: the same in txn");
+	is(attempt($s, "quorum.cas('k', $old, '3'), quorum.cas('k', 0, '3'), quorum.put_if_absent('k', '3')"), 'f|f|f', "$where: the key has changed, and exists");
 	is(ask($s, "SELECT quorum.delete('k'), quorum.cas('k', 0, '4'); COMMIT;"), '1|t', "$where: a deleted key has revision 0");
 	is(ask($s, "SELECT create_revision, version FROM quorum.get_kv('k');"), "$old|2", "$where: the cluster gets only the last write of a key");
 	take_keys();
@@ -125,7 +125,7 @@ sub test_fences
 	for my $case (
 		[ 'a lost token prevents the commit', '', '40001 0' ],
 		[ 'also with a write', "RELEASE s; SELECT quorum.put('k', '1');", '40001 0' ],
-		[ 'if its check was rolled back, the commit warns', 'ROLLBACK TO s;', 'WARNING: 01000 1' ])
+		[ 'also if its check was rolled back', 'ROLLBACK TO s;', '40001 0' ])
 	{
 		my ($name, $then, $expected) = @$case;
 		my $token = ask($s, "SELECT quorum.acquire('fence', 'me', ttl => '10min');");
@@ -133,21 +133,6 @@ sub test_fences
 		$cluster->sql(1, "SELECT quorum.release('fence', $token)");
 		is(ask($s, 'COMMIT; SELECT count(*) FROM work;'), $expected, "$where: $name");
 	}
-	my $token = ask($s, "SELECT quorum.acquire('fence', 'me', ttl => '10min');");
-	my $assert = "SELECT quorum.assert_token('fence', $token) > 0;";
-	for (
-		[ "BEGIN; $assert SET LOCAL pg_quorum.commit_mode = on_commit; COMMIT;", 1, 'on_commit follows a token' ],
-		[ "$begin SELECT quorum.put('w', ''); $immediate $assert COMMIT;", 1, 'a token is asserted beside pending writes' ],
-		[ "BEGIN; SAVEPOINT s; $assert ROLLBACK TO s; SET LOCAL pg_quorum.commit_mode = on_commit; COMMIT;", 0, 'the call was rolled back' ],
-		[ "$begin $assert SAVEPOINT s; $assert ROLLBACK TO s; COMMIT;", 0, 'a fence outlasts the rollback' ],
-		[ "$begin SAVEPOINT s; $assert ROLLBACK TO s; $assert COMMIT;", 0, 'a fence follows it' ],
-		[ "$begin SAVEPOINT s; $assert ROLLBACK; BEGIN; COMMIT;", 0, 'all was rolled back' ],
-		[ "$assert $begin $assert COMMIT;", 0, 'the mode is set first' ])
-	{
-		my ($sql, $warnings, $name) = @$_;
-		is(scalar(() = ask($s, $sql) =~ /01000/g), $warnings, "$where: $warnings warnings if $name");
-	}
-	ask($s, "SELECT quorum.release('fence', $token), quorum.delete('w');");
 	is(ask($s, "$begin SELECT quorum.put('k', '1'); PREPARE TRANSACTION 'p'; SELECT count(*) FROM pg_prepared_xacts;"), '0A000 0', "$where: PREPARE is refused");
 	is(ask($s, "SELECT quorum.count('k');"), '0', "$where: no key has been written");
 	return;

@@ -64,14 +64,14 @@ sub check_calls
 {
 	my ($session, $key) = @_;
 	is( $session->run(
-			qq{SELECT quorum.put('$key', 'a') > 0, quorum.get('$key'), quorum.count('$key');
+			qq{SELECT quorum.put('$key', 'a') > 0; SELECT quorum.get('$key'), quorum.count('$key');
 			SELECT value FROM quorum.range('$key', prefix => true);
 			SELECT succeeded FROM quorum.txn(ARRAY[quorum.if_version('$key', '=', 1)],
 				ARRAY[quorum.op_put('$key', 'b')]);
 			SELECT quorum.lock('$key/lock') > 0; SELECT quorum.unlock('$key/lock');
 			SET quorum.prefix = '$key/'; SELECT quorum.put('inner', 'c') > 0; RESET quorum.prefix;
 			SELECT string_agg(value, '' ORDER BY key) FROM quorum.keys WHERE key ^@ '$key'}),
-		't|a|1 a t t t t bc',
+		't a|1 a t t t t bc',
 		'calls, locks and prefixes');
 	return;
 }
@@ -90,7 +90,7 @@ sub check_transactions
 
 	$session->run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT quorum.get('$key')");
 	$cluster->sql(1, "SELECT quorum.put('$key', 'changed')");
-	is($session->run("SELECT quorum.put('$key', 'lost'); ROLLBACK"),
+	is($session->run("SELECT quorum.put('$key', 'lost') \\g /dev/null\nCOMMIT"),
 		'40001', 'its reads are conditions of its writes');
 	return;
 }
