@@ -209,12 +209,12 @@ is(ask($session, "SELECT quorum.unlock('pooled/2');"), 't', 'the session keeps i
 
 my ($at_once, $at_commit) = (session(), session());
 ask($at_once, "SELECT quorum.lock('at once');");
-ask($at_commit, "SET pg_quorum.commit_mode = on_commit; SELECT quorum.lock('at commit');");
+ask($at_commit, "SELECT quorum.lock('at commit');");
 $cluster->sql(1, 'ALTER SYSTEM SET full_page_writes = off; ALTER SYSTEM SET pg_quorum.allow_fsync_off = off; SELECT pg_reload_conf()');
 $cluster->wait_until('n1 stops', sub { $cluster->sql(1, 'SELECT quarantined IS NOT NULL FROM quorum.status') eq 't' });
 $cluster->leader(among => [ 2, 3 ]);
 is(ask($at_once, "SELECT quorum.get('paid');"), 100, 'a read is repeated elsewhere');
-like(ask($at_commit, "SELECT quorum.increment('paid', 0); SELECT quorum.increment('paid', 0);"), qr/ERROR.*^100$/ms, 'so is the next transaction');
+like(ask($at_commit, "BEGIN; SELECT quorum.increment('paid', 0); COMMIT;" x 2), qr/ERROR.*^100$/ms, 'so is the next transaction');
 is(ask($at_once, "SELECT quorum.unlock('at once');") . ask($at_commit, "SELECT quorum.unlock('at commit');"), 'tt', 'the sessions have kept their locks');
 $cluster->close_session($_) for $at_once, $at_commit;
 $cluster->sql(1, 'ALTER SYSTEM RESET full_page_writes; ALTER SYSTEM RESET pg_quorum.allow_fsync_off; SELECT pg_reload_conf()');
