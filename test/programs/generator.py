@@ -21,7 +21,8 @@ PUTS = [
     "SELECT * FROM quorum.put(:k, :v)",
     "SELECT quorum.put(:k, :v), quorum.put(:l, :w)",
     "SELECT inlined_put(:k, :v)",
-    "SELECT quorum.put(key, :v) FROM quorum.keys WHERE key ^@ 'k/'",
+    # a batch of JDBC fetches only the first row
+    "SELECT quorum.put(key, :v) FROM quorum.keys WHERE key ^@ 'k/' ORDER BY key",
     "SELECT quorum.put(k, v::int::text) FROM (VALUES (:k, :v), (:l, :w)) AS given (k, v)",
 ]
 CALLS = [
