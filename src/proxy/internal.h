@@ -119,6 +119,9 @@ extern void proxy_join_transaction(ProxyJoin join);
 /* Before a call that gives up a lock or a lease */
 extern void proxy_expect_give_up(void);
 
+/* ERROR 57P03 if the member's transaction has ended with its connection */
+extern void proxy_require_transaction(void);
+
 /* Must be called when the connection is given up */
 extern void proxy_transaction_lost(void);
 

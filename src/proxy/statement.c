@@ -201,6 +201,18 @@ note_failed_write(PGresult *error)
 	PG_END_TRY();
 }
 
+/*
+ * Does the first answer to a write that decides the transaction prove that it
+ * was not made?  A member ends its session before such a write, or after it has
+ * answered.  One that sends no reports is too old to promise that.
+ */
+static bool
+ends_before_write(const PGresult *first)
+{
+	return sent_write_exists() && proxy_connection.reports &&
+		proxy_is_fatal(first);
+}
+
 /* Takes the error of a member that the session is about to leave, or NULL */
 static void
 note_refusal(PGresult *error)
@@ -253,8 +265,16 @@ execute_commit(const char *sql)
 	bool		committed;
 
 	sent_write_begin();
-	if (!PQsendQuery(proxy_connection.conn, sql) ||
-		(result = proxy_next_result(limit)) == NULL || proxy_is_fatal(result) ||
+	result = PQsendQuery(proxy_connection.conn, sql) ?
+		proxy_next_result(limit) : NULL;
+	if (result != NULL && ends_before_write(result))
+	{
+		PQclear(result);
+		sent_write_refused();
+		proxy_leave_member();
+		proxy_require_transaction();
+	}
+	if (result == NULL || proxy_is_fatal(result) ||
 		PQstatus(proxy_connection.conn) != CONNECTION_OK)
 	{
 		proxy_leave_member();
@@ -320,7 +340,14 @@ read_results(ProxyLimit limit, bool last_try, ProxyResultVisit visit, void *arg)
 	PGresult   *result;
 	PGresult   *error = NULL;
 
-	while ((result = proxy_next_result(limit)) != NULL)
+	result = proxy_next_result(limit);
+	if (result != NULL && ends_before_write(result))
+	{
+		PQclear(result);
+		sent_write_refused();
+		return NOT_DONE;
+	}
+	for (; result != NULL; result = proxy_next_result(limit))
 	{
 		if (PQresultStatus(result) == PGRES_FATAL_ERROR)
 		{
@@ -559,8 +586,12 @@ proxy_run(const ProxyRequest *request)
 				proxy_lease_used();
 			return;
 		}
-		/* another member does not have the transaction's writes */
-		repeatable = request->kind <= PROXY_FENCE && !proxy_in_transaction();
+
+		/*
+		 * What waits for the commit has had no effect.  If the member had a
+		 * transaction, the next try reports the loss of that.
+		 */
+		repeatable = request->kind <= PROXY_FENCE || request->join == JOIN_WRITES;
 		proxy_leave_member();
 		if (request->visit != NULL)
 			request->visit(NULL, request->arg);

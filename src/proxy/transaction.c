@@ -50,8 +50,8 @@ proxy_transaction_lost(void)
 	lost = depth > 0;
 }
 
-static void
-require_transaction(void)
+void
+proxy_require_transaction(void)
 {
 	if (lost)
 		ereport(ERROR,
@@ -70,7 +70,7 @@ execute(const char *sql)
 		proxy_disconnect();
 		lost = true;
 	}
-	require_transaction();
+	proxy_require_transaction();
 }
 
 static void
@@ -103,7 +103,7 @@ proxy_join_transaction(ProxyJoin join)
 
 	if (join == JOIN_NOTHING && depth == 0)
 		return;
-	require_transaction();
+	proxy_require_transaction();
 	if (depth == 0)
 	{
 		depth = 1;
@@ -131,7 +131,7 @@ proxy_expect_give_up(void)
 {
 	if (depth == 0)
 		return;
-	require_transaction();
+	proxy_require_transaction();
 	if (joined != JOIN_CONDITIONS && !proxy_connection.reports)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -169,7 +169,7 @@ end_transaction(XactEvent event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
 			proxy_check_connection();
-			require_transaction();
+			proxy_require_transaction();
 			/* PostgreSQL would do it when the member has committed */
 			PreCommit_CheckForSerializationFailure();
 			if (joined == JOIN_WRITES)

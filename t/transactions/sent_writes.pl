@@ -111,7 +111,26 @@ for my $where (sort keys %nodes)
 		is(outcome($former) . ' ' . $rows_and_keys->('fenced'), '40001 0|0', "$where: a token fences $what");
 	}
 }
+
+# The member's session ends at a moment when the proxy cannot notice it before it writes.
+for my $case ([ '', "SELECT quorum.put('moved', 'v')", '00000' ], [ "BEGIN; SELECT quorum.put('lost', 'v')", 'COMMIT', '57P03' ])
+{
+	my ($before, $write, $expected) = @$case;
+	my $ended = session_after($nodes{proxy}, "SELECT quorum.put('moved', ''); $before");
+	my $pid = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
+	$cluster->stop_asleep(1, $pid);
+	begin($ended, $write);
+	$cluster->wait_until('the proxy waits', sub {
+		$nodes{proxy}->safe_psql('postgres', "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'writer' AND wait_event_type = 'Extension'") });
+	kill($_, $pid) for 'TERM', 'CONT';
+	is(outcome($ended), $expected, "a proxy knows the outcome of $write if the member's session ends first");
+}
 $nodes{proxy}->stop;
+
+my $locker = session_after($cluster->node(2), "BEGIN; SELECT quorum.increment('locked')");
+$cluster->node(2)->restart;
+is($cluster->sql(1, "SET lock_timeout = '10s'; BEGIN; SELECT quorum.increment('locked'); COMMIT"), 1, 'a member that stops gives its row locks back');
+$cluster->close_session($locker);
 
 my $session = session_after($nodes{member}, "BEGIN; INSERT INTO t VALUES ('stop'); SELECT quorum.put('stop', 'v')");
 $cluster->set_links('freeze', '1>2', '1>3');

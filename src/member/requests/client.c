@@ -691,6 +691,15 @@ member_try_leader(QuestionKind kind, int timeout_ms, char **answer,
 	return in_time;
 }
 
+bool
+member_has_requests(void)
+{
+	foreach_slot(slot)
+		if (slot_state(slot) != SLOT_FREE && slot_state(slot) != SLOT_DONE)
+			return true;
+	return false;
+}
+
 int
 member_pending_commands(void)
 {

@@ -76,6 +76,9 @@ extern bool member_try_read_barrier(int timeout_ms);
  */
 extern void member_refuse_quarantined(void);
 
+/* Has any request of this instance's clients no answer yet? */
+extern bool member_has_requests(void);
+
 /* Number of commands of this instance's clients that have no answer yet */
 extern int	member_pending_commands(void);
 

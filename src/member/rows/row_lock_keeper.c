@@ -108,6 +108,22 @@ held_rows_shmem_init(void)
 		SpinLockInit(&entries[i].mutex);
 }
 
+bool
+row_lock_keeper_has_claims(void)
+{
+	bool		has = false;
+
+	for (int i = 0; i < MaxBackends && !has; i++)
+	{
+		HeldRows   *entry = &member_shared->held_rows[i];
+
+		SpinLockAcquire(&entry->mutex);
+		has = entry->last != 0;
+		SpinLockRelease(&entry->mutex);
+	}
+	return has;
+}
+
 static RowLockKeeper *
 the_keeper(void)
 {

@@ -42,6 +42,9 @@ extern void held_rows_shmem_init(void);
 /* For the raft worker: a session asks this QUESTION_HOLD_ROWS */
 extern void row_lock_keeper_note(const char *question, uint32 len);
 
+/* Does any session of this instance hold a lasting claim? */
+extern bool row_lock_keeper_has_claims(void);
+
 /* Reclaim and renew what is due.  In a turn, before the questions. */
 extern void row_lock_keeper_run(void);
 

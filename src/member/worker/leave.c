@@ -10,7 +10,8 @@
  *   Otherwise all writes would wait for an election timeout.
  * - The gateway finishes the calls of its clients, which need the worker.  The
  *   worker ends after the gateway.
- * - SQL sessions wait for the answers to the writes that they have sent.
+ * - SQL sessions wait for the answers to the writes that they have sent, and
+ *   give their row locks back, which would otherwise have to expire.
  *
  * The sessions of the other members and the flusher stay until the worker has
  * ended (shmem/shutdown.c).  Nothing of this takes longer than LEAVE_MS.
@@ -37,6 +38,7 @@
 #include "utils/backend_status.h"
 
 #include "member/requests/client.h"
+#include "member/rows/row_lock_keeper.h"
 #include "member/worker/leave.h"
 #include "member/network/network.h"
 #include "member/links/peers.h"
@@ -68,7 +70,8 @@ is_needed(const Leave *leave)
 		return true;
 	return leave->server_stops &&
 		(member_shared->caller_procno >= 0 ||
-		 (status.leader != 0 && member_pending_commands() > 0));
+		 (status.leader != 0 &&
+		  (row_lock_keeper_has_claims() || member_has_requests())));
 }
 
 /*

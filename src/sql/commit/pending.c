@@ -341,8 +341,6 @@ lock_row(ProtobufCBinaryData key)
 	RowLock		lock = {key, ROW_WRITE};
 	RowLockList rows = {.locks = &lock, .count = 1};
 
-	/* the checks of any read: this is a member that has started */
-	sql_end_read(sql_begin_read(true));
 	(void) row_locks_acquire(&rows, ROW_LOCK_LASTING |
 							 (proxy_is_client() ? ROW_LOCK_FOR_PROXY : 0));
 }

@@ -30,9 +30,11 @@
 #include "address/address.h"
 #include "address/conninfo.h"
 #include "json/pbjson.h"
+#include "member/process/sent_write.h"
 #include "member/shmem/status.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
+#include "sql/commit/pending.h"
 #include "sql/locks/once.h"
 #include "sql/poll/interval.h"
 #include "sql/poll/keyspace.h"
@@ -470,6 +472,9 @@ quorum_poll(PG_FUNCTION_ARGS)
 
 	sql_require_argument(fcinfo, 0, "request");
 	init_poll(&poll, parse_request(PG_GETARG_DATUM(0)));
+	if (poll.request->call_case != CALL_NONE &&
+		sql_call_mode(fcinfo) == WRITE_LONE)
+		sent_write_expect();
 	if (proxy_is_on())
 		return forward_to_member(fcinfo, &poll);
 	return serve_on_member(&poll);
