@@ -28,7 +28,6 @@
 #include "sql/request_limits.h"
 
 #include "util/compat.h"
-#include "util/reason.h"
 
 /*
  * A key of this length is refused, and as the end of a range it lies between
@@ -87,7 +86,6 @@ sql_refuse_no_revision(int64 revision, const char *name)
 	if (revision == SQL_NO_REVISION)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errreason("no_revision"),
 				 errmsg("%s must not be negative", name),
 				 errdetail("A write has the revision -1 until its transaction commits."),
 				 errhint("Commit, and call quorum.last_commit_revision().  Or make the write a statement of its own, outside of a transaction block.")));

@@ -52,12 +52,24 @@ typedef struct Search
 	int			found;
 } Search;
 
-/* A leakproof function raises no error, and nor does making a message */
+/*
+ * A leakproof function raises no error.  Nor does making a message of a result,
+ * or counting on from a revision, which is far from the end of its type.
+ */
 static bool
 function_may_fail(Oid function, void *arg)
 {
-	return function != F_TEXTCAT && function != F_TEXT_BOOL &&
-		!get_func_leakproof(function);
+	switch (function)
+	{
+		case F_INT84MI:
+		case F_INT84PL:
+		case F_INT8MI:
+		case F_TEXTCAT:
+		case F_TEXT_BOOL:
+			return false;
+		default:
+			return !get_func_leakproof(function);
+	}
 }
 
 /* Counts the calls of the writer.  Its arguments are evaluated before it. */

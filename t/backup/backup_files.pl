@@ -54,7 +54,8 @@ sub with_flipped_bit
 my $cluster = QuorumCluster->new('backup_files', members => 1)->start;
 $cluster->sql(
 	1,
-	q{SELECT quorum.put('a', 'needle'), quorum.put('b', repeat('x', 300000)), quorum.put('c', ''),
+	q{SET pg_quorum.commit_mode = immediate;
+		SELECT quorum.put('a', 'needle'), quorum.put('b', repeat('x', 300000)), quorum.put('c', ''),
 		quorum.delete('c'), quorum.user_add('ann', 'secret')});
 my $id = $cluster->sql(1, 'SELECT cluster_id FROM quorum.status');
 

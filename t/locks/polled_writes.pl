@@ -169,11 +169,11 @@ sub test_plain_sql
 {
 	my $token = acquire('plain', 'a');
 	my $transaction =
-	  "BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.assert_token('plain', $token);
-		SELECT quorum.put('p', '%s', lease => quorum.lease_grant('1h')); %s COMMIT;";
-	sql(sprintf($transaction, 'held', ''));
-	is(sqlstate(sprintf($transaction, 'lost', "SELECT quorum.release('plain', $token);")),
-		'40001', 'plain SQL has the condition too');
+	  "BEGIN; SELECT quorum.assert_token('plain', $token);
+		SELECT quorum.put('p', '%s', lease => quorum.lease_grant('1h')); COMMIT;";
+	sql(sprintf($transaction, 'held'));
+	sql("SELECT quorum.release('plain', $token)");
+	is(sqlstate(sprintf($transaction, 'lost')), '40001', 'plain SQL has the condition too');
 	is(sql("SELECT value, lease <> 0 FROM quorum.get_kv('p')"), 'held|t', 'and the TTL');
 	return;
 }

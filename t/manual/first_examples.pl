@@ -152,7 +152,7 @@ sub comparable
 	is(type("SELECT quorum.get('app/color');"), 'green', 'the base64 is what the text says');
 }
 {
-	my ($txn, $with_table) = indented(open_page('docs/use/transactions.md'));
+	my ($with_table, $revision, $txn) = indented(open_page('docs/use/transactions.md'));
 	like(type($txn), qr/\Af\|.*"range"/, 'the conditions fail in an empty store');
 	type(
 		"SELECT quorum.put('lock', 'me'), quorum.put('cfg', 'old'); CREATE TABLE flags AS SELECT 'beta' AS name, false AS enabled;"
@@ -161,6 +161,7 @@ sub comparable
 	type($with_table);
 	is($cluster->sql(1, "SELECT enabled, quorum.get('flags/beta') FROM flags"),
 		't|on', 'table and key have changed');
+	like(type($revision), qr/\A-1\n\d+\z/, 'the revision is known after the commit');
 }
 {
 	my ($watch, $result, $payloads, $range) = indented(open_page('docs/use/watches.md'));

@@ -203,7 +203,7 @@ $proxy->backup('base');
 my $standby = QuorumNode->new('standby');
 $standby->init_from_backup($proxy, 'base', has_streaming => 1);
 $standby->start;
-$cluster->sql(1, "SELECT quorum.put('from/standby', '1')");
+px("SELECT quorum.put('from/standby', '1')");
 like(($standby->psql('postgres', "SELECT quorum.$_"))[2], qr/read-only/, "a hot standby refuses $_")
   for q{put('from/standby', '0')}, q{try_lock('standby')};
 is($standby->safe_psql('postgres', "SELECT quorum.get('from/standby')"), '1', 'and reads');

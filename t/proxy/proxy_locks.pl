@@ -16,7 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
-use Time::HiRes qw(sleep time);
+use Time::HiRes qw(time);
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
 
@@ -79,7 +79,7 @@ for my $i ($cluster->members)
 	$cluster->wait_until("member $i",
 		sub { defined $cluster->try_sql($i, 'SELECT quorum.revision()') });
 }
-sleep(0.2) while time < $began + $ttl + 3;
+$cluster->wait_until('the TTL has passed', sub { time >= $began + $ttl + 3 });
 
 is($cluster->sql(3, "SELECT token FROM quorum.locks WHERE name = 'idle'"),
 	$idle->{token}, 'an idle session keeps its lock through the restarts');

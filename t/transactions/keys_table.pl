@@ -87,7 +87,7 @@ for ([ member => $member ], [ proxy => $proxy ])
 	is(rows($node, "$reset BEGIN; $cursor $change FETCH ALL c"), '- A B', "$name: a scan without rows fixes the revision");
 	is(rows($node, "$reset $pending $cursor $immediate $change $values FETCH ALL c"),
 		'- P new P B', "$name: one revision below pending writes");
-	is( rows($node, "$reset SELECT (SELECT value FROM quorum.keys WHERE key = 'ka'), quorum.put('ka', 'new') > 0,
+	is( rows($node, "$reset $immediate SELECT (SELECT value FROM quorum.keys WHERE key = 'ka'), quorum.put('ka', 'new') > 0,
 			(SELECT value FROM quorum.keys WHERE key = 'ka')"), 'A|t|A', "$name: two references");
 	is(rows($node, "$reset BEGIN; $on_commit $undone"), 'A B', "$name: a cursor and a later savepoint");
 	is(rows($node, "$reset $pending $undone"), 'P B', "$name: also with earlier writes") if $node == $member;
@@ -132,7 +132,7 @@ SKIP:
 	  for "LIKE 'K%'", "^@ 'K'";
 }
 
-$cluster->sql(1, call(q{put('\x01ff'::bytea || int4send(i), repeat('v', 200000)::bytea) FROM generate_series(1, 40) i}));
+$cluster->sql(1, $immediate . call(q{put('\x01ff'::bytea || int4send(i), repeat('v', 200000)::bytea) FROM generate_series(1, 40) i}));
 is( rows($member, "SET work_mem = '64kB'; BEGIN; DECLARE c CURSOR FOR SELECT key, value FROM quorum.keys ORDER BY key; MOVE c;
 		SELECT sum(total_bytes) < 4e6 FROM pg_backend_memory_contexts WHERE name ^@ 'quorum.keys'"),
 	't', 'keys that are not text do not stay in memory');

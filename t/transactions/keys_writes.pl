@@ -35,7 +35,8 @@ $proxy->safe_psql('postgres',
 	'CREATE ROLE app IN ROLE quorum_writer; CREATE ROLE looker IN ROLE quorum_reader');
 
 my ($node, $place);
-my $on_commit = 'BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit;';
+my $on_commit = 'BEGIN;';
+my $immediate = 'SET pg_quorum.commit_mode = immediate;';
 my $insert = 'INSERT INTO quorum.keys (key, value)';
 
 # Run statements on a store with the keys a and b.  Expect their output, then the SQLSTATE of each
@@ -44,7 +45,8 @@ sub check
 {
 	my ($name, $statements, $output, $contents) = @_;
 	my $before = sql(
-		q{SELECT quorum.delete('', prefix => true), quorum.put('a', '1') \g /dev/null
+		q{SELECT quorum.delete('', prefix => true) \g /dev/null
+		SELECT quorum.put('a', '1') \g /dev/null
 		SELECT quorum.put('b', '2')});
 	my (undef, $out, $err) = Psql->of($node->connstr('postgres'), 'psql')->run(
 		"SET ROLE app;\n$statements",
@@ -235,7 +237,7 @@ sub locking_reads
 		my ($call, $row, $stored) = @$case;
 		check(
 			"a row is rechecked after $call",
-			"BEGIN; DECLARE c CURSOR FOR SELECT key, value, other FROM quorum.keys
+			"$immediate BEGIN; DECLARE c CURSOR FOR SELECT key, value, other FROM quorum.keys
 			JOIN (VALUES ('a', 'w'), ('b', 'x')) v (key, other) USING (key) WHERE value < '5' ORDER BY key FOR UPDATE;
 			FETCH c; SELECT FROM quorum.$call \\g /dev/null\nFETCH c; COMMIT", "a|1|w$row", "a=1 $stored+1");
 	}
@@ -253,7 +255,7 @@ sub refusals
 		'23505 23505');
 	check(
 		'a key changes meanwhile',
-		"UPDATE quorum.keys SET value = 'x' || CASE key WHEN 'b' THEN quorum.put('a', 'other') ELSE 0 END;
+		"$immediate UPDATE quorum.keys SET value = 'x' || CASE key WHEN 'b' THEN quorum.put('a', 'other') ELSE 0 END;
 		DELETE FROM quorum.keys WHERE key = 'b' AND quorum.put(key, 'other') > 0", '40001 40001',
 		'a=other b=other +2');
 	check('an error in a later row', "UPDATE quorum.keys SET value = 1 / (2 - value::int)",
@@ -291,18 +293,18 @@ sub transactions
 {
 	check(
 		'ROLLBACK undoes no immediate write',
-		"BEGIN; DELETE FROM quorum.keys; ROLLBACK",
+		"$immediate BEGIN; DELETE FROM quorum.keys; ROLLBACK",
 		'', '+1');
 	check(
 		'on_commit',
 		"$on_commit $insert VALUES ('c', '3') RETURNING mod_revision; UPDATE quorum.keys SET value = value || '0';
 		SAVEPOINT s; DELETE FROM quorum.keys; $insert VALUES ('d', '4'), ('d', '4'); ROLLBACK TO s;
 		DELETE FROM quorum.keys WHERE key = 'a' RETURNING value; SELECT quorum.get('c'), quorum.revision() - :before; COMMIT",
-		'0 10 30|0 23505', 'b=20 c=30 +1');
+		'-1 10 30|0 23505', 'b=20 c=30 +1');
 	check('and ROLLBACK', "$on_commit DELETE FROM quorum.keys; ROLLBACK", '');
 	check(
 		'a pending key exists',
-		"$on_commit SELECT quorum.put('c', '3') IS NULL; $insert VALUES ('c', '4'); COMMIT",
+		"$on_commit SELECT quorum.put('c', '3') = -1; $insert VALUES ('c', '4'); COMMIT",
 		't 23505');
 	for my $statement ("UPDATE quorum.keys SET value = 'x'", "$insert VALUES ('c', 'x')")
 	{

@@ -97,7 +97,7 @@ SQL
 		q{UPDATE quorum.keys SET value = 'w' RETURNING mod_revision},
 		q{UPDATE quorum.keys SET value = 'x' WHERE key IN (SELECT key FROM quorum.keys FOR UPDATE SKIP LOCKED) RETURNING mod_revision},
 		q{DECLARE c CURSOR WITH HOLD FOR SELECT quorum.put('a', 'v'); SELECT quorum.last_commit_revision()},
-		q{SELECT '' || quorum.put('a', 'v')},
+		q{SELECT '' || quorum.put('a', 'v') + 0},
 		q{SELECT quorum.put('a', 'v'), quorum.role_add('r' || random()); SELECT quorum.last_commit_revision()},
 		q{BEGIN; SELECT quorum.put('a', 'v'); COMMIT; SELECT quorum.last_commit_revision()})
 	{

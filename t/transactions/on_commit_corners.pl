@@ -45,12 +45,12 @@ sub session
 
 sub request { my ($session, $sql) = @_; $session->{out} = ''; $cluster->send_to($session, "$sql\n\\echo END"); return }
 
-# The values and SQLSTATEs that the session has printed, in one line
+# The values and SQLSTATEs that the session has printed, in one line; but no pending revisions
 sub answer
 {
 	my ($session) = @_;
 	$session->{run}->pump until $session->{out} =~ /^END\n/m;
-	return join(' ', split(' ', $session->{out} =~ s/^END$|^.*ERROR://mgr));
+	return join(' ', split(' ', $session->{out} =~ s/^END$|^-1$|^.*ERROR://mgr));
 }
 sub ask { my ($session, $sql) = @_; request($session, $sql); return answer($session) }
 

@@ -99,14 +99,15 @@ is($cluster->sql(1, "SELECT length(value), version, quorum.get('small') FROM quo
 ask($first, "$begin SELECT quorum.put('p', 'x');");
 $cluster->sql(1, "SELECT quorum.user_add('somebody', 'secret')");
 ask($first, 'COMMIT;');
-is($cluster->sql(1, "SELECT quorum.get('p') IS NULL"), 't', 'changed users or roles: the transaction must be repeated');
+is($cluster->sql(1, "SELECT quorum.get('p')"), 'x', 'changed users do not matter while authentication is off');
 
 # auth_enable() changes neither users nor roles
 $cluster->sql(1, "SELECT quorum.user_add('root', 'secret'), quorum.user_grant_role('root', 'root')");
-ask($first, "$begin SELECT quorum.put('p', 'x');");
+$cluster->sql(1, "SELECT quorum.delete('p'); CREATE ROLE stranger IN ROLE quorum_writer");
+ask($first, "$begin SET LOCAL ROLE stranger; SELECT quorum.put('p', 'x');");
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
 ask($first, 'COMMIT;');
-is($cluster->sql(1, "SELECT quorum.get('p') IS NULL"), 't', 'nor may it commit if authentication was turned on meanwhile');
+is($cluster->sql(1, "SELECT quorum.get('p') IS NULL"), 't', 'a write may not commit if authentication was turned on meanwhile');
 ask($first, "$begin SELECT quorum.put('p', 'x'); COMMIT;");
 is($cluster->sql(1, "SELECT quorum.get('p')"), 'x', 'the next one is judged anew');
 
