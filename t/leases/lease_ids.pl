@@ -1,6 +1,6 @@
 # JSON has lease ids in a form that every parser keeps, and cas keeps the lease of its key.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

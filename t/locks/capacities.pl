@@ -1,6 +1,6 @@
 # Callers of one lock that disagree on its capacity: the least one counts, whichever way they come.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

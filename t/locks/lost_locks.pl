@@ -3,7 +3,6 @@
 #
 # Tier: ci
 # Needs: nothing
-# Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
 #

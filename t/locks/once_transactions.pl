@@ -1,6 +1,6 @@
 # once() belongs to its transaction, on a member and on a proxy, with and without a time to keep.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Sorted ranges and results of txn() stay within the memory of a small machine, and large
 # results of writes arrive whatever the state of the shared memory is.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Long transactions take linear time and bounded memory.  Cursors and savepoints still see
 # the values that later writes have replaced.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

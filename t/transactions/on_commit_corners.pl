@@ -1,7 +1,7 @@
 # Writes of a transaction, on a member and through a proxy: both modes in one
 # transaction, unknown revisions, parallel workers, fences, savepoints.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # Writes of a transaction: conditions on ranges, many of them, many savepoints, changed
 # permissions.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

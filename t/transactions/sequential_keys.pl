@@ -1,6 +1,6 @@
 # put_sequential commits with its transaction, and its keys sort by age at any revision.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

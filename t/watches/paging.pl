@@ -1,6 +1,6 @@
 # A consumer that goes on after its last revision gets every event.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
