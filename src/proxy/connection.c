@@ -258,7 +258,8 @@ set_up_session(Search *search)
 		usable = true;
 		proxy_connection.own_timeout =
 			(int) strtol(PQgetvalue(result, 0, 1), NULL, 10);
-		proxy_connection.reports = !PQgetisnull(result, 0, PQnfields(result) - 1);
+		proxy_connection.reports =
+			!PQgetisnull(result, 0, PQnfields(result) - 1);
 		shared->last_encoding = proxy_known_encoding();
 		proxy_session_begins(PQgetvalue(result, 0, 2));
 	}

@@ -85,7 +85,10 @@ extern bool proxy_execute_quietly(const char *sql);
 /* Can the member serve anybody?  Its session must not be in a transaction. */
 extern bool proxy_member_serves(void);
 
-/* Commit the member's transaction, and raise its errors.  chain begins another. */
+/*
+ * Commit the member's transaction, and raise its errors.  chain begins
+ * another.
+ */
 extern void proxy_commit(bool chain);
 
 /* ---------- for_update.c ---------- */

@@ -60,7 +60,10 @@ PGDLLEXPORT void proxy_keeper_main(Datum arg);
 
 /* ---------- asking a member ---------- */
 
-/* Returns the SQLSTATE of an error, or 0.  Only a new kind of error is logged. */
+/*
+ * Returns the SQLSTATE of an error, or 0.  Only a new kind of error is
+ * logged.
+ */
 static int
 try_statement(const char *sql, const char *value, ProxyResultVisit visit,
 			  void *arg)

@@ -241,7 +241,9 @@ proxy_lease_needs_sweep(void)
 	return orphaned && (call_is_open || unlock_is_due);
 }
 
-/* A lease can have keys below several prefixes.  Not every login may set one. */
+/*
+ * A lease can have keys below several prefixes.  Not every login may set one.
+ */
 static const char *const without_prefix =
 "SELECT set_config(name, reset_val, true) FROM pg_settings"
 " WHERE name = '" PREFIX_SETTING "' AND setting <> reset_val; ";

@@ -591,7 +591,8 @@ proxy_run(const ProxyRequest *request)
 		 * What waits for the commit has had no effect.  If the member had a
 		 * transaction, the next try reports the loss of that.
 		 */
-		repeatable = request->kind <= PROXY_FENCE || request->join == JOIN_WRITES;
+		repeatable = request->kind <= PROXY_FENCE ||
+			request->join == JOIN_WRITES;
 		proxy_leave_member();
 		if (request->visit != NULL)
 			request->visit(NULL, request->arg);

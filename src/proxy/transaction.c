@@ -9,8 +9,8 @@
  * for a session of its own.
  *
  * The member commits first.  The locks that the transaction has given up must
- * stay until the rows are visible here too.  So COMMIT AND CHAIN hands them to an
- * empty transaction, which ends after the local commit.
+ * stay until the rows are visible here too.  So COMMIT AND CHAIN hands them to
+ * an empty transaction, which ends after the local commit.
  *
  * Nothing is sent when a subtransaction commits.  An error during that wait
  * would abort it here, while the member keeps its writes.  Its savepoint stays

@@ -24,7 +24,10 @@ queue_position_excess(const QueuePosition *position)
 	return admission_excess(position->limit, position->permits_ahead, 1);
 }
 
-/* Add a version's permits, or subtract them; false if it has a say in the limit */
+/*
+ * Add a version's permits, or subtract them; false if it has a say in the
+ * limit
+ */
 static bool
 count_version(QueuePosition *position, const Mvccpb__KeyValue *kv, int sign)
 {

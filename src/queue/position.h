@@ -30,8 +30,8 @@ extern int64 queue_position_excess(const QueuePosition *position);
 
 /*
  * Account for the next event of the queue, which must have been read with
- * prev_kv.  Returns false if the event may concern the key itself, or change the
- * limit.  The position is useless then, and the queue must be read again.
+ * prev_kv.  Returns false if the event may concern the key itself, or change
+ * the limit.  The position is useless then, and the queue must be read again.
  */
 extern bool queue_position_advance(QueuePosition *position,
 								   const Mvccpb__Event *event);

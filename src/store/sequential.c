@@ -148,8 +148,8 @@ create_key(Store *store, const Quorum__PutSequentialRequest *request,
  * apply_put_sequential
  *		Create a key whose name is the prefix and the revision.
  *
- * The result is the key.  A trial cannot know it, and creates none.  But it uses
- * up a revision, so that the command has a place among the trial's writes.
+ * The result is the key.  A trial cannot know it, and creates none.  But it
+ * uses up a revision, so that the command has a place among the trial's writes.
  */
 StoreError
 apply_put_sequential(Store *store, const Quorum__PutSequentialRequest *request,

@@ -424,7 +424,9 @@ store_trial_range(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	KeyRange	range = range_of(request->key, request->range_end);
 	StoreError	error = store_validate_range(request);
 
-	/* only a plain read can count keys, or find the last ones, without a scan */
+	/*
+	 * only a plain read can count keys, or find the last ones, without a scan
+	 */
 	if (error == STORE_OK && !has_written_in(trial, &range))
 	{
 		Etcdserverpb__RangeRequest at = *request;

@@ -99,7 +99,9 @@ number_of(const Etcdserverpb__Compare *compare)
 		compare->mod_revision : compare->version;
 }
 
-/* An earlier condition on a range has a lower revision, so it is the stricter */
+/*
+ * An earlier condition on a range has a lower revision, so it is the stricter
+ */
 static bool
 implies(const Etcdserverpb__Compare *have, const Etcdserverpb__Compare *wanted)
 {
@@ -115,7 +117,8 @@ conditions_concern(const TrialConditions *conditions, const KeyRange *range)
 	if (has_match(conditions, bytes_of(range->start, range->start_len), is_any,
 				  NULL))
 		return true;
-	for (int i = 0; range->kind != KEY_RANGE_POINT && i < conditions->count; i++)
+	for (int i = 0;
+		 range->kind != KEY_RANGE_POINT && i < conditions->count; i++)
 	{
 		ProtobufCBinaryData key = conditions->compares[i]->key;
 
@@ -136,7 +139,8 @@ append_copy(TrialConditions *conditions, const Etcdserverpb__Compare *compare)
 	ProtobufCBinaryData key = compare->key;
 	ProtobufCBinaryData end = compare->range_end;
 	Condition  *copy = MemoryContextAlloc(conditions->context,
-										  sizeof(Condition) + key.len + end.len);
+										  sizeof(Condition) +
+										  key.len + end.len);
 
 	copy->compare = *compare;
 	copy->compare.key.data = memcpy(copy->bytes, key.data, key.len);

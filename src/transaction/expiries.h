@@ -16,8 +16,9 @@
 #include "store/store.h"
 
 /*
- * A put without a lease has just become pending.  Let its key expire ttl seconds
- * after the commit, or with 0 never, unless the key gets another value or lease.
+ * A put without a lease has just become pending.  Let its key expire ttl
+ * seconds after the commit, or with 0 never, unless the key gets another value
+ * or lease.
  */
 extern void expiries_add(ProtobufCBinaryData key, ProtobufCBinaryData value,
 						 int64 ttl);

@@ -116,7 +116,10 @@ expression_may_fail(Node *node, Search *search)
 								  search);
 }
 
-/* Does this plan call the writer once, in its leaf, and only pass its rows on? */
+/*
+ * Does this plan call the writer once, in its leaf, and only pass its rows
+ * on?
+ */
 static bool
 only_calls(const Plan *plan, const Node *writer)
 {
@@ -213,6 +216,7 @@ portal_of_client(void)
 {
 	Portal		outer;
 	const PlannedStmt *statement;
+	const ExecuteStmt *execute;
 	PreparedStatement *prepared;
 
 	if (is_from_client(ActivePortal))
@@ -224,8 +228,8 @@ portal_of_client(void)
 	if (statement == NULL || statement->utilityStmt == NULL ||
 		!IsA(statement->utilityStmt, ExecuteStmt))
 		return NULL;
-	prepared = FetchPreparedStatement(((ExecuteStmt *) statement->utilityStmt)->name,
-									  false);
+	execute = (const ExecuteStmt *) statement->utilityStmt;
+	prepared = FetchPreparedStatement(execute->name, false);
 	return prepared != NULL &&
 		strcmp(prepared->plansource->query_string,
 			   ActivePortal->sourceText) == 0 ? outer : NULL;

@@ -374,7 +374,9 @@ unseen_commits(bool complete)
 	SpinLockRelease(&ended->mutex);
 	for (; number > 0 && recall_commit(number - 1, &commit); number--)
 	{
-		/* it had ended before the snapshot was taken, as had all earlier ones */
+		/*
+		 * it had ended before the snapshot was taken, as had all earlier ones
+		 */
 		if (commit.next_xid < xmax)
 			return commits;
 		if (commit.database == MyDatabaseId &&

@@ -53,9 +53,9 @@ extern int64 open_commits_last_revision(void);
 
 /*
  * A new list of the OpenCommits of this database, also of those that have
- * ended, whose revisions are known and whose rows the transaction's snapshot does
- * not show.  For a "complete" list it waits for the keys that are on their way,
- * and raises 40001 if the snapshot is older than what is remembered.
+ * ended, whose revisions are known and whose rows the transaction's snapshot
+ * does not show.  For a "complete" list it waits for the keys that are on their
+ * way, and raises 40001 if the snapshot is older than what is remembered.
  */
 extern List *unseen_commits(bool complete);
 

@@ -29,7 +29,10 @@ extern void sequential_calls_add(Relation store,
 extern int	sequential_calls_count(void);
 extern size_t sequential_calls_bytes(void);
 
-/* Forget all but the first ones, at the end of a subtransaction or transaction */
+/*
+ * Forget all but the first ones, at the end of a subtransaction or
+ * transaction
+ */
 extern void sequential_calls_truncate(int count);
 
 /* ERROR if a range may get the key of a call among the first "writes" writes */

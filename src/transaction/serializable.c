@@ -13,9 +13,9 @@
  *   have seen the change.
  * - The keys that it has read must be as old as the snapshot of its tables.
  *
- * A conflict can also arise while the keys are on their way, when it is too late
- * to fail.  Then the transaction that has changed the table waits, and so comes
- * second.
+ * A conflict can also arise while the keys are on their way, when it is too
+ * late to fail.  Then the transaction that has changed the table waits, and so
+ * comes second.
  *
  * PostgreSQL does not keep the conflicts of a transaction that is READ ONLY from
  * its start: among tables alone it can be ordered at its snapshot.  For such a

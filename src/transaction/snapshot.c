@@ -217,7 +217,8 @@ snapshot_may_be_ahead(void)
 	int64		until = read_set.snapshot;
 
 	/* after snapshot_release() */
-	for (int i = 0; read_set.snapshot == 0 && i < list_length(read_set.reads); i++)
+	for (int i = 0;
+		 read_set.snapshot == 0 && i < list_length(read_set.reads); i++)
 		until = Max(until, ((Read *) list_nth(read_set.reads, i))->revision);
 	return after < until &&
 		has_read_any(find_changes(list_make1(reads_revisions(after, until))));

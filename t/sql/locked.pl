@@ -1,6 +1,6 @@
 # Somebody locks a relation of ours exclusively: the member steps aside, says so, and comes back.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,6 +1,6 @@
 # The memory that a transaction needs does not depend on how often it reads large values.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

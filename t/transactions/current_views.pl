@@ -1,7 +1,7 @@
 # The table and the views of the store's contents are current or fail, unless the session chooses the
 # member's own state.  The views for diagnosis need no quorum.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

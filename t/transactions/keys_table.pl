@@ -1,7 +1,7 @@
 # quorum.keys on a member and through a proxy: one state for each query, plans,
 # memory, encodings.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -1,7 +1,7 @@
 # REPEATABLE READ and SERIALIZABLE keep their promises for keys, and for keys and tables together, or the
 # transaction fails.  The same cases on a member, in another of its databases and on a proxy.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 # Also in: main
 #

@@ -1275,7 +1275,9 @@ sibling(ProtobufCBinaryData key, ProtobufCBinaryData name)
 	return result;
 }
 
-/* The permits of a key if it exists and is older; lowers *capacity to its own */
+/*
+ * The permits of a key if it exists and is older; lowers *capacity to its own
+ */
 static int64
 permits_before(ModelTxn *txn, ProtobufCBinaryData key, int64 token,
 			   int64 *capacity)

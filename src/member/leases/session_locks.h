@@ -63,7 +63,9 @@ extern void session_locks_check(void);
 /* Is this member's state too old to show that a key was deleted? */
 extern bool session_locks_member_lags(void);
 
-/* Called when the library is loaded, after all others that register callbacks */
+/*
+ * Called when the library is loaded, after all others that register callbacks
+ */
 extern void session_locks_init(void);
 
 #endif							/* PGQ_MEMBER_SESSION_LOCKS_H */

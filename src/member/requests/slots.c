@@ -10,8 +10,8 @@
  * when it is first used.
  *
  * The DSA keeps its blocks for small objects, wherever they lie.  After a burst
- * they can divide it for good.  A request that finds no room is only refused, but
- * the result of a write would be lost, so results can be stored in pieces.
+ * they can divide it for good.  A request that finds no room is only refused,
+ * but the result of a write would be lost, so results can be stored in pieces.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

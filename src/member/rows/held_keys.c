@@ -20,7 +20,9 @@
 #include "member/rows/held_keys.h"
 #include "member/rows/row_claim.h"
 
-/* It counts only while its grant is held, so no end of a claim must remove it */
+/*
+ * It counts only while its grant is held, so no end of a claim must remove it
+ */
 typedef struct HeldKey
 {
 	int64		hash;			/* the key of the hash table */

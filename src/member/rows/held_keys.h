@@ -18,7 +18,9 @@
 /* Note the rows of the lasting claim that was granted last */
 extern void held_keys_add(const RowLockList *rows);
 
-/* Do the lasting claims have all these rows, in these modes or stronger ones? */
+/*
+ * Do the lasting claims have all these rows, in these modes or stronger ones?
+ */
 extern bool held_keys_cover(const RowLockList *rows);
 
 #endif							/* PGQ_MEMBER_HELD_KEYS_H */

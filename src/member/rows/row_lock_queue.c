@@ -483,7 +483,10 @@ row_lock_queue_renew(Question *question, char **answer, uint32 *len)
 	return QUESTION_ANSWERED;
 }
 
-/* A claim that is sent again is not looked for, which would take quadratic time */
+/*
+ * A claim that is sent again is not looked for, which would take quadratic
+ * time
+ */
 static void
 reclaim(RowLockTable *table, const char *hold, uint32 len)
 {

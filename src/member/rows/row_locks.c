@@ -130,7 +130,10 @@ row_locks_refuse_prepare(void)
 			 errdetail("Others could lock these rows before COMMIT PREPARED.")));
 }
 
-/* It was registered later than sql/commit/xact_end.c's, so it precedes the writes */
+/*
+ * It was registered later than sql/commit/xact_end.c's, so it precedes the
+ * writes
+ */
 static void
 on_transaction(XactEvent event, void *arg)
 {

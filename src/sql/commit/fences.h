@@ -25,7 +25,9 @@ extern void fences_forget(void);
 /* For the commit: make them conditions of the trial */
 extern void fences_require_in(StoreTrial *trial);
 
-/* For an immediate write: a Read of each key.  ERROR 40001 if a lock is lost. */
+/*
+ * For an immediate write: a Read of each key.  ERROR 40001 if a lock is lost.
+ */
 extern List *fences_as_reads(void);
 
 /* A token whose key is gone from this member's store, or 0 */

@@ -33,8 +33,8 @@ extern void guarded_check(void);
 extern bool guarded_reads_hold(void);
 
 /*
- * sql_begin_bounded_read() for a read at the revision "snapshot", which needs no
- * read barrier unless it is 0 or this member is behind
+ * sql_begin_bounded_read() for a read at the revision "snapshot", which needs
+ * no read barrier unless it is 0 or this member is behind
  */
 extern Relation guarded_begin_read(int64 snapshot, bool serializable,
 								   int64 max_staleness);

@@ -29,27 +29,26 @@
 #include "storage/predicate.h"
 #include "utils/memutils.h"
 
-#include "util/bytes.h"
-#include "util/fault.h"
-#include "transaction/expiries.h"
-#include "transaction/local_commit.h"
-#include "transaction/open_commits.h"
-#include "transaction/sequential_calls.h"
 #include "member/member.h"
-#include "transaction/lone.h"
 #include "member/process/sent_write.h"
 #include "member/rows/row_locks.h"
-#include "sql/commit/fences.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/commit/fences.h"
 #include "sql/commit/guarded.h"
 #include "sql/commit/pending.h"
 #include "store/auth/access.h"
 #include "store/command.h"
 #include "store/trial.h"
-
+#include "transaction/expiries.h"
+#include "transaction/local_commit.h"
+#include "transaction/lone.h"
+#include "transaction/open_commits.h"
+#include "transaction/sequential_calls.h"
+#include "util/bytes.h"
 #include "util/compat.h"
+#include "util/fault.h"
 #include "util/reason.h"
 
 /*
@@ -265,8 +264,8 @@ current_mark(void)
 static Quorum__Result *
 collect_sequential(Quorum__Command *command)
 {
-	Quorum__Result *result = try_out(command, 0,
-									 command->put_sequential->lease != 0, false);
+	bool		has_lease = command->put_sequential->lease != 0;
+	Quorum__Result *result = try_out(command, 0, has_lease, false);
 	Relation	store = sql_begin_read(true);
 
 	sequential_calls_add(store, command->put_sequential, pending_writes());

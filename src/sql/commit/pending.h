@@ -37,7 +37,8 @@ extern Quorum__Result *sql_write(WriteMode mode, Quorum__Command *command);
 
 /*
  * sql_write() for a command that reads and writes one key, and names this lease
- * or 0.  If it is pending, it first waits for the key's row lock, as UPDATE does.
+ * or 0.  If it is pending, it first waits for the key's row lock, as UPDATE
+ * does.
  */
 extern Quorum__Result *sql_write_row(WriteMode mode, Quorum__Command *command,
 									 ProtobufCBinaryData key, int64 lease);
@@ -45,15 +46,15 @@ extern Quorum__Result *sql_write_row(WriteMode mode, Quorum__Command *command,
 /*
  * sql_write() for the txn of a statement that may be repeated.  A conflict with
  * reads is the result STORE_GUARD_FAILED.  Neither that nor a failed comparison
- * leaves a condition for the commit.  A leased put that is sent at once can have
- * the result STORE_CONDITION_FAILED.
+ * leaves a condition for the commit.  A leased put that is sent at once can
+ * have the result STORE_CONDITION_FAILED.
  */
 extern Quorum__Result *sql_try_write(WriteMode mode, Quorum__Command *command);
 
 /*
- * Execute a command that only reads, on the pending writes.  With WRITE_PENDING,
- * its result must still hold at the commit.  It reads the revision "snapshot",
- * or with 0 the newest.
+ * Execute a command that only reads, on the pending writes.  With
+ * WRITE_PENDING, its result must still hold at the commit.  It reads the
+ * revision "snapshot", or with 0 the newest.
  */
 extern Quorum__Result *pending_execute(WriteMode mode, Quorum__Command *command,
 									   int64 snapshot);

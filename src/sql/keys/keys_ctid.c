@@ -138,7 +138,9 @@ upper_bound(const Expr *clause)
 	}
 }
 
-/* A program that goes through a table page by page would miss nearly all keys */
+/*
+ * A program that goes through a table page by page would miss nearly all keys
+ */
 void
 keys_check_ctid_range(PlannerInfo *root, RelOptInfo *rel)
 {

@@ -52,7 +52,8 @@ SQL_FUNCTION(quorum_scan_keys)
 
 	sql_sink_begin(&keys.sink, fcinfo, SQL_BYTES);
 	store = guarded_begin_read(snapshot,
-							   setting_keys_consistency == KEYS_SERIALIZABLE, -1);
+							   setting_keys_consistency == KEYS_SERIALIZABLE,
+							   -1);
 	error = store_permissions(store, sql_caller(store), &keys.permissions);
 	if (error == STORE_OK)
 		error = pending_range(store, NULL, &request, snapshot, false,

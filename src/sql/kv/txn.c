@@ -287,7 +287,9 @@ run_for_json(FunctionCallInfo fcinfo, Etcdserverpb__TxnRequest *request)
 	return result;
 }
 
-/* Convert the text of that result.  Each form is freed before the next grows. */
+/*
+ * Convert the text of that result.  Each form is freed before the next grows.
+ */
 static Datum
 make_jsonb(StringInfo text)
 {

@@ -79,7 +79,8 @@ preview_kv(const Mvccpb__KeyValue *kv, void *arg)
 
 	if (preview->form == SQL_TEXT)
 		require_text(kv);
-	preview->bytes += sizeof(*kv) + 3 * sizeof(kv) + kv->key.len + kv->value.len;
+	preview->bytes += sizeof(*kv) + 3 * sizeof(kv) +
+		kv->key.len + kv->value.len;
 	if (preview->bytes > STORE_MAX_RESULT_BYTES)
 		sql_raise(STORE_RESULT_TOO_LARGE, 0, 0);
 	return true;
@@ -143,7 +144,8 @@ put_form(FunctionCallInfo fcinfo, SqlForm key_form, SqlForm value_form)
 	put.ignore_value = sql_arg_bool(fcinfo, 3);
 	put.ignore_lease = sql_arg_bool(fcinfo, 4);
 
-	revision = sql_write(sql_call_mode(fcinfo), sql_command(&put.base))->revision;
+	revision = sql_write(sql_call_mode(fcinfo),
+						 sql_command(&put.base))->revision;
 	PG_RETURN_INT64(sql_shown_revision(revision));
 }
 KEY_VALUE_FORMS(put)

@@ -167,7 +167,9 @@ begin_session(void)
 	RegisterResourceReleaseCallback(on_release, NULL);
 	if (proxy_is_client())
 	{
-		/* not NULL, since the library has installed a hook when it was loaded */
+		/*
+		 * not NULL, since the library has installed a hook when it was loaded
+		 */
 		next_utility = ProcessUtility_hook;
 		ProcessUtility_hook = note_chain;
 	}

@@ -42,7 +42,9 @@ extern void give_up_take_back(const Contender *place);
 /* ERROR 55000 if this transaction has given up the lease */
 extern void give_up_refuse_lease(int64 lease);
 
-/* For a call that finds no room: ERROR 55000 if it waits for this transaction */
+/*
+ * For a call that finds no room: ERROR 55000 if it waits for this transaction
+ */
 extern void give_up_refuse_queue(ProtobufCBinaryData prefix);
 
 /*

@@ -22,8 +22,9 @@
 #define ONCE_FOR_EVER			STORE_MAX_LEASE_TTL
 
 /*
- * quorum.once(); keep is in s, and caller can be NULL.  Without may_wait, a write
- * that is sent at once ignores row locks, and so fails the commit of their holder.
+ * quorum.once(); keep is in s, and caller can be NULL.  Without may_wait, a
+ * write that is sent at once ignores row locks, and so fails the commit of
+ * their holder.
  */
 extern bool once_claim(WriteMode mode, ProtobufCBinaryData key, int64 keep,
 					   const char *caller, bool may_wait);

@@ -4,8 +4,8 @@
  *	  The rule that says which keys of a queue hold a lock or a semaphore.
  *
  * The keys of a queue are ordered by create revision.  A key is admitted if its
- * permits and those of all older keys fit into the capacity of each of them.  So
- * callers that disagree get the least capacity, and the holder of a lock is
+ * permits and those of all older keys fit into the capacity of each of them.
+ * So callers that disagree get the least capacity, and the holder of a lock is
  * alone.
  *
  * All of src/queue decides by these functions.  They are in this lower layer

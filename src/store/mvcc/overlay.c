@@ -16,8 +16,8 @@
  * put costs the overlay one palloc and one copy.
  *
  * The overlay of a trial lasts for a whole SQL transaction.  Cursors and
- * savepoints may need any version that was replaced meanwhile, so these versions
- * move to a temporary file when they take much memory.
+ * savepoints may need any version that was replaced meanwhile, so these
+ * versions move to a temporary file when they take much memory.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -446,7 +446,8 @@ remove_key(Overlay *overlay, OverlayKey *key)
 
 /* Take the last change back.  "replaced" is NULL if it has added its key. */
 static void
-undo_change(Overlay *overlay, const KeyVersion *of_key, OverlayVersion *replaced)
+undo_change(Overlay *overlay, const KeyVersion *of_key,
+			OverlayVersion *replaced)
 {
 	OverlayKey *key = unconstify(OverlayKey *,
 								 overlay_find(overlay, of_key->key,
