@@ -129,6 +129,8 @@ proxy_join_transaction(ProxyJoin join)
 void
 proxy_expect_give_up(void)
 {
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		proxy_join_transaction(JOIN_CONDITIONS);
 	if (depth == 0)
 		return;
 	proxy_require_transaction();

@@ -83,11 +83,12 @@ sql_arg_int64(FunctionCallInfo fcinfo, int argno)
 void
 sql_refuse_no_revision(int64 revision, const char *name)
 {
-	if (revision == SQL_NO_REVISION)
+	if (revision < 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("%s must not be negative", name),
-				 errdetail("A write has the revision -1 until its transaction commits."),
+				 errdetail("A write has the revision %d until its transaction commits.",
+						   SQL_NO_REVISION),
 				 errhint("Commit, and call quorum.last_commit_revision().  Or make the write a statement of its own, outside of a transaction block.")));
 }
 

@@ -149,9 +149,10 @@ extern char *sql_id_text(uint64 id);
 
 /*
  * What users see as the revision of a pending write, for which the store has 0.
- * As arguments, 0 and NULL would mean the default, whereas this is refused.
+ * As arguments, 0 and NULL would mean the default, whereas this is refused.  It
+ * is far from 0, so that the common "revision + 1" is refused too.
  */
-#define SQL_NO_REVISION		(-1)
+#define SQL_NO_REVISION		(-1000000)
 
 static inline int64
 sql_shown_revision(int64 revision)
@@ -159,7 +160,7 @@ sql_shown_revision(int64 revision)
 	return revision == 0 ? SQL_NO_REVISION : revision;
 }
 
-/* ERROR 22023 if the argument with this name is SQL_NO_REVISION */
+/* ERROR 22023 if the argument with this name is negative */
 extern void sql_refuse_no_revision(int64 revision, const char *name);
 
 /* Columns of quorum.kv and quorum.kv_bytes */

@@ -80,6 +80,17 @@ for my $place (@places)
 		}
 	}
 
+	$one->run('CREATE TABLE guarded (n int)');
+	for my $way (sort keys %ways)
+	{
+		my ($take, $give) = @{ $ways{$way} };
+		is($one->run("$take BEGIN; INSERT INTO guarded VALUES (1); SELECT $give"),
+			't', "$name: $way after a change of a table only");
+		is($state->(), '1|old', "$name: leaves the lock too");
+		is($one->run('COMMIT'), '', "$name: until the rows are visible");
+		eventually('the lock goes', sub { $state->() eq '0|old' });
+	}
+
 	$reset->();
 	is($one->run("BEGIN; $lock SELECT quorum.unlock('l'); $put"),
 		't', "$name: unlock before any write");

@@ -168,8 +168,7 @@ sub test_refusals
 sub test_plain_sql
 {
 	my $token = acquire('plain', 'a');
-	my $transaction =
-	  "BEGIN; SELECT quorum.assert_token('plain', $token);
+	my $transaction = "BEGIN; SELECT quorum.assert_token('plain', $token);
 		SELECT quorum.put('p', '%s', lease => quorum.lease_grant('1h')); COMMIT;";
 	sql(sprintf($transaction, 'held'));
 	sql("SELECT quorum.release('plain', $token)");

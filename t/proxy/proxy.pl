@@ -41,7 +41,7 @@ ok($proxy->poll_query_until('postgres', q{SELECT string_agg(backend_type, ',') =
 cmp_ok(px("SELECT quorum.put('a', '1')"), '>', 1, 'put');
 is($cluster->sql(2, "SELECT quorum.get('a')"), '1', 'the members have it');
 is(px("SELECT quorum.get('a')"), '1', 'get');
-is(px("SET datestyle = 'German'; SELECT quorum.put(k, v) = -1, quorum.put('d', date '2026-12-24') = -1, quorum.get('b'), quorum.get('d') FROM (VALUES ('b', true)) t (k, v)"),
+is(px("SET datestyle = 'German'; SELECT quorum.put(k, v) < 0, quorum.put('d', date '2026-12-24') < 0, quorum.get('b'), quorum.get('d') FROM (VALUES ('b', true)) t (k, v)"),
 	't|t|true|24.12.2026', 'values of other types');
 px("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k/' || i, repeat('v', i)) FROM generate_series(1, 50) i");
 for my $query (

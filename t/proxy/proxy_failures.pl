@@ -90,7 +90,7 @@ $proxy->restart;
 
 is(px(q{BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('mode/1', 'a') > 0;
 	SAVEPOINT s; SET LOCAL pg_quorum.commit_mode = immediate; SELECT quorum.put('mode/2', 'b') > 0; ROLLBACK TO s;
-	SELECT quorum.put('mode/3', 'c') = -1; ROLLBACK;
+	SELECT quorum.put('mode/3', 'c') < 0; ROLLBACK;
 	SELECT string_agg(key, ' ') FROM quorum.range('mode/', prefix => true)}) =~ s/.*\n//sr,
 	'mode/2', 'a rollback keeps what was written immediately, and nothing else');
 
@@ -147,7 +147,7 @@ $listener->finish;
 # ---------------------------------------------------------------------------
 
 $cluster->sql(1, "ALTER DATABASE postgres SET idle_in_transaction_session_timeout = '200ms'");
-is(px("SET pg_quorum.commit_mode = on_commit; SELECT quorum.put('busy', '') = -1, pg_sleep(1); SELECT quorum.count('busy')"), "t|\n1",
+is(px("SET pg_quorum.commit_mode = on_commit; SELECT quorum.put('busy', '') < 0, pg_sleep(1); SELECT quorum.count('busy')"), "t|\n1",
 	'no timeout of the member ends a transaction that works on the proxy');
 $cluster->sql(1, 'ALTER DATABASE postgres RESET idle_in_transaction_session_timeout');
 

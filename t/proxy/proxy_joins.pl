@@ -94,7 +94,7 @@ is(px(q{CREATE TABLE firsts (who int);
 
 is(px("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('k/21', 'pending'), quorum.delete('k/7');
 		SELECT string_agg(value, ' ' ORDER BY id) $join WHERE id BETWEEN 1 AND 4; ROLLBACK"),
-	"-1|1\n14 pending 28", 'a join sees pending writes');
+	"-1000000|1\n14 pending 28", 'a join sees pending writes');
 is(px("SET pg_quorum.commit_mode = immediate; BEGIN; DECLARE c CURSOR FOR SELECT value $join WHERE id > 0 ORDER BY id; FETCH c; SELECT quorum.put('k/700', 'later') > 0; MOVE 65 c; FETCH c"),
 	"7\nt\n700", 'a later batch has the same revision');
 

@@ -29,7 +29,9 @@ $proxy->append_conf('postgresql.conf',
 	  . $cluster->conninfo(1)
 	  . "'\n");
 $proxy->start;
-$cluster->sql(1, "SELECT quorum.put('a', 'b'); SELECT quorum.put('other/a', 'b'); SELECT quorum.compact(quorum.revision())");
+$cluster->sql(1,
+	"SELECT quorum.put('a', 'b'); SELECT quorum.put('other/a', 'b'); SELECT quorum.compact(quorum.revision())"
+);
 $cluster->sql(1, "CREATE DATABASE other; ALTER DATABASE other SET quorum.prefix = 'other/'");
 
 my %places = (

@@ -314,7 +314,7 @@ for my $place (@places[ 0 .. 2 ])
 		BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; SELECT quorum.put('k', 'no');
 		SET LOCAL quorum.prefix = '${prefix}1/'; SELECT quorum.get('k'); ROLLBACK;
 		SET quorum.prefix = '${prefix}1/'; SELECT quorum.get('k'), quorum.unlock('held')}) =~ tr/\n/ /sr,
-		't|t f -1 -1 2 -1 2 -1 1 1|t',
+		't|t f -1000000 -1000000 2 -1000000 2 -1000000 1 1|t',
 		"$prefix: locks and pending writes stay where they were made");
 	like(
 		on( $node, $database, q{SET quorum.prefix = 'a/'; DO $$ DECLARE t bigint; BEGIN

@@ -172,7 +172,7 @@ for my $case (
 # ---------------------------------------------------------------------------
 
 is( run(q{BEGIN; SET LOCAL quorum.commit_mode = on_commit; SHOW pg_quorum.commit_mode; SHOW quorum.commit_mode;
-	SELECT quorum.put('lost', 'v') = -1; ROLLBACK; SELECT quorum.count('lost');
+	SELECT quorum.put('lost', 'v') < 0; ROLLBACK; SELECT quorum.count('lost');
 	SET quorum.request_timeout = '1m30s'; SHOW pg_quorum.request_timeout;
 	SET quorum.keys_consistency = serializable; RESET quorum.keys_consistency; SHOW pg_quorum.keys_consistency;
 	SELECT set_config('quorum.commit_mode', 'on_commit', true); SET quorum.of_the_user = 1}),
@@ -185,7 +185,7 @@ is( run(q{SELECT quorum.confirm('seen', 'me', 5, '1h'); SELECT quorum.wait_confi
 
 my $token = run("SELECT quorum.acquire('job', 'me', '1h')");
 my $assert = "SELECT count(quorum.assert_token('job', $token)) FROM generate_series";
-is( run("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; $assert(1, 10001); SELECT quorum.put('fenced', 'v') = -1; COMMIT"
+is( run("BEGIN; SET LOCAL pg_quorum.commit_mode = on_commit; $assert(1, 10001); SELECT quorum.put('fenced', 'v') < 0; COMMIT"
 	),
 	'10001 t',
 	'a token counts once, however often it is asserted');

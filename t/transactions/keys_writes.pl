@@ -300,11 +300,11 @@ sub transactions
 		"$on_commit $insert VALUES ('c', '3') RETURNING mod_revision; UPDATE quorum.keys SET value = value || '0';
 		SAVEPOINT s; DELETE FROM quorum.keys; $insert VALUES ('d', '4'), ('d', '4'); ROLLBACK TO s;
 		DELETE FROM quorum.keys WHERE key = 'a' RETURNING value; SELECT quorum.get('c'), quorum.revision() - :before; COMMIT",
-		'-1 10 30|0 23505', 'b=20 c=30 +1');
+		'-1000000 10 30|0 23505', 'b=20 c=30 +1');
 	check('and ROLLBACK', "$on_commit DELETE FROM quorum.keys; ROLLBACK", '');
 	check(
 		'a pending key exists',
-		"$on_commit SELECT quorum.put('c', '3') = -1; $insert VALUES ('c', '4'); COMMIT",
+		"$on_commit SELECT quorum.put('c', '3') < 0; $insert VALUES ('c', '4'); COMMIT",
 		't 23505');
 	for my $statement ("UPDATE quorum.keys SET value = 'x'", "$insert VALUES ('c', 'x')")
 	{

@@ -20,14 +20,16 @@ use Test::More;
 use Timeout qw(eventually);
 
 my $cluster = QuorumCluster->new('lone', members => 1)->start;
-my %nodes = (member => $cluster->node(1), proxy => $cluster->start_proxy("listen_addresses = '127.0.0.1'"));
+my %nodes =
+  (member => $cluster->node(1), proxy => $cluster->start_proxy("listen_addresses = '127.0.0.1'"));
 my $node;
 
 # The last line of a script's output, or the SQLSTATE of its first error.
 sub outcome
 {
 	my ($sql) = @_;
-	my (undef, $out, $err) = $node->psql('postgres', $sql, extra_params => [ '-v', 'VERBOSITY=sqlstate' ]);
+	my (undef, $out, $err) =
+	  $node->psql('postgres', $sql, extra_params => [ '-v', 'VERBOSITY=sqlstate' ]);
 	return $err =~ /ERROR:\s+(\w{5})/ ? $1 : (split(/\n/, $out))[-1] // '';
 }
 
@@ -39,7 +41,10 @@ sub message { my ($type, $body) = @_; return $type . pack('N', 4 + length $body)
 sub execute
 {
 	my ($sql) = @_;
-	return message('P', pack('Z* Z* n', '', $sql, 0)) . message('B', pack('Z* Z* n3', '', '', 0, 0, 0)) . message('E', pack('Z* N', '', 0));
+	return
+		message('P', pack('Z* Z* n', '', $sql, 0))
+	  . message('B', pack('Z* Z* n3', '', '', 0, 0, 0))
+	  . message('E', pack('Z* N', '', 0));
 }
 
 # The first column of each row and each SQLSTATE, until ReadyForQuery or the end of the connection.
@@ -61,7 +66,8 @@ sub replies
 sub connection
 {
 	my $socket = IO::Socket::INET->new('127.0.0.1:' . $node->port) or die "no connection: $!";
-	print $socket message('', pack('N (Z*)*', 3 << 16, user => $cluster->superuser, database => 'postgres', ''));
+	print $socket message('',
+		pack('N (Z*)*', 3 << 16, user => $cluster->superuser, database => 'postgres', ''));
 	replies($socket);
 	return $socket;
 }
@@ -114,11 +120,20 @@ SQL
 		[ '22012', q{SELECT quorum.put('c', 1 / generate_series(1, 0, -1))} ],
 		[ '22012', q{SELECT quorum.put('c', quorum.put('d', 'v') / 0)} ],
 		[ '22012', q{SELECT quorum.put('c', 'v') \; SELECT 1 / 0} ],
-		[ '22012', q{DO $$DECLARE r record; BEGIN FOR r IN SELECT quorum.put('c', 'v') LOOP PERFORM 1 / 0; END LOOP; END$$} ],
-		[ '22012', q{PREPARE p AS SELECT quorum.put('c', 'v'); DO $$BEGIN EXECUTE 'EXECUTE p'; PERFORM 1 / 0; END$$} ],
+		[
+			'22012',
+			q{DO $$DECLARE r record; BEGIN FOR r IN SELECT quorum.put('c', 'v') LOOP PERFORM 1 / 0; END LOOP; END$$}
+		],
+		[
+			'22012',
+			q{PREPARE p AS SELECT quorum.put('c', 'v'); DO $$BEGIN EXECUTE 'EXECUTE p'; PERFORM 1 / 0; END$$}
+		],
 		[ '22012', q{DECLARE c CURSOR WITH HOLD FOR SELECT quorum.put('c', 'v') / 0} ],
 		[ '22P02', q{DELETE FROM quorum.keys RETURNING value::int} ],
-		[ '22012', q{CREATE TRIGGER fail AFTER UPDATE ON quorum.keys EXECUTE FUNCTION fail(); UPDATE quorum.keys SET value = 'y'} ],
+		[
+			'22012',
+			q{CREATE TRIGGER fail AFTER UPDATE ON quorum.keys EXECUTE FUNCTION fail(); UPDATE quorum.keys SET value = 'y'}
+		],
 		[ '23505', q{SELECT quorum.put('c', twice())} ],
 		[ '23505', q{INSERT INTO quorum.keys (key, value) VALUES ('c', twice())} ],
 		[ '23505', q{WITH d AS (DELETE FROM quorum.keys) INSERT INTO t VALUES (1), (1)} ],
@@ -126,32 +141,53 @@ SQL
 		[ '25006', q{BEGIN READ ONLY; SELECT quorum.put('c', 'v')} ],
 		[ '22023', q{SELECT quorum.get('a', revision => quorum.put('c', 'v'))} ],
 		[ '22023', q{BEGIN; SELECT quorum.history('c', since => quorum.put('c', 'v'))} ],
-		[ '22023', q{BEGIN; SELECT quorum.put('a', 'y'); SELECT quorum.cas('a', mod_revision, 'z') FROM quorum.keys} ],
-		[ '22023', q{BEGIN; SELECT quorum.txn(ARRAY[quorum.if_mod_revision('c', '=', quorum.put('c', 'v'))], '{}')} ],
-		[ '55000', q{BEGIN; SELECT quorum.put('c', 'v'); SELECT quorum.wait('reply', since => 1, timeout => '1s')} ],
+		[
+			'22023',
+			q{BEGIN; SELECT quorum.put('a', 'y'); SELECT quorum.cas('a', mod_revision, 'z') FROM quorum.keys}
+		],
+		[
+			'22023',
+			q{BEGIN; SELECT quorum.txn(ARRAY[quorum.if_mod_revision('c', '=', quorum.put('c', 'v'))], '{}')}
+		],
+		[
+			'55000',
+			q{BEGIN; SELECT quorum.put('c', 'v'); SELECT quorum.wait('reply', since => 1, timeout => '1s')}
+		],
 		[ '55000', q{SELECT quorum.last_commit_revision()} ])
 	{
 		my ($state, $sql) = @$case;
-		is(outcome($sql) . ' at ' . revision(), "$state at $before", "$where: nothing is left of $sql");
+		is( outcome($sql) . ' at ' . revision(),
+			"$state at $before",
+			"$where: nothing is left of $sql");
 	}
 
 	my $put = execute(q{SELECT quorum.put('c', 'v')});
-	is(exchange($put, execute('SELECT 1 / 0')) . ' at ' . revision(), "-1 22012 at $before", "$where: a pipeline is one transaction");
-	is(exchange($put, message('H', ''), execute('SELECT 1 / 0')) . ' at ' . revision(), "-1 22012 at $before", 'also with Flush');
-	is(exchange(execute('INSERT INTO t VALUES (1), (1)'), $put) . ' at ' . revision(), "-1 23505 at $before", 'also if the write is last');
+	is( exchange($put, execute('SELECT 1 / 0')) . ' at ' . revision(),
+		"-1000000 22012 at $before",
+		"$where: a pipeline is one transaction");
+	is( exchange($put, message('H', ''), execute('SELECT 1 / 0')) . ' at ' . revision(),
+		"-1000000 22012 at $before",
+		'also with Flush');
+	is( exchange(execute('INSERT INTO t VALUES (1), (1)'), $put) . ' at ' . revision(),
+		"-1000000 23505 at $before",
+		'also if the write is last');
 	is(exchange($put), $before + 1, 'a write before Sync has its revision');
 	is(exchange($put, message('C', "P\0")), $before + 2, 'and one whose portal is closed first');
 
 	outcome(q{SELECT quorum.put('bytes'::bytea, '\xff')});
 	$before = revision();
 	is(outcome($_) . ' at ' . revision(), "22021 at $before", "$where: no value is lost by $_")
-	  for q{SELECT quorum.swap('bytes', 'v')}, q{SELECT quorum.delete_returning('b', prefix => true)};
+	  for q{SELECT quorum.swap('bytes', 'v')},
+	  q{SELECT quorum.delete_returning('b', prefix => true)};
 
 	my $stalled = connection();
 	print $stalled execute(q{SELECT quorum.put('stalled', 'v')}), 'S';
 	eventually('the write before an incomplete Sync is made', sub { revision() > $before });
-	is(outcome(q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE query ~ '^SELECT quorum.put..stalled'}),
-		't', "$where: that client cannot keep its session from ending");
+	is( outcome(
+			q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE query ~ '^SELECT quorum.put..stalled'}
+		),
+		't',
+		"$where: that client cannot keep its session from ending");
 	unlike(replies($stalled), qr/57P01/, 'and is not told of a rollback');
 }
 

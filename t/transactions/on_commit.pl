@@ -152,7 +152,7 @@ SET pg_quorum.commit_mode = on_commit;
 CREATE TABLE lost (x int);
 BEGIN;
 INSERT INTO lost VALUES (1);
-SELECT quorum.put('lost', '1') = -1 AS pending;
+SELECT quorum.put('lost', '1') < 0 AS pending;
 SET pg_quorum.request_timeout = '3s';
 SQL
 $cluster->hear($session, qr/^t$/m);

@@ -50,7 +50,7 @@ sub answer
 {
 	my ($session) = @_;
 	$session->{run}->pump until $session->{out} =~ /^END\n/m;
-	return join(' ', split(' ', $session->{out} =~ s/^END$|^-1$|^.*ERROR://mgr));
+	return join(' ', split(' ', $session->{out} =~ s/^END$|^-1000000$|^.*ERROR://mgr));
 }
 sub ask { my ($session, $sql) = @_; request($session, $sql); return answer($session) }
 
@@ -91,6 +91,8 @@ sub test_revisions
 
 	ask($s, "$begin SELECT quorum.put('k', '2');");
 	is(attempt($s, "quorum.cas('k', (quorum.get_kv('k')).mod_revision, '3')"), '22023', "$where: cas with a revision that is not known yet");
+	is(attempt($s, "quorum.watch('k', start_revision => (quorum.get_kv('k')).mod_revision + 1)"), '22023', "$where: nor is the one after it");
+	is(attempt($s, 'quorum.last_commit_revision()'), '55000', "$where: that of an earlier commit does not stand in");
 	is(attempt($s, "quorum.txn('{}', ARRAY[quorum.op_txn(ARRAY[quorum.if_mod_revision('k', '<>', -1)], '{}', '{}')])"), '22023', "$where: the same in txn");
 	is(attempt($s, "quorum.cas('k', $old, '3'), quorum.cas('k', 0, '3'), quorum.put_if_absent('k', '3')"), 'f|f|f', "$where: the key has changed, and exists");
 	is(ask($s, "SELECT quorum.delete('k'), quorum.cas('k', 0, '4'); COMMIT;"), '1|t', "$where: a deleted key has revision 0");

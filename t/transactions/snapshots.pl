@@ -88,6 +88,10 @@ sub one_snapshot
 			$begin . put('z', 'own'),
 			$change, $all_reads . get('z') . "SELECT quorum.count('b', 'zz'); ROLLBACK");
 	}
+	check(
+		'revision() is that of the snapshot',
+		'2 2', $repeatable . get('b'),
+		$change, "SELECT quorum.get('b', revision => quorum.revision());");
 	check('READ COMMITTED has none', '2 new', 'BEGIN;' . get('b'), $change, get('b'));
 	check(
 		'immediate has one too',

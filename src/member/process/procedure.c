@@ -54,7 +54,7 @@ procedure_require_nonatomic(FunctionCallInfo fcinfo)
 				 errmsg("quorum.%s() cannot run inside a transaction block",
 						get_func_name(fcinfo->flinfo->fn_oid)),
 				 errdetail("It commits, so that it holds no snapshot while it waits."),
-				 errhint("Send CALL as a statement of its own, not after BEGIN and not from a function.")));
+				 errhint("Send CALL as a statement of its own, not after BEGIN and not from a function.  The driver may have begun the transaction by itself.")));
 }
 
 /*

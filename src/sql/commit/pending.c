@@ -92,6 +92,17 @@ pending_last_revision(void)
 }
 
 void
+pending_refuse_revision(void)
+{
+	if (wrote_in != InvalidSubTransactionId)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("pending_write"),
+				 errmsg("the writes of this transaction have no revision yet"),
+				 errhint("Commit first.  The driver may have begun the transaction by itself.")));
+}
+
+void
 pending_refuse_wait(const char *function)
 {
 	if (wrote_in != InvalidSubTransactionId)

@@ -205,9 +205,18 @@ read_meta(bool serializable)
 	return meta;
 }
 
-/* revision(serializable) */
+/*
+ * revision(serializable)
+ *
+ * A wait from a revision beyond the snapshot would miss changes that the
+ * transaction's reads do not show.
+ */
 SQL_FUNCTION(quorum_revision)
 {
+	int64		snapshot = snapshot_revision_for(fcinfo);
+
+	if (snapshot != 0)
+		PG_RETURN_INT64(snapshot);
 	PG_RETURN_INT64(read_meta(sql_arg_bool(fcinfo, 0))->revision);
 }
 

@@ -326,6 +326,7 @@ KEY_FORMS(delete_returning)
 SQL_FUNCTION(quorum_last_commit_revision)
 {
 	sql_require_member();
+	pending_refuse_revision();
 	if (pending_last_revision() == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

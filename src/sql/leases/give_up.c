@@ -3,11 +3,11 @@
  * give_up.c
  *	  Locks and leases that go when the SQL transaction has ended.
  *
- * If a lock went before the pending writes that it protects, its next holder
- * would read the old values.  So a transaction with pending writes only notes
- * what it gives up.  That goes when the keys are written and the rows are
- * visible, or when the transaction has aborted: as with an advisory lock, no
- * rollback undoes an unlock.
+ * If a lock went before the uncommitted writes that it protects, its next
+ * holder would read the old values.  So a transaction that has written keys or
+ * rows only notes what it gives up.  That goes when the keys are written and
+ * the rows are visible, or when the transaction has aborted: as with an
+ * advisory lock, no rollback undoes an unlock.
  *
  * The caller has been told that it held the lock to the end, and renews it no
  * more.  So the commit requires that the key still exists.
@@ -156,6 +156,15 @@ note_chain(PlannedStmt *pstmt, const char *query, bool read_only_tree,
  *	Giving up
  * ----------------------------------------------------------------
  */
+
+/* A proxy opens a block only if it leaves something to its commit */
+bool
+give_up_must_wait(void)
+{
+	return pending_exist() ||
+		TransactionIdIsValid(GetTopTransactionIdIfAny()) ||
+		(proxy_is_client() && IsTransactionBlock());
+}
 
 static void
 begin_session(void)

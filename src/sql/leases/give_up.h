@@ -15,10 +15,13 @@
 
 #include "queue/contender.h"
 
+/* Has this transaction, or the proxy's, work that others must see first? */
+extern bool give_up_must_wait(void);
+
 /*
- * For a transaction with pending_exist().  Each gives something up at the end
- * of the transaction, whatever becomes of subtransactions.  ERROR now if the
- * caller may not do so, or if a lease does not exist.
+ * For such a transaction.  Each gives something up at the end of the
+ * transaction, whatever becomes of subtransactions.  ERROR now if the caller
+ * may not do so, or if a lease does not exist.
  */
 extern void give_up_session_key(const Contender *place);
 extern void give_up_leased_key(const Contender *place);

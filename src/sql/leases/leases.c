@@ -28,7 +28,6 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
-#include "sql/commit/pending.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 
@@ -164,7 +163,7 @@ SQL_FUNCTION(quorum_lease_revoke)
 	sql_require_writable("lease_revoke");
 	revoke.id = lease_arg(fcinfo, 0);
 	prefix_require_whole_lease(revoke.id);
-	if (pending_exist())
+	if (give_up_must_wait())
 		give_up_lease(revoke.id);
 	else
 		(void) sql_execute(sql_command(&revoke.base));

@@ -18,14 +18,13 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
-#include "sql/commit/pending.h"
 #include "sql/sql.h"
 
 /* end_session_lease(): false if the session had no lease */
 SQL_FUNCTION(quorum_end_session_lease)
 {
 	sql_require_writable("end_session_lease");
-	if (pending_exist())
+	if (give_up_must_wait())
 		PG_RETURN_BOOL(give_up_session_lease());
 	PG_RETURN_BOOL(member_end_session_lease());
 }

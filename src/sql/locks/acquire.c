@@ -31,7 +31,7 @@
 #include "sql/leases/give_up.h"
 #include "sql/locks/attempt.h"
 #include "sql/locks/leased.h"
-#include "sql/commit/pending.h"
+#include "sql/sql.h"
 #include "proxy/proxy.h"
 #include "member/member.h"
 #include "util/reason.h"
@@ -258,7 +258,7 @@ SQL_FUNCTION(quorum_renew)
 static bool
 release_place(const Contender *place)
 {
-	if (!pending_exist())
+	if (!give_up_must_wait())
 		return leased_delete(place->key, place->lease, place->token);
 	if (!give_up_has(place))
 		give_up_leased_key(place);

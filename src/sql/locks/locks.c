@@ -123,7 +123,7 @@ SQL_FUNCTION(quorum_unlock)
 	if (!queue_find_own_place(queue_arg_prefix(fcinfo, 0), &place))
 		PG_RETURN_BOOL(false);
 	place.token = held_token(&place);
-	if (place.token == 0 || !pending_exist())
+	if (place.token == 0 || !give_up_must_wait())
 		PG_RETURN_BOOL(delete_place(&place));
 	give_up_session_key(&place);
 	held_remove(&place);
