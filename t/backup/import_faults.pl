@@ -78,7 +78,8 @@ sub waits
 # In the middle
 # ---------------------------------------------------------------------------
 
-$cluster->sql($home, "SET pg_quorum.commit_mode = immediate;
+$cluster->sql(
+	$home, "SET pg_quorum.commit_mode = immediate;
 	SELECT quorum.put('k/' || i, 'old') FROM generate_series(1, 20) i");
 my $applied = $cluster->sql($home, 'SELECT max(index) FROM quorum.raft_log');
 $cluster->kill_postmaster($away);

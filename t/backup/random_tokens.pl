@@ -65,7 +65,8 @@ sub write_keys
 {
 	my $count = $dice->one_of(1, 5, 30);
 	my $key = $dice->one_of("'k$serial'", "'k' || i % 3", "'k$serial-' || i");
-	return sql("SET pg_quorum.commit_mode = immediate;
+	return sql(
+		"SET pg_quorum.commit_mode = immediate;
 		SELECT count(quorum.put($key, '$serial')) FROM generate_series(1, $count) i");
 }
 

@@ -109,7 +109,8 @@ restart_after('the next restart');
 
 my $session = $n2->session;
 $session->query("SELECT pg_backup_start('unfinished', fast => true);");
-$n2->sql("SET pg_quorum.commit_mode = immediate;
+$n2->sql(
+	"SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('k/' || i, 'v')) FROM generate_series(1, 200) i");
 $n2->power_cut;
 $n2->power_on;

@@ -81,8 +81,8 @@ sub configurations
 	sql("SELECT quorum.put('flags/a', 'old'), quorum.delete('seen/', prefix => true)");
 	my @configs = $team->start('config', 'flags/', 'seen');
 	$team->report('has', qr/a=old/, 'a configuration loads', @configs);
-	my $revision =
-	  sql("SET pg_quorum.commit_mode = immediate;
+	my $revision = sql(
+		"SET pg_quorum.commit_mode = immediate;
 		SELECT r FROM quorum.put('flags/a', 'new') r, quorum.compact(quorum.put('other', r))");
 	$team->report('has', qr/a=new/, 'follows across a compaction', @configs);
 	my $confirmed =

@@ -236,7 +236,8 @@ says(3, 'true 1', 'until it is taken away');
 # The quota
 # ---------------------------------------------------------------------------
 
-$cluster->sql(1,
+$cluster->sql(
+	1,
 	"SET pg_quorum.commit_mode = immediate;
 		SELECT count(quorum.put('large', repeat(i::text, 300000))) FROM generate_series(1, 9) i");
 my $size = $cluster->sql(1, 'SELECT size_in_use FROM quorum.status');

@@ -41,10 +41,10 @@ prevent_elections($cluster, leader => 1, timeout => '50s');
 # The leader takes a member for reachable until the election timeout is over.
 $cluster->set_links('freeze', $cluster->links_from([1], [3]));
 my @sessions = map { $cluster->session(1) } 1 .. 10;
-$cluster->send_to($_,
+$cluster->send_to(
+	$_,
 	"SET pg_quorum.commit_mode = immediate;
-		SELECT count(quorum.put('a', 'b')) || ' written' FROM generate_series(1, 1010);")
-  for @sessions;
+		SELECT count(quorum.put('a', 'b')) || ' written' FROM generate_series(1, 1010);") for @sessions;
 $cluster->hear($_, qr/1010 written/) for @sessions;
 $cluster->close_session($_) for @sessions;
 like(

@@ -42,7 +42,8 @@ sub snapshots { return logged(qr/LOG: +streaming the state/) }
 sub put_keys
 {
 	my ($prefix, $count, $size) = @_;
-	return $cluster->sql(1,
+	return $cluster->sql(
+		1,
 		"SET pg_quorum.commit_mode = immediate;
 			SELECT count(quorum.put('$prefix' || i, repeat('v', $size))) FROM generate_series(1, $count) i"
 	);
@@ -109,7 +110,8 @@ $cluster->heal;
 is($cluster->differences, '', 'the follower catches up later');
 is(logged(qr/alarm NOSPACE/), 0, 'still without an alarm');
 
-$cluster->sql_error(1,
+$cluster->sql_error(
+	1,
 	"SET pg_quorum.commit_mode = immediate;
 		SELECT quorum.put('more/' || i, repeat('v', 500000)) FROM generate_series(1, 50) i");
 isnt($cluster->sql(1, 'SELECT count(*) FROM quorum.alarms'), 0, 'the quota holds for real growth');

@@ -172,7 +172,8 @@ $n3->must(
 		extensions => [ 'subjectAltName=IP:' . $n3->address ]));
 bad_day('an expiring certificate', $n3, 'certificate', 1);
 
-$n1->sql("SET pg_quorum.commit_mode = immediate;
+$n1->sql(
+	"SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('large', repeat(i::text, 500000))) FROM generate_series(1, 9) i");
 $n1->sql("ALTER SYSTEM SET pg_quorum.quota_bytes = '3MB'; SELECT pg_reload_conf()");
 await_server($n1, has('no-space'));

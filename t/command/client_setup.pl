@@ -151,7 +151,9 @@ for my $command ('restore --replace files/backup', 'recover --yes')
 {
 	my ($idle, $token) = log_in();
 	my $watcher = post('watch', { create_request => \%watch }, $token);
-	$host->sql("SELECT quorum.put('a', 'b'); SELECT quorum.compact(quorum.revision()), quorum.role_add('r' || random())");
+	$host->sql(
+		"SELECT quorum.put('a', 'b'); SELECT quorum.compact(quorum.revision()), quorum.role_add('r' || random())"
+	);
 	ok($idle->is_running && $watcher->output !~ $last_chunk, 'ordinary changes end no connection');
 	if ($command =~ /recover/)
 	{

@@ -175,7 +175,8 @@ my @watchers =
   map { Watchers->new($_->connstr('postgres'), 1, "SELECT quorum.watch('w/', prefix => true)") }
   $member, $proxy;
 
-$cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
+$cluster->sql(
+	1, "SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('long/' || i, 'x')) FROM generate_series(1, 2000) i");
 append_to_file(fault_file($member, 'hold_apply'), '');
 my $session = $cluster->session(1);

@@ -158,7 +158,9 @@ is(request('/console/mode')->{body}, 'edit', 'editing is switched on');
 is(status('/v3/kv/txn', $put, %console), 200, 'then the console may write');
 is(status('/v3/auth/disable', '{}', %console), 403, 'but only keys');
 
-$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k' || i, '') FROM generate_series(1, 9) i");
+$cluster->sql(1,
+	"SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k' || i, '') FROM generate_series(1, 9) i"
+);
 is(decode_json(request('/v3/kv/range', $all)->{body})->{count}, 10, 'a range counts all keys');
 my $page = decode_json(request('/v3/kv/range', $all, %console)->{body});
 ok($page->{more} && $page->{count} <= 2, 'but that of the console ends at its limit');

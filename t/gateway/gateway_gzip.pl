@@ -89,7 +89,8 @@ is(join(' ', (call('KV/Range', 0, field(1, 'none')))[ 0, 1 ]),
 	'0 0', 'single messages need not be compressed');
 is(status_of('KV/Range', 1, gzip("\x0a\x05sm") . gzip('all')), 0, 'a message in two parts');
 
-$cluster->sql(1,
+$cluster->sql(
+	1,
 	q{SET pg_quorum.commit_mode = immediate;
 		SELECT quorum.put('noise'::bytea, string_agg(sha512(i::text::bytea), '' ORDER BY i)) FROM generate_series(1, 4000) i}
 );

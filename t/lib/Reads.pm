@@ -69,7 +69,8 @@ sub fill
 	my ($self, $prefix, $count, $bytes) = @_;
 	my $times = int($bytes / 32);
 	$self->{cluster}->sql(
-		1, "SET pg_quorum.commit_mode = immediate; SELECT count(quorum.put(key, repeat(md5(key), $times)))
+		1,
+		"SET pg_quorum.commit_mode = immediate; SELECT count(quorum.put(key, repeat(md5(key), $times)))
 		FROM generate_series(1, $count) i, concat('$prefix', to_char(i, 'FM0000')) key");
 	my @keys = map { sprintf('%s%04d', $prefix, $_) } 1 .. $count;
 	$self->{digests}{$prefix} = [ map { md5($_ . md5_hex($_) x $times) } @keys ];

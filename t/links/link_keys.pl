@@ -54,7 +54,8 @@ for my $step ([ 1, $release->{name} // 'a member with long-lived keys' ], [ 2, '
 	$cluster->agreed or die 'no leader';
 
 	my $before = renewals();
-	$cluster->sql(1,
+	$cluster->sql(
+		1,
 		"SET pg_quorum.commit_mode = immediate;
 			SELECT quorum.put('k/' || n, repeat('$i', n * 10000)) FROM generate_series(1, 20) n");
 	is( $cluster->sql(

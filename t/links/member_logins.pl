@@ -43,7 +43,8 @@ sub works
 		hba => "local all all peer\n$args{hba} postgres quorum_peer 127.0.0.1/32 scram-sha-256\n");
 	$peers->{login} = $login->($peers);
 	$peers->start;
-	$peers->sql(1,
+	$peers->sql(
+		1,
 		"SET pg_quorum.commit_mode = immediate;
 			SELECT count(quorum.put('k' || i, repeat('v', 10000))) FROM generate_series(1, 50) AS i");
 

@@ -108,8 +108,9 @@ $session{commit}->query(
 );
 $session{lock}->send_line("SELECT quorum.lock('taken');");
 $session{stream}->send_line("CALL quorum.watch_stream('quiet');");
-$session{read}
-  ->send_line("SELECT 'woken by ' || value FROM quorum.wait('read', since => quorum.revision(), timeout => '30s');");
+$session{read}->send_line(
+	"SELECT 'woken by ' || value FROM quorum.wait('read', since => quorum.revision(), timeout => '30s');"
+);
 $bed->wait_until(
 	'three calls wait',
 	sub {

@@ -33,7 +33,8 @@ sub post
 
 # A slow flush is left to the flusher.  The raft worker then goes on until the store must grow:
 # a large log grows in large steps, and so has room for longer.
-$others[0]->sql("SET pg_quorum.commit_mode = immediate;
+$others[0]->sql(
+	"SET pg_quorum.commit_mode = immediate;
 	SELECT quorum.delete(repeat('x', 2500)) FROM generate_series(1, 1000)");
 $stalled->delay_flushes(600);
 $others[0]->sql("SELECT quorum.put('small', '')");
@@ -43,8 +44,8 @@ $stalled->sql("SELECT quorum.get('small')");
 $bed->wait_until('a slow flush',
 	sub { $stalled->sql('SELECT fsync_time > 600 FROM quorum.pg_stat_quorum') eq 't' });
 $stalled->stall_disk;
-$others[0]
-  ->sql("SET pg_quorum.commit_mode = immediate;
+$others[0]->sql(
+	"SET pg_quorum.commit_mode = immediate;
   	SELECT quorum.put('key/' || n, repeat('x', 16000)) FROM generate_series(1, 200) n");
 
 $bed->wait_until('the raft worker to stop',

@@ -22,7 +22,8 @@ Psql::keep_all_sessions();
 my $bed = Hosts->new(volatile_disks => 1);
 my ($n1, $n2, $n3) = $bed->cluster(3);
 be_patient($n1, $n2, $n3);
-$n1->sql("SET pg_quorum.commit_mode = immediate;
+$n1->sql(
+	"SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('k/' || i, 'v')) FROM generate_series(1, 100) i");
 
 sub status_is

@@ -23,7 +23,8 @@ my $host = $cluster->host($away);
 # Every member keeps that much, so an election changes nothing.
 my $missing = 15_000_000;
 $host->pg_quorum('stop');
-$cluster->sql($other,
+$cluster->sql(
+	$other,
 	"SET pg_quorum.commit_mode = immediate;
 		SELECT count(quorum.put('k' || i, repeat('v', $missing / 150))) FROM generate_series(1, 150) i"
 );

@@ -91,7 +91,9 @@ use constant PUT => "quorum.put('k' || i, repeat(md5(random()::text), 1000))";
 sub write_values
 {
 	my ($count) = @_;
-	return $leader->sql('SET pg_quorum.commit_mode = immediate; SELECT count(' . PUT . ") FROM generate_series(1, $count) i");
+	return $leader->sql('SET pg_quorum.commit_mode = immediate; SELECT count('
+		  . PUT
+		  . ") FROM generate_series(1, $count) i");
 }
 
 # Write so many values of 32 kB five times a second, until the job is stopped
@@ -100,7 +102,9 @@ sub keep_writing
 	my ($count) = @_;
 	return $leader->start(
 		$leader->psql_command(
-			stdin => "SET pg_quorum.commit_mode = immediate;\nSELECT count(" . PUT . ") FROM generate_series(1, $count) i \\watch 0.2\n"));
+				stdin => "SET pg_quorum.commit_mode = immediate;\nSELECT count("
+			  . PUT
+			  . ") FROM generate_series(1, $count) i \\watch 0.2\n"));
 }
 
 # ---------------------------------------------------------------------------

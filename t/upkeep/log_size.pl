@@ -46,7 +46,8 @@ sub defragment
 # The comparison fails, so the values are only in the log.
 sub write_40_mb
 {
-	return $cluster->sql(1,
+	return $cluster->sql(
+		1,
 		q{SET pg_quorum.commit_mode = immediate;
 			SELECT count(quorum.cas('k', 1, repeat('v', 1 << 20))) FROM generate_series(1, 40)});
 }

@@ -55,7 +55,8 @@ sub pages
 
 sql("SELECT quorum.lease_grant(3600, 1), quorum.lease_grant(3600, 2), quorum.put('q/1', 'leads', 1)"
 );
-sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('q/' || n, 'v', 1) FROM generate_series(2, 5) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('q/' || n, 'v', 1) FROM generate_series(2, 5) n"
+);
 my %young = map { ($_ => pages($_)) } @reads;
 
 # Lease 1 loses its keys, lease 2 is granted anew, and the others end.  A hundred rounds fill over 200 leaves.

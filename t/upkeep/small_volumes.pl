@@ -116,8 +116,7 @@ sub statements
 		  (pick('a' .. 'c'), int(1_400_000 / ($ENV{PGQ_SOAK} ? 300 : 10)**rand()));
 		my $count = int(4 * MB / $size) + 1;
 		$model{$key} = "substr(bytes, $count, $size)";
-		$sql .=
-		  "SET pg_quorum.commit_mode = immediate;
+		$sql .= "SET pg_quorum.commit_mode = immediate;
 		  	SELECT count(quorum.put('$key'::bytea, substr(bytes, i, $size))) FROM noise, generate_series(1, $count) i;"
 		  . 'SELECT quorum.compact(quorum.revision(), physical => true);';
 	}

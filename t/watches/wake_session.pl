@@ -190,7 +190,9 @@ like(error_of(sub { $session->result }), qr/57014/, 'and can be canceled');
 $session->result;
 
 my $position = subscribe($session, watch_of('k'))->{items}[0]{position};
-$admin->sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k' || n, '') FROM generate_series(1, 100) n");
+$admin->sql(
+	"SET pg_quorum.commit_mode = immediate; SELECT quorum.put('k' || n, '') FROM generate_series(1, 100) n"
+);
 my $revision = $admin->sql('SELECT quorum.revision()');
 dispatched();
 $admin->sql("SELECT quorum.compact($revision)");

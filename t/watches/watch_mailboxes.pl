@@ -46,10 +46,9 @@ my @expected = map { [] } 1 .. SESSIONS;
 sub all_heard
 {
 	my ($name) = @_;
-	sql(    "SET pg_quorum.commit_mode = immediate;
+	sql("SET pg_quorum.commit_mode = immediate;
 		SELECT quorum.put('s/' || n || '/last', '') FROM generate_series(0, "
-		  . (SESSIONS - 1)
-		  . ') n');
+		  . (SESSIONS - 1) . ') n');
 	for my $s (0 .. SESSIONS - 1)
 	{
 		push @{ $expected[$s] }, split(
@@ -98,7 +97,8 @@ ok(by_mail(), 'no stream reads the store, for its own events or those of others'
 put_many(150, 'CASE WHEN n % 11 = 0 THEN 40000 WHEN n % 3 = 0 THEN 9000 ELSE n END');
 all_heard('values that fit in a mailbox, and others between them');
 
-sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('s/1/many/' || n, 'v') FROM generate_series(1, 400) n");
+sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('s/1/many/' || n, 'v') FROM generate_series(1, 400) n"
+);
 sql("SELECT quorum.delete('s/', prefix => true)");
 all_heard('a revision that is larger than a mailbox');
 

@@ -138,8 +138,12 @@ our %STEPS = (
 	restart => [ 1, anywhere('pg_quorum restart') ],
 	transfer => [ 1, anywhere('pg_quorum transfer') ],
 	renew => [ 1, anywhere('pg_quorum renew') ],
-	compact =>
-	  [ 1, anywhere('pg_quorum psql -c "SELECT quorum.put(\'k\', \'v\')" -c "SELECT quorum.compact(quorum.revision())"') ],
+	compact => [
+		1,
+		anywhere(
+			'pg_quorum psql -c "SELECT quorum.put(\'k\', \'v\')" -c "SELECT quorum.compact(quorum.revision())"'
+		)
+	],
 	restore => [ 3, anywhere('pg_quorum backup now && pg_quorum restore --replace --yes now') ],
 	restart_all => [ 2, \&restart_all ],
 	stop_service => [ 1, \&stop_service ],

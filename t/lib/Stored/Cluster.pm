@@ -276,7 +276,8 @@ sub rewrites_values
 	  q{SELECT md5(string_agg(value, ',' ORDER BY key)) FROM quorum.range('drawn/'::bytea, prefix => true, revision => %d)};
 	my $at = $self->sql(1, 'SELECT quorum.revision()');
 	my $before = $self->sql(1, sprintf($values, $at));
-	$self->sql(1,
+	$self->sql(
+		1,
 		q{SET pg_quorum.commit_mode = immediate;
 			SELECT count(quorum.put(key, value, lease => 7)) FROM quorum.range('drawn/'::bytea, prefix => true)}
 	);
