@@ -132,9 +132,9 @@ reads_export_question(const List *revisions, bool same_roles)
 {
 	Quorum__ReadSet set = QUORUM__READ_SET__INIT;
 
-	set.asked = palloc(list_length(revisions) * sizeof(void *));
+	set.questions = palloc(list_length(revisions) * sizeof(void *));
 	for (int i = 0; i < list_length(revisions); i++)
-		set.asked[set.n_asked++] = list_nth(revisions, i);
+		set.questions[set.n_questions++] = list_nth(revisions, i);
 	set.same_roles = same_roles;
 	read_set.changed = NIL;
 	return as_text(&set.base);
@@ -256,10 +256,10 @@ import_question(const Quorum__ReadSet *set)
 {
 	MemoryContext old = MemoryContextSwitchTo(read_set.context);
 
-	for (size_t i = 0; i < set->n_asked; i++)
+	for (size_t i = 0; i < set->n_questions; i++)
 		read_set.asked = lappend(read_set.asked,
-								 reads_revisions(set->asked[i]->after,
-												 set->asked[i]->until));
+								 reads_revisions(set->questions[i]->after,
+												 set->questions[i]->until));
 	MemoryContextSwitchTo(old);
 }
 
@@ -273,15 +273,15 @@ import_set(void)
 
 	for (size_t i = 0; valid && i < set->n_reads; i++)
 		valid = is_valid(set->reads[i]);
-	for (size_t i = 0; valid && i < set->n_asked; i++)
-		valid = set->asked[i]->after > 0;
+	for (size_t i = 0; valid && i < set->n_questions; i++)
+		valid = set->questions[i]->after > 0;
 	if (!valid)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for parameter \"%s\"", READS_SETTING)));
 	if (set->n_reads > 0)
 		vouched = require_trust(OidIsValid(set->reads[0]->role));
-	if (set->n_asked > 0)
+	if (set->n_questions > 0)
 		(void) require_trust(set->same_roles);
 	if (read_set.context != NULL)
 		MemoryContextDelete(read_set.context);

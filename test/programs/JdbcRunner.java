@@ -32,21 +32,24 @@ public class JdbcRunner {
         Step step;
     }
 
-    static final Map<Integer, Object> outcomes = new HashMap<>();
+    static final Map<Integer, Object> OUTCOMES = new HashMap<>();
 
     static void bind(PreparedStatement prepared, List<Step> statements) throws SQLException {
         int number = 0;
-        for (Step statement : statements)
-            for (String parameter : statement.parameters)
+        for (Step statement : statements) {
+            for (String parameter : statement.parameters) {
                 prepared.setString(++number, parameter);
+            }
+        }
     }
 
     static List<List<String>> rowsOf(ResultSet result) throws SQLException {
         List<List<String>> rows = new ArrayList<>();
         while (result.next()) {
             List<String> row = new ArrayList<>();
-            for (int column = 1; column <= result.getMetaData().getColumnCount(); column++)
+            for (int column = 1; column <= result.getMetaData().getColumnCount(); column++) {
                 row.add(result.getString(column));
+            }
             rows.add(row);
         }
         return rows;
@@ -59,8 +62,9 @@ public class JdbcRunner {
             bind(prepared, statements);
             List<Object> results = new ArrayList<>();
             for (boolean hasRows = prepared.execute(); results.size() < statements.size();
-                    hasRows = prepared.getMoreResults())
+                    hasRows = prepared.getMoreResults()) {
                 results.add(hasRows ? rowsOf(prepared.getResultSet()) : prepared.getUpdateCount());
+            }
             return results;
         }
     }
@@ -79,24 +83,27 @@ public class JdbcRunner {
         Savepoint savepoint = connection.getAutoCommit() ? null : connection.setSavepoint();
         connection.setAutoCommit(false);
         boolean commits = block.steps.stream().allMatch(step -> perform(connection, step)) && block.commits;
-        if (savepoint == null)
+        if (savepoint == null) {
             endTransaction(connection, commits);
-        else if (commits)
+        } else if (commits) {
             connection.releaseSavepoint(savepoint);
-        else
+        } else {
             connection.rollback(savepoint);
+        }
         return commits ? "committed" : "rolled back";
     }
 
     static void endTransaction(Connection connection, boolean commits) throws SQLException {
         try {
-            if (commits)
+            if (commits) {
                 connection.commit();
-            else
+            } else {
                 connection.rollback();
+            }
         } finally {
-            if (!connection.isClosed())
+            if (!connection.isClosed()) {
                 connection.setAutoCommit(true);
+            }
         }
     }
 
@@ -108,10 +115,10 @@ public class JdbcRunner {
                 case "statement" -> execute(connection, List.of(step)).get(0);
                 default -> execute(connection, step.statements);
             };
-            outcomes.put(step.id, Map.of("result", result));
+            OUTCOMES.put(step.id, Map.of("result", result));
             return true;
         } catch (SQLException error) {
-            outcomes.put(step.id, Map.of("error", error.getSQLState(), "message", error.getMessage()));
+            OUTCOMES.put(step.id, Map.of("error", error.getSQLState(), "message", error.getMessage()));
             return false;
         }
     }
@@ -120,7 +127,7 @@ public class JdbcRunner {
         Gson gson = new Gson();
         Map<Integer, Connection> connections = new HashMap<>();
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
-        for (String line; (line = input.readLine()) != null; outcomes.clear()) {
+        for (String line; (line = input.readLine()) != null; OUTCOMES.clear()) {
             Request request = gson.fromJson(line, Request.class);
             if (request.step != null) {
                 perform(connections.get(request.port), request.step);
@@ -128,10 +135,11 @@ public class JdbcRunner {
                 String url = "jdbc:postgresql://127.0.0.1:" + request.port + "/postgres?sslmode=disable";
                 Connection former = connections.put(request.port,
                         DriverManager.getConnection(url, System.getenv("PGUSER"), ""));
-                if (former != null)
+                if (former != null) {
                     former.close();
+                }
             }
-            System.out.println(gson.toJson(outcomes));
+            System.out.println(gson.toJson(OUTCOMES));
         }
     }
 }
