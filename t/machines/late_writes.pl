@@ -33,7 +33,7 @@ sub writer
 {
 	my ($key, $on) = @_;
 	my $session = $client->session(on => $on // $proxy);
-	$session->query("SELECT quorum.put('$key', 'v0')");
+	$session->query("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('$key', 'v0')");
 	return $session;
 }
 
@@ -61,7 +61,9 @@ sub give_up
 	my $waits = "state = 'active' AND wait_event_type = 'Extension'";
 	my $own = 'pid = ' . $session->query('SELECT pg_backend_pid()');
 	my $known = length($session->output);
-	$session->send_line("SELECT quorum.$call;");
+
+	# Without LIMIT the write would be lone, and wait for its answer
+	$session->send_line("SELECT quorum.$call LIMIT 1;");
 	await_process($on, "$own AND $waits");
 	if ($first->is_running)
 	{

@@ -161,7 +161,7 @@ sub comparable
 	type($with_table);
 	is($cluster->sql(1, "SELECT enabled, quorum.get('flags/beta') FROM flags"),
 		't|on', 'table and key have changed');
-	like(type($revision), qr/\A-1\n\d+\z/, 'the revision is known after the commit');
+	like(type($revision), qr/\A-1000000\n\d+\z/, 'the revision is known after the commit');
 }
 {
 	my ($watch, $result, $payloads, $range) = indented(open_page('docs/use/watches.md'));
