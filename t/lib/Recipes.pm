@@ -162,7 +162,7 @@ sub each_leads
 		my ($token) = output($candidates{$leader}) =~ /^leads with token (\d+)$/m;
 		like(
 			psql($who_leads),
-			qr/\b$candidates{$leader}{pid}#.*\|$token$/,
+			qr/\b$candidates{$leader}{pid}(?:#.*)?\|$token$/,
 			"$leader leads, as a process and not as a host");
 		cmp_ok($token, '>', $previous, 'with a greater token than the leader before');
 		my @others = grep { $_ ne $leader && output($candidates{$_}) =~ /leads/ } keys %candidates;

@@ -24,7 +24,6 @@ my %CALLS = (
 
 # Some values are too long for a leaf, where the first releases keep them.
 my $AGE = <<'SQL';
-SET pg_quorum.commit_mode = immediate;
 SELECT count(quorum.txn('{}', ops)) FROM (
 	SELECT array_agg(quorum.op_put(prefix || repeat(md5(n::text), 8), repeat('v', CASE WHEN n % 97 = 0 THEN 9000 ELSE 1 END))) AS ops
 	FROM generate_series(1, 8000) n, unnest(ARRAY['gone/', 'live/']) prefix GROUP BY prefix, n / 100) batches;
