@@ -29,6 +29,16 @@ use constant WORKER_START_SECONDS => 60;
 # How long a new member with a small store may take to get its vote
 use constant PROMOTION_SECONDS => 30;
 
+# SQL that lets the views answer without a quorum.  As an option of the connection, the setting
+# would keep the command out of a server that lacks it, and so from seeing that it is too old.
+use constant READ_OWN_COPY => <<'SQL';
+DO $$ BEGIN
+  IF current_setting('pg_quorum.keys_consistency', true) IS NOT NULL THEN
+    SET pg_quorum.keys_consistency = serializable;
+  END IF;
+END $$;
+SQL
+
 # Returns the command line of psql for a person, with @options at its end.
 sub interactive_psql
 {
@@ -40,13 +50,12 @@ sub interactive_psql
 
 # Returns the command line of psql for this program, with @options at its end.  Its queries must
 # not find functions that other roles have created, nor get the quorum.prefix of the database or
-# the server.  The views must answer without a quorum.
+# the server.
 sub psql
 {
 	my ($self, @options) = @_;
-	my $settings =
-	  '-csearch_path=pg_catalog -cquorum.prefix= -cpg_quorum.keys_consistency=serializable';
-	my $conninfo = "dbname=postgres connect_timeout=30 options='$settings'";
+	my $conninfo =
+	  "dbname=postgres connect_timeout=30 options='-csearch_path=pg_catalog -cquorum.prefix='";
 	return $self->interactive_psql('-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', $conninfo, @options);
 }
 
@@ -56,7 +65,7 @@ sub psql
 sub execute
 {
 	my ($self, $sql, @options) = @_;
-	$sql = REQUIRE_EXTENSION . $sql if $sql =~ /\bquorum\./;
+	$sql = REQUIRE_EXTENSION . READ_OWN_COPY . $sql if $sql =~ /\bquorum\./;
 	return PgQuorum::Error::capture_psql($self->{user}, $sql, $self->psql(@options));
 }
 
