@@ -125,8 +125,8 @@ sub bad_day
 		sprintf(
 			'%s: %.1f s from the doctor to a healthy cluster, by: %s',
 			$what, time() - $began, $command));
-	is($n1->sql("SELECT quorum.put('after', '$id') > 0, quorum.get('kept')"),
-		't|yes', "$what: it has its data");
+	is($n1->sql("SELECT quorum.put('after', '$id') > 0; SELECT quorum.get('kept')"),
+		"t\nyes", "$what: it has its data");
 	return;
 }
 
