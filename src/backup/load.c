@@ -365,7 +365,7 @@ load_label(Load *load, Label *label)
 }
 
 static const char invalid_policy[] =
-"A login or the retention in it is not valid.";
+"A login, a named watch or the retention in it is not valid.";
 
 const char *
 load_commands(Load *load, List **commands, bool *with_logins)
@@ -386,6 +386,7 @@ load_commands(Load *load, List **commands, bool *with_logins)
 			migrate_implies_logins(&item);
 		if (!bytes_begin_with(key, item.key_len, KEY_POLICY) &&
 			!bytes_begin_with(key, item.key_len, KEY_DROPPED) &&
+			!bytes_begin_with(key, item.key_len, KEY_WATCH) &&
 			!bytes_begin_with(key, item.key_len, KEY_REVOCATION))
 			continue;
 		command = (Quorum__Command *)

@@ -53,6 +53,7 @@
 #include "store/copy/copy.h"
 #include "store/auth/password.h"
 #include "util/pbmem.h"
+#include "store/named_watches.h"
 #include "store/policy.h"
 #include "store/mvcc/values.h"
 #include "store/mvcc/versions.h"
@@ -486,6 +487,25 @@ add_retention(Save *save)
 }
 
 static void
+add_watches(Save *save, Relation tree)
+{
+	Quorum__Command command = QUORUM__COMMAND__INIT;
+	Quorum__WatchChange change = QUORUM__WATCH_CHANGE__INIT;
+	Quorum__NamedWatch *watch;
+	ListCell   *cell;
+
+	command.op_case = QUORUM__COMMAND__OP_WATCH_CHANGE;
+	command.watch_change = &change;
+	change.records = &watch;
+	change.n_records = 1;
+	foreach(cell, named_watches_read(tree))
+	{
+		watch = lfirst(cell);
+		add_command(save, psprintf(KEY_WATCH "%s", watch->channel), &command);
+	}
+}
+
+static void
 add_logins(Save *save, Relation tree)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
@@ -874,6 +894,7 @@ save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 	add_meta(save);
 	add_label(save);
 	add_retention(save);
+	add_watches(save, tree);
 	if (with_logins)
 		add_logins(save, tree);
 	for (i = 0; i < BUCKETS; i++)

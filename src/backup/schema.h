@@ -62,6 +62,7 @@
 /* More packed Commands, and a mark that the file has all logins */
 #define KEY_DROPPED				"pg_quorum.dropped/"
 #define KEY_REVOCATION			"pg_quorum.revocation/"
+#define KEY_WATCH				"pg_quorum.watch/"
 #define KEY_WITH_LOGINS			"pg_quorum.with_logins" /* even if none */
 
 /*

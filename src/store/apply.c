@@ -625,6 +625,8 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
 		case QUORUM__COMMAND__OP_REVOCATION:
 			return policy_apply(store, command);
+		case QUORUM__COMMAND__OP_WATCH_CHANGE:
+			return apply_watch_change(store, command->watch_change);
 		case QUORUM__COMMAND__OP_ALARM:
 			return alarms_apply(store, command->alarm, result);
 		case QUORUM__COMMAND__OP_LEASE_GRANT:

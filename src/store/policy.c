@@ -123,6 +123,8 @@ policy_is_valid(const Quorum__Command *command)
 		return role_prefix_is_valid(command->role_prefix);
 	if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 		return revocation_is_valid(command->revocation);
+	if (command->op_case == QUORUM__COMMAND__OP_WATCH_CHANGE)
+		return validate_watch_change(command->watch_change) == STORE_OK;
 	return command->op_case == QUORUM__COMMAND__OP_LOGIN &&
 		login_is_valid(command->login);
 }

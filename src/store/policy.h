@@ -37,7 +37,7 @@ typedef struct Retention
  */
 extern bool policy_parse_retention(const char *amount, Retention *retention);
 
-/* Is this a valid Retention, Login, RolePrefix or Revocation? */
+/* Is this a valid Retention, Login, RolePrefix, Revocation or WatchChange? */
 extern bool policy_is_valid(const Quorum__Command *command);
 
 /*

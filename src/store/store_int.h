@@ -59,6 +59,7 @@ struct Store
 	Overlay    *overlay;
 	List	   *member_edits;	/* of MemberEdit *, ordered by id */
 	List	   *login_edits;	/* policy.c */
+	List	   *watch_edits;	/* named_watches.c */
 	LeaseEdits *lease_edits;	/* leases.c */
 	List	   *import_edits;	/* portions of a copy (import.c) */
 	int64		index_from;		/* older versions get no index item */
@@ -159,6 +160,12 @@ extern void store_record_member(Store *store, const Quorum__Member *member);
 extern void store_record_instance(Store *store, uint64 id, uint64 instance);
 extern void store_drop_member(Store *store, uint64 id, uint64 change);
 extern bool store_member_exists(Store *store, uint64 id);
+
+/* named_watches.c */
+extern StoreError validate_watch_change(const Quorum__WatchChange *change);
+extern StoreError apply_watch_change(Store *store,
+									 const Quorum__WatchChange *change);
+extern void named_watches_write(Store *store, ChangeSlice *slice);
 
 /* leases.c */
 extern LeaseEdits *lease_edits_create(void);

@@ -293,6 +293,9 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_REVOCATION:
 			error = policy_is_valid(command) ? STORE_OK : STORE_INVALID_REQUEST;
 			break;
+		case QUORUM__COMMAND__OP_WATCH_CHANGE:
+			error = validate_watch_change(command->watch_change);
+			break;
 		case QUORUM__COMMAND__OP_ALARM:
 			error = alarms_validate(command->alarm);
 			break;

@@ -160,6 +160,7 @@ store_write(Store *store, bool finish)
 			change->value_len = edit->len;
 		}
 		policy_write(store, &slice);
+		named_watches_write(store, &slice);
 		import_write(store, &slice);
 		auth_write(store, AUTH_ROLES, &slice);
 	}
@@ -175,6 +176,7 @@ store_write(Store *store, bool finish)
 		auth_written(store);
 		store->member_edits = NIL;
 		store->login_edits = NIL;
+		store->watch_edits = NIL;
 		store->published = NULL;
 		MemoryContextReset(store->edit_context);
 	}

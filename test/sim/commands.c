@@ -48,6 +48,9 @@ commands_begin(void)
 	favorite = sim_one_in(2) ? draw_kind() : NULL;
 	sim_trait("many_logins",
 			  favorite != NULL && favorite->id == QUORUM__COMMAND__OP_LOGIN);
+	sim_trait("many_named_watches",
+			  favorite != NULL &&
+			  favorite->id == QUORUM__COMMAND__OP_WATCH_CHANGE);
 	return true;
 }
 

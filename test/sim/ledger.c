@@ -23,6 +23,7 @@
 #include "disk.h"
 #include "ledger.h"
 #include "store/copy/copy.h"
+#include "store/named_watches.h"
 #include "store/policy.h"
 #include "store/read/count.h"
 #include "store/read/meta.h"
@@ -46,6 +47,7 @@ typedef struct Entry
 	Model		imported;		/* from the chunks so far */
 	uint64		digest;			/* of the store; 0: nobody has paused here */
 	uint64		logins_digest;
+	uint64		watches_digest;
 } Entry;
 
 /* What a recovered cluster owes to the one that it came from */
@@ -431,6 +433,7 @@ digest_meta(const Quorum__StoreMeta *meta)
 	same.alarms = meta->alarms;
 	same.found_token = meta->found_token;
 	same.retention = meta->retention;
+	same.watches_index = meta->watches_index;
 	return digest_add(0, &same);
 }
 
@@ -484,12 +487,15 @@ compare_store(Entry *entry)
 	check_tallies();
 	compare_digest(&entry->digest, digest, "contents");
 
-	/* logins have no versions, so a crash or a snapshot can bring later ones */
+	/* the rest has no versions, so a crash or a snapshot can bring later ones */
 	if (!ledger_is_current())
 		return;
 	foreach(cell, policy_read_logins(SIM_TREE))
 		digest = digest_add(digest, lfirst(cell));
 	compare_digest(&entry->logins_digest, digest, "logins");
+	foreach(cell, named_watches_read(SIM_TREE))
+		digest = digest_add(digest, lfirst(cell));
+	compare_digest(&entry->watches_digest, digest, "named watches");
 }
 
 void

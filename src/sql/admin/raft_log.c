@@ -85,6 +85,10 @@ static const ShownFields shown_fields[] = {
 	{&quorum__revocation__descriptor, {"name", "stamp"}},
 	{&quorum__role_prefix__descriptor,
 	{"role", "database", "prefix", "origin"}},
+	{&quorum__watch_change__descriptor, {"drops"}},
+	{&quorum__named_watch__descriptor,
+		{"channel", "key", "range_end", "no_put", "no_delete", "only_revision",
+	"prev_value", "prefix_length", "start_revision", "created_by"}},
 	/* users and roles */
 	{&etcdserverpb__auth_user_add_request__descriptor, {"name"}},
 	{&authpb__user_add_options__descriptor, {"no_password"}},

@@ -44,6 +44,7 @@
 #include "sql/sql.h"
 #include "sql/copy/import.h"
 #include "sql/copy/import_access.h"
+#include "sql/copy/import_watches.h"
 
 #include "store/auth/access.h"
 #include "store/copy/export_lock.h"
@@ -628,7 +629,10 @@ begin_sending(ImportRun *run, List *policy)
 	/* an import that has ended is not repeated, so a new cluster does it now */
 	is_first = awaits_contents();
 	if (is_first)
+	{
 		import_first_policy(policy);
+		import_first_watches(policy, run->planned);
+	}
 	import_start(run);
 	return is_first;
 }
@@ -662,7 +666,10 @@ import_load(ImportRun *run, Load *load)
 	is_first = begin_sending(run, policy);
 	import_file(run, load);
 	if (!is_first)
+	{
 		end_sending(policy, with_logins);
+		import_watches(policy, run->result);
+	}
 }
 
 /* import(query, revision, replace) */

@@ -39,6 +39,7 @@
 #define META_AUTH_REVISION		11
 #define META_ALARMS				12
 #define META_KEY_SET			19
+#define META_WATCHES_INDEX		25
 #define META_ARCHIVED_REVISION	32
 #define META_COUNTED_FROM		35
 #define META_COUNT_NEXT_REVISION	36
@@ -633,6 +634,9 @@ meta_head(const char *meta, uint32 len, MetaHead *head)
 						break;
 					case META_AUTH_REVISION:
 						head->auth_revision = value;
+						break;
+					case META_WATCHES_INDEX:
+						head->watches_index = value;
 						break;
 				}
 				break;

@@ -25,6 +25,7 @@
  *		 and the time that was left at the last checkpoint.
  *	'm'  Members, at (id, 0).  Value: a packed Member.
  *	'n'  Logins.  bytes is the name.  Value: a packed Login.
+ *	'o'  Named watches.  bytes is the channel.  Value: a packed NamedWatch.
  *	'p'  Stored chunks ("portions") of a copy that is being imported, at
  *		 (import, number).
  *	'r', 'u', 'x'  Roles, users, and the user map.  bytes is the name, the first
@@ -70,6 +71,7 @@
 #define SPACE_LEASE		'l'
 #define SPACE_MEMBER	'm'
 #define SPACE_LOGIN		'n'
+#define SPACE_NAMED_WATCH	'o'
 #define SPACE_IMPORT	'p'
 #define SPACE_ROLE		'r'
 #define SPACE_ATTACHMENT	't'
@@ -262,6 +264,7 @@ typedef struct MetaHead
 	StorePosition counted;		/* count_next_revision and count_next_sub */
 	bool		auth_enabled;
 	uint64		auth_revision;
+	uint64		watches_index;
 	KeySet		set;			/* that contains the keys */
 	bool		corrupt;		/* is the CORRUPT alarm active? */
 	uint32		generation;		/* see tree_generation() */

@@ -1,0 +1,27 @@
+/*-------------------------------------------------------------------------
+ *
+ * import_watches.h
+ *	  The named watches of a file that is imported.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/copy/import_watches.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_SQL_IMPORT_WATCHES_H
+#define PGQ_SQL_IMPORT_WATCHES_H
+
+#include "nodes/pg_list.h"
+
+/*
+ * Create the watches among what load_policy() has returned, as far as their
+ * channels are free.  revision is the store's after the import.
+ */
+extern void import_watches(List *commands, int64 revision);
+
+/* The same before the import, in a cluster that awaits its contents */
+extern void import_first_watches(List *commands, int64 revision);
+
+#endif							/* PGQ_SQL_IMPORT_WATCHES_H */
