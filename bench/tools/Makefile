@@ -11,10 +11,10 @@ CFLAGS += -D_GNU_SOURCE -Wall -Wextra -Wno-unused-parameter
 
 all: grpcload sqlload nowork flushes
 
-grpcload: grpcload.o fill.o pages.o renewals.o watches.o kubernetes.o keys.o grpc.o protobuf.o load.o
+grpcload: grpcload.o fill.o pages.o renewals.o watchers.o watches.o kubernetes.o keys.o grpc.o protobuf.o load.o
 	$(CC) $(CFLAGS) -o $@ $^ -lnghttp2
 
-sqlload: sqlload.o load.o
+sqlload: sqlload.o watchers.o sqlwatches.o load.o
 	$(CC) $(CFLAGS) -o $@ $^ -L"$$($(PG_CONFIG) --libdir)" -lpq
 
 nowork: nowork.o

@@ -14,10 +14,10 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 
 #include <nghttp2/nghttp2.h>
@@ -32,9 +32,12 @@
 
 struct Connection
 {
-	int			fd;
 	nghttp2_session *session;
+	Connection *next_to_flush;
 	Bytes		unsent;
+	int			fd;
+	bool		awaits_room;	/* in the socket, for what is unsent */
+	bool		is_to_flush;
 };
 
 typedef enum CallKind
@@ -63,6 +66,10 @@ struct Call
 static Connection connections[MAX_CONNECTIONS];
 static int	nconnections;
 static int	in_flight;
+static int	epoll_fd = -1;
+
+/* Those that may have frames to send, so that idle connections cost nothing */
+static Connection *to_flush;
 
 /* The messages for the next call, and where the last of them begins */
 static Bytes request;
@@ -72,6 +79,28 @@ static bool
 is_stream(CallKind kind)
 {
 	return kind == STREAM || kind == ENDING_STREAM;
+}
+
+static void
+flush_later(Connection *connection)
+{
+	if (connection->is_to_flush)
+		return;
+	connection->is_to_flush = true;
+	connection->next_to_flush = to_flush;
+	to_flush = connection;
+}
+
+static void
+tell_epoll(Connection *connection, int operation)
+{
+	struct epoll_event event = {.data.ptr = connection,
+	.events = EPOLLIN | (connection->awaits_room ? EPOLLOUT : 0)};
+
+	if (epoll_fd < 0)
+		epoll_fd = epoll_create1(0);
+	if (epoll_ctl(epoll_fd, operation, connection->fd, &event) != 0)
+		fail("epoll_ctl", strerror(errno));
 }
 
 static void
@@ -223,6 +252,7 @@ start_call(Connection *connection, CallKind kind, const char *method,
 	if (c->id < 0)
 		fail(method, "the call could not be started");
 	in_flight += !is_stream(kind);
+	flush_later(connection);
 	return c;
 }
 
@@ -240,11 +270,11 @@ call_unchecked(Connection *connection, const char *method, TakeAnswer take,
 	start_call(connection, UNCHECKED, method, take, arg);
 }
 
-void
+Call *
 open_stream(Connection *connection, const char *method, TakeAnswer take,
 			void *arg)
 {
-	start_call(connection, STREAM, method, take, arg);
+	return start_call(connection, STREAM, method, take, arg);
 }
 
 /* The result is valid until "take" gets an answer whose data is NULL. */
@@ -265,6 +295,7 @@ send_on_stream(Call *stream)
 
 	/* fails, without harm, if the stream still has something to send */
 	(void) nghttp2_session_resume_data(stream->connection->session, stream->id);
+	flush_later(stream->connection);
 }
 
 Connection *
@@ -296,6 +327,8 @@ open_connection(void)
 	nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, &window, 1);
 	nghttp2_session_set_local_window_size(connection->session,
 										  NGHTTP2_FLAG_NONE, 0, WINDOW);
+	tell_epoll(connection, EPOLL_CTL_ADD);
+	flush_later(connection);
 	return connection;
 }
 
@@ -303,6 +336,8 @@ open_connection(void)
 Connection *
 connection_of_client(int number)
 {
+	if (options.connections == 0)
+		options.connections = (options.clients + 9) / 10;
 	while (nconnections < options.connections)
 		open_connection();
 	return &connections[number % options.connections];
@@ -337,6 +372,11 @@ flush(Connection *connection)
 		unsent->len -= n;
 		memmove(unsent->data, unsent->data + n, unsent->len);
 	}
+	if (connection->awaits_room != (unsent->len > 0))
+	{
+		connection->awaits_room = unsent->len > 0;
+		tell_epoll(connection, EPOLL_CTL_MOD);
+	}
 }
 
 static void
@@ -356,23 +396,26 @@ receive(Connection *connection)
 void
 pump(int timeout_ms)
 {
-	static struct pollfd polls[MAX_CONNECTIONS];
-	int			n = nconnections;
+	struct epoll_event events[256];
+	int			n;
 
+	while (to_flush != NULL)
+	{
+		Connection *connection = to_flush;
+
+		to_flush = connection->next_to_flush;
+		connection->is_to_flush = false;
+		flush(connection);
+	}
+	n = epoll_wait(epoll_fd, events, 256, timeout_ms);
 	for (int i = 0; i < n; i++)
 	{
-		flush(&connections[i]);
-		polls[i].fd = connections[i].fd;
-		polls[i].events = POLLIN | (connections[i].unsent.len > 0 ? POLLOUT : 0);
+		if (events[i].events & ~EPOLLOUT)
+			receive(events[i].data.ptr);
+		flush_later(events[i].data.ptr);
 	}
-	if (poll(polls, n, timeout_ms) <= 0)
-	{
+	if (n <= 0)
 		check_not_stuck();
-		return;
-	}
-	for (int i = 0; i < n; i++)
-		if (polls[i].revents & ~POLLOUT)
-			receive(&connections[i]);
 }
 
 void

@@ -43,8 +43,8 @@ extern void call(Connection *connection, const char *method, TakeAnswer take,
 				 void *arg);
 extern void call_unchecked(Connection *connection, const char *method,
 						   TakeAnswer take, void *arg);
-extern void open_stream(Connection *connection, const char *method,
-						TakeAnswer take, void *arg);
+extern Call *open_stream(Connection *connection, const char *method,
+						 TakeAnswer take, void *arg);
 extern Call *open_ending_stream(Connection *connection, const char *method,
 								TakeAnswer take, void *arg);
 extern void send_on_stream(Call *stream);
@@ -60,11 +60,10 @@ extern void add_put_on_success(Bytes *txn, int64_t number);
 extern void expect_keys(Slice answer, int expected);
 extern int64_t revision_of(Slice answer);
 
-/* fill.c, pages.c, renewals.c, watches.c, kubernetes.c */
+/* fill.c, pages.c, renewals.c, kubernetes.c */
 extern void run_fill(void);
 extern void run_pages(bool old);
 extern void run_renewals(void);
-extern void run_watches(bool one_key);
 extern void fill_kubernetes(void);
 extern void run_kubernetes(void);
 

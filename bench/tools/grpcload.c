@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "grpc.h"
+#include "watchers.h"
 
 #define RANGE_KEYS		1000
 
@@ -292,9 +293,9 @@ run_clients(void)
 void
 run_workload(void)
 {
-	if (is_workload("watch") || is_workload("fan_out"))
-		run_watches(is_workload("fan_out"));
-	else if (is_workload("renewals"))
+	if (run_watchers())
+		return;
+	if (is_workload("renewals"))
 		run_renewals();
 	else if (is_workload("fill_kubernetes"))
 		fill_kubernetes();

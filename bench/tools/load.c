@@ -7,10 +7,14 @@
  *	sqlload --port P --workload W [options]
  *
  *	--clients N		clients with one request in flight, watches or leases (1)
- *	--connections N	connections that gRPC's clients share (one for ten)
+ *	--connections N	connections that gRPC's clients share (one for ten;
+ *					one for all watchers)
+ *	--writer-port P	where SQL writes the watched keys (--port)
  *	--keys N		keys from which each request draws one (1000000)
  *	--name NAME		of a lock or a list; gRPC's keys then begin with "NAME/"
- *	--first N		number of the first key that "fill" writes (0)
+ *	--first N		number of the first key that "fill" writes, or the first
+ *					revision of watches (0)
+ *	--events N		that each watcher of "follow" and "stall" expects
  *	--size N		bytes of a value (256)
  *	--batch N		most puts in a transaction of "fill" (100)
  *	--rate N		watched puts a second (5000)
@@ -172,6 +176,12 @@ time_is_up(void)
 }
 
 void
+note_progress(void)
+{
+	last_progress = now_us();
+}
+
+void
 check_not_stuck(void)
 {
 	if (now_us() - last_progress > STUCK_AFTER)
@@ -252,6 +262,9 @@ set_option(int letter, const char *name)
 		case 'p':
 			options.port = (int) number_between(name, 1, 65535);
 			break;
+		case 'W':
+			options.writer_port = (int) number_between(name, 1, 65535);
+			break;
 		case 'c':
 			options.clients = (int) number_between(name, 1, 100000);
 			break;
@@ -266,6 +279,9 @@ set_option(int letter, const char *name)
 			break;
 		case 'f':
 			options.first = (int64_t) number_between(name, 0, 1e15);
+			break;
+		case 'e':
+			options.events = (int64_t) number_between(name, 1, 1e15);
 			break;
 		case 'z':
 			options.size = (int) number_between(name, 0, MAX_VALUE_SIZE);
@@ -300,11 +316,13 @@ main(int argc, char **argv)
 	static const struct option known[] = {
 		{"workload", required_argument, NULL, 'w'},
 		{"port", required_argument, NULL, 'p'},
+		{"writer-port", required_argument, NULL, 'W'},
 		{"clients", required_argument, NULL, 'c'},
 		{"connections", required_argument, NULL, 'n'},
 		{"name", required_argument, NULL, 'a'},
 		{"keys", required_argument, NULL, 'k'},
 		{"first", required_argument, NULL, 'f'},
+		{"events", required_argument, NULL, 'e'},
 		{"size", required_argument, NULL, 'z'},
 		{"batch", required_argument, NULL, 'h'},
 		{"rate", required_argument, NULL, 'r'},
@@ -323,8 +341,8 @@ main(int argc, char **argv)
 		set_option(letter, known[which].name);
 	if (options.port == 0 || options.workload == NULL || optind < argc)
 		fail("usage", "--port P --workload W [options]; see load.c");
-	if (options.connections == 0)
-		options.connections = (options.clients + 9) / 10;
+	if (options.writer_port == 0)
+		options.writer_port = options.port;
 
 	/* a thousand sessions pass the usual soft limit */
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)

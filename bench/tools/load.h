@@ -36,11 +36,13 @@ typedef struct Options
 {
 	const char *workload;
 	int			port;
+	int			writer_port;
 	int			clients;
 	int			connections;
 	const char *name;
 	int64_t		keys;
 	int64_t		first;
+	int64_t		events;
 	int			size;
 	int			batch;
 	int			rate;
@@ -70,6 +72,7 @@ extern int64_t stamp_in(const char *text, size_t size);
 
 extern void start_measuring(int64_t warm_up);
 extern bool time_is_up(void);
+extern void note_progress(void);
 extern void check_not_stuck(void);
 extern int64_t operations_due(void);
 extern void count_operation(int64_t began, int64_t ended);

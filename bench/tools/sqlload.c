@@ -19,18 +19,14 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#include "libpq-fe.h"
-#include "load.h"
-
-/* Sessions that make the watched puts */
-#define WRITERS			32
+#include "sql.h"
+#include "watchers.h"
 
 typedef enum Arguments
 {
 	NOTHING,
 	RANDOM_KEY,
 	RANDOM_PAIR,				/* a key and a value */
-	WATCHED_PAIR,
 	NAME,
 	OWN							/* the result of the workload's setup */
 } Arguments;
@@ -52,7 +48,6 @@ typedef struct Session
 	int64_t		began;
 } Session;
 
-#define PUT		"SELECT quorum.put($1::bytea, $2::bytea)"
 #define GRANT	"SELECT quorum.lease_grant(86400::bigint)"
 
 static const Workload workloads[] = {
@@ -77,8 +72,6 @@ static const Workload workloads[] = {
 	{"list", NAME,
 		{"SELECT sum(length(value)) "
 	"FROM quorum.range($1::bytea || '/'::bytea, prefix => true)"}, NULL},
-	{"watch", WATCHED_PAIR, {PUT}, NULL},
-	{"watch_stream", WATCHED_PAIR, {PUT}, NULL},
 	{NULL, NOTHING, {NULL}, NULL}
 };
 
@@ -87,12 +80,12 @@ static const Workload *workload;
 static int	epoll_fd;
 static int	busy = 0;
 
-static PGresult *
-check(Session *session, PGresult *result)
+PGresult *
+check(PGconn *conn, PGresult *result)
 {
 	if (PQresultStatus(result) != PGRES_TUPLES_OK &&
 		PQresultStatus(result) != PGRES_COMMAND_OK)
-		fail(options.workload, PQerrorMessage(session->conn));
+		fail(options.workload, PQerrorMessage(conn));
 	return result;
 }
 
@@ -104,25 +97,27 @@ execute(Session *session, const char *format, int number)
 	PGresult   *result;
 
 	snprintf(sql, sizeof(sql), format, number);
-	result = check(session, PQexec(session->conn, sql));
+	result = check(session->conn, PQexec(session->conn, sql));
 	snprintf(session->own, sizeof(session->own), "%s", PQgetvalue(result, 0, 0));
 	PQclear(result);
 }
 
-static void
-open_session(Session *session)
+PGconn *
+connect_session(int port, int epoll, void *tag)
 {
-	struct epoll_event event = {.events = EPOLLIN, .data.ptr = session};
+	struct epoll_event event = {.events = EPOLLIN, .data.ptr = tag};
 	char		conninfo[128];
+	PGconn	   *conn;
 
 	snprintf(conninfo, sizeof(conninfo),
 			 "host=127.0.0.1 port=%d user=postgres dbname=postgres "
-			 "sslmode=disable gssencmode=disable", options.port);
-	session->conn = PQconnectdb(conninfo);
-	if (PQstatus(session->conn) != CONNECTION_OK)
-		fail("could not connect", PQerrorMessage(session->conn));
-	if (epoll_ctl(epoll_fd, EPOLL_CTL_ADD, PQsocket(session->conn), &event) != 0)
+			 "sslmode=disable gssencmode=disable", port);
+	conn = PQconnectdb(conninfo);
+	if (PQstatus(conn) != CONNECTION_OK)
+		fail("could not connect", PQerrorMessage(conn));
+	if (epoll_ctl(epoll, EPOLL_CTL_ADD, PQsocket(conn), &event) != 0)
 		fail("epoll_ctl", strerror(errno));
+	return conn;
 }
 
 static Session *
@@ -134,11 +129,11 @@ open_clients(int n)
 	{
 		Session    *session = &sessions[i];
 
-		open_session(session);
+		session->conn = connect_session(options.port, epoll_fd, session);
 		if (workload->setup != NULL)
 			execute(session, workload->setup, i);
 		for (int step = 0; step < 2 && workload->statements[step]; step++)
-			PQclear(check(session,
+			PQclear(check(session->conn,
 						  PQprepare(session->conn, step_names[step],
 									workload->statements[step], 0, NULL)));
 	}
@@ -165,12 +160,6 @@ send_step(Session *session)
 		case RANDOM_PAIR:
 			format_key(key, random_below(options.keys));
 			values[n++] = random_value(options.size);
-			break;
-		case WATCHED_PAIR:
-			lengths[0] = snprintf(key, sizeof(key), "watched/%d/key",
-								  (int) random_below(options.clients));
-			values[n++] = stamped_value();
-			lengths[1] = (int) strlen(values[1]);
 			break;
 		case NAME:
 			values[0] = options.name;
@@ -207,30 +196,9 @@ end_step(Session *session)
 	}
 	session->is_busy = false;
 	busy--;
-	if (workload->arguments == WATCHED_PAIR)
-		return;
 	count_operation(session->began, now_us());
 	if (!time_is_up())
 		start_operation(session);
-}
-
-static void
-take_notifications(Session *session)
-{
-	PGnotify   *event;
-
-	while ((event = PQnotifies(session->conn)) != NULL)
-	{
-		count_operation(stamp_in(event->extra, strlen(event->extra)), now_us());
-		PQfreemem(event);
-	}
-	if (is_workload("watch_stream") && !session->is_busy &&
-		PQtransactionStatus(session->conn) == PQTRANS_ACTIVE &&
-		!PQisBusy(session->conn))
-	{
-		check(session, PQgetResult(session->conn));
-		fail(options.workload, "the call has ended");
-	}
 }
 
 static void
@@ -238,7 +206,6 @@ receive(Session *session)
 {
 	if (!PQconsumeInput(session->conn))
 		fail(options.workload, PQerrorMessage(session->conn));
-	take_notifications(session);
 	while (session->is_busy && !PQisBusy(session->conn))
 	{
 		PGresult   *result = PQgetResult(session->conn);
@@ -248,7 +215,8 @@ receive(Session *session)
 			end_step(session);
 			return;
 		}
-		if (PQntuples(check(session, result)) != 1 || PQgetisnull(result, 0, 0))
+		if (PQntuples(check(session->conn, result)) != 1 ||
+			PQgetisnull(result, 0, 0))
 			fail(options.workload, "the result is missing");
 		PQclear(result);
 	}
@@ -266,82 +234,23 @@ pump(int timeout_ms)
 		check_not_stuck();
 }
 
-/* A session for each watch.  Returns when all of them wait for events. */
-static void
-open_watches(Session *writer)
-{
-	static Session *watchers;
-
-	watchers = allocate(options.clients, sizeof(Session));
-	execute(writer, "SELECT quorum.revision() + 1", 0);
-	for (int i = 0; i < options.clients; i++)
-	{
-		char		sql[256];
-
-		open_session(&watchers[i]);
-		if (is_workload("watch"))
-		{
-			execute(&watchers[i],
-					"SELECT quorum.watch('watched/%d/', prefix => true)", i);
-			continue;
-		}
-		snprintf(sql, sizeof(sql),
-				 "CALL quorum.watch_stream('watched/%d/', prefix => true, "
-				 "start_revision => %s)", i, writer->own);
-		if (!PQsendQuery(watchers[i].conn, sql))
-			fail(options.workload, PQerrorMessage(watchers[i].conn));
-	}
-
-	/* a call does not say when it has begun */
-	for (int64_t until = now_us() + SECOND / 2; now_us() < until;)
-		pump(100);
-}
-
-/* An operation is an event; its latency counts from the sending of its put. */
-static void
-run_watches(Session *writers)
-{
-	int64_t		sent = 0;
-
-	open_watches(&writers[0]);
-	start_measuring(SECOND);
-	while (!time_is_up())
-	{
-		int64_t		due = operations_due();
-
-		for (int i = 0; i < WRITERS && sent < due; i++)
-			if (!writers[i].is_busy)
-			{
-				start_operation(&writers[i]);
-				sent++;
-			}
-		pump(1);
-	}
-}
-
 void
 run_workload(void)
 {
 	static Session *sessions;
 
+	if (run_watchers())
+		return;
 	for (workload = workloads; !is_workload(workload->name); workload++)
 		if (workload[1].name == NULL)
 			fail(options.workload, "no such workload");
 	epoll_fd = epoll_create1(0);
-	if (workload->arguments == WATCHED_PAIR)
-	{
-		sessions = open_clients(WRITERS);
-		run_watches(sessions);
-	}
-	else
-	{
-		sessions = open_clients(options.clients);
+	sessions = open_clients(options.clients);
 
-		/* new sessions first fill their caches */
-		start_measuring(SECOND * (60 + options.clients) / 200);
-		for (int i = 0; i < options.clients; i++)
-			start_operation(&sessions[i]);
-	}
+	/* new sessions first fill their caches */
+	start_measuring(SECOND * (60 + options.clients) / 200);
+	for (int i = 0; i < options.clients; i++)
+		start_operation(&sessions[i]);
 	while (busy > 0)
 		pump(1000);
 }

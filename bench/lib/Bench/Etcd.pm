@@ -24,6 +24,7 @@ sub new
 		port  => $args{port},
 		program => $args{program},
 		quota => $args{quota},
+		flags => $args{flags} // [],
 		pids  => [],
 		http  => HTTP::Tiny->new(timeout => 20) }, $class;
 	return $self;
@@ -56,6 +57,7 @@ sub start
 			member_flags(name => "m$i", data_dir => "$self->{dir}/m$i", client_url => $client, peer_url => $peer, cluster => \@cluster),
 			'--peer-auto-tls',
 			($self->{quota} ? ('--quota-backend-bytes', $self->{quota}) : ()),
+			@{ $self->{flags} },
 			'--logger', 'zap', '--log-level', 'error');
 	}
 	my $failure;

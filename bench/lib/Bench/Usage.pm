@@ -159,11 +159,12 @@ sub dirtied
 }
 
 # The sum of the proportional set sizes, in bytes
-sub memory
+sub memory_of
 {
-	my ($self) = @_;
-	return 1024 *
-	  sum0(map { file_content("/proc/$_/smaps_rollup") =~ /^Pss: +(\d+)/m } $self->processes);
+	my (@pids) = @_;
+	return 1024 * sum0(map { file_content("/proc/$_/smaps_rollup") =~ /^Pss: +(\d+)/m } @pids);
 }
+
+sub memory { my ($self) = @_; return memory_of($self->processes) }
 
 1;
