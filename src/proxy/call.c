@@ -44,6 +44,7 @@
 #include "member/leases/session_lease.h"
 #include "member/leases/session_locks.h"
 #include "member/process/procedure.h"
+#include "member/process/statement_snapshot.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
@@ -516,6 +517,8 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	}
 	client_watch_wait(function->awaited != NULL &&
 					  !(function->traits & FN_MAKES_LEASE));
+	if (function->traits & FN_EVENTS)
+		statement_snapshot_drop(fcinfo);
 	PG_TRY();
 	{
 		proxy_takes_reports = true;
@@ -531,6 +534,8 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 		client_watch_wait(false);
 	}
 	PG_END_TRY();
+	if (function->traits & FN_EVENTS)
+		statement_snapshot_renew(fcinfo);
 	/* an error would hide a write that has been made */
 	if (kind < PROXY_WRITE || request.join == JOIN_WRITES)
 		snapshot_verify();

@@ -21,6 +21,7 @@
 #include "postmaster/interrupt.h"
 #include "storage/latch.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
 #include "connect/dial.h"
@@ -172,6 +173,7 @@ wait_once(bool to_write, long timeout_ms)
 	timeout_ms = Min(timeout_ms, awaited != NULL ? QUEUE_CHECK_MS : SLEEP_MS);
 	timeout_ms = proxy_urgent_sleep_ms(timeout_ms);
 	progress_note();
+	InvalidateCatalogSnapshot();	/* see statement_snapshot.h */
 	if (!to_write)
 		rc = wait_for_input(timeout_ms);
 	else
@@ -200,6 +202,7 @@ proxy_await_connection(Dial *dial, char **problem)
 		   !proxy_urgent_gives_up(proxy_connection.dialed_at))
 	{
 		check_session();
+		InvalidateCatalogSnapshot();	/* see statement_snapshot.h */
 		state = dial_wait(dial, proxy_urgent_sleep_ms(SLEEP_MS),
 						  proxy_wait_event());
 	}

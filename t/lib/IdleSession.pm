@@ -28,9 +28,15 @@ sub bytes_of { my ($text) = @_; return encode_base64($text, '') }
 sub new
 {
 	my ($class, $cluster, $member) = @_;
-	my $self = bless { raw => RawClient->new('127.0.0.1:' . $cluster->port($member)), heard => [] },
-	  $class;
-	my $startup = pack('nn(Z*)*', 3, 0, user => $cluster->superuser, database => 'postgres', '');
+	return $class->on_port($cluster->port($member), $cluster->superuser, 'postgres');
+}
+
+# A session of any instance
+sub on_port
+{
+	my ($class, $port, $user, $database) = @_;
+	my $self = bless { raw => RawClient->new("127.0.0.1:$port"), heard => [] }, $class;
+	my $startup = pack('nn(Z*)*', 3, 0, user => $user, database => $database, '');
 	$self->{raw}->send(pack('N', 4 + length $startup) . $startup);
 	$self->result;
 	return $self;

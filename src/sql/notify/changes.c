@@ -4,8 +4,8 @@
  *	  changes() and wait(): events after a revision.
  *
  * Both are stateless: the caller remembers the revision up to which it has
- * seen events.  wait() holds its statement's snapshot while it waits, which
- * holds back vacuum.  Therefore it waits for at most 30 seconds.
+ * seen events.  A statement that also reads tables keeps its snapshot in wait(),
+ * which holds back vacuum.  Therefore wait() lasts for at most 30 seconds.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -22,6 +22,7 @@
 #include "util/clock.h"
 #include "transaction/local_commit.h"
 #include "member/member.h"
+#include "member/process/statement_snapshot.h"
 #include "sql/notify/arguments.h"
 #include "sql/notify/session.h"
 #include "proxy/proxy.h"
@@ -203,7 +204,9 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 		if (changes.sink.rows > 0 || left <= 0)
 			break;
 		since = next->revision - 1;
+		statement_snapshot_drop(fcinfo);
 		member_wait_change(&since, groups, (int) left, &rest);
+		statement_snapshot_renew(fcinfo);
 		next->revision = since + 1;
 		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
