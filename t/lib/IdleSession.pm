@@ -44,26 +44,52 @@ sub on_port
 
 sub pid { my ($self) = @_; return $self->{pid} }
 
+# Has a whole message been read from the socket?
+sub has_message
+{
+	my ($self) = @_;
+	my $raw = $self->{raw};
+	return length $raw->{in} >= 5 && length $raw->{in} > unpack('xN', $raw->{in});
+}
+
 # Take the next message, and return its type.  Dies on an error, and if none comes.
 sub receive
 {
 	my ($self) = @_;
 	my $raw = $self->{raw};
-	while (length $raw->{in} < 5 || length $raw->{in} <= unpack('xN', $raw->{in}))
+	until ($self->has_message)
 	{
 		$raw->read_some(RawClient::SOON) or croak 'the server is silent';
 	}
 	my ($type, $body) = unpack('ax4a*', substr($raw->{in}, 0, 1 + unpack('xN', $raw->{in}), ''));
+	$self->handle($type, $body);
+	return $type;
+}
+
+# Take the messages that have arrived, without waiting.
+sub receive_arrived
+{
+	my ($self) = @_;
+	while ($self->has_message || ($self->{raw}->read_some(0) // croak 'the session has ended'))
+	{
+		$self->receive while $self->has_message;
+	}
+	return;
+}
+
+sub handle
+{
+	my ($self, $type, $body) = @_;
 	croak $body =~ tr/\0/ /r if $type eq 'E';
 	$self->{pid} = unpack('N', $body) if $type eq 'K';
-	$self->{value} = substr($body, 6) if $type eq 'D';
+	$self->{value} = substr($body, 6) if $type eq 'D' && length $body >= 6;
 	if ($type eq 'A')
 	{
 		my ($sender, $channel, $payload) = unpack('NZ*Z*', $body);
 		push @{ $self->{heard} },
 		  $sender == 0 && $channel eq 'quorum_poll' ? decode_json($payload) : "$channel: $payload";
 	}
-	return $type;
+	return;
 }
 
 # Send statements in one packet.
