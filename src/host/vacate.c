@@ -10,6 +10,9 @@
  * processes.  When the command has ended, the workers start again and the
  * members reconnect, as after a crash.
  *
+ * They must be gone before the command looks: DROP DATABASE WITH (FORCE) fails
+ * at once if its user may not terminate a process that it finds.
+ *
  * A copy or a move of a large database takes long.  PostgreSQL lets a new
  * connection wait for the lock meanwhile.  The other members give up after a
  * few seconds and try again, but their old connections would go on waiting,
@@ -34,25 +37,41 @@
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "postmaster/bgworker.h"
+#include "storage/latch.h"
 #include "storage/lmgr.h"
+#include "storage/procarray.h"
 #include "utils/acl.h"
 #include "utils/backend_status.h"
+#include "utils/wait_event.h"
 
 #include "member/trust/peer_role.h"
 #include "member/process/database.h"
+#include "member/state/timeouts.h"
+#include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "vacate.h"
+#include "util/clock.h"
 #include "util/compat.h"
 #include "util/reason.h"
 
-/* Is this one of our background workers, or a connection of another member? */
+/* The wait for our processes; after it, PostgreSQL's own rules apply */
+#define GONE_WITHIN_MS		(3 * LEAVE_MS)
+#define LOOK_EVERY_MS		10
+
+/*
+ * Is this one of our background workers, or a connection of another member?
+ *
+ * A connection from another database stands for a user of the store, and ends
+ * only by force.  But it logs in as a superuser, so no owner could end it.
+ */
 static bool
-is_ours(const PgBackendStatus *entry)
+is_ours(const PgBackendStatus *entry, bool force)
 {
 	const char *type;
 
 	if (entry->st_backendType == B_BACKEND)
-		return peer_role_is_member(entry->st_userid, entry->st_appname);
+		return peer_role_is_member(entry->st_userid, entry->st_appname) ||
+			(force && proxy_is_loopback_client(entry));
 	if (entry->st_backendType != B_BG_WORKER)
 		return false;
 	type = GetBackgroundWorkerTypeByPid(entry->st_procpid);
@@ -102,14 +121,44 @@ database_needed(Node *stmt, LOCKMODE *lock)
 	return NULL;
 }
 
+static bool
+is_forced(Node *stmt)
+{
+	return IsA(stmt, DropdbStmt) &&
+		find_option(castNode(DropdbStmt, stmt)->options, "force") != NULL;
+}
+
+static void
+await_end(List *pids)
+{
+	static uint32 wait_event = 0;
+	ClockTime	since = clock_now();
+	ListCell   *lc;
+
+	foreach(lc, pids)
+	{
+		while (BackendPidGetProc(lfirst_int(lc)) != NULL &&
+			   !clock_exceeds(since, clock_now(), GONE_WITHIN_MS))
+		{
+			(void) WaitLatch(MyLatch,
+							 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+							 LOOK_EVERY_MS,
+							 pgq_wait_event(&wait_event, "QuorumVacate"));
+			ResetLatch(MyLatch);
+			CHECK_FOR_INTERRUPTS();
+		}
+	}
+}
+
 /*
  * Lock the store's database and terminate our sessions in it.  Does nothing if
  * the command will be refused for another reason.
  */
 static void
-vacate(LOCKMODE lock)
+vacate(LOCKMODE lock, bool force)
 {
 	Oid			database = get_database_oid(setting_database, true);
+	List	   *pids = NIL;
 	int			n;
 	int			i;
 
@@ -118,15 +167,20 @@ vacate(LOCKMODE lock)
 		return;
 	LockSharedObject(DatabaseRelationId, database, 0, lock);
 
+	pgstat_clear_backend_activity_snapshot();
 	n = pgstat_fetch_stat_numbackends();
 	for (i = 1; i <= n; i++)
 	{
 		const PgBackendStatus *entry = pgq_backend_status(i);
 
 		if (entry != NULL && entry->st_procpid > 0 &&
-			entry->st_databaseid == database && is_ours(entry))
+			entry->st_databaseid == database && is_ours(entry, force))
+		{
 			(void) kill(entry->st_procpid, SIGTERM);
+			pids = lappend_int(pids, entry->st_procpid);
+		}
 	}
+	await_end(pids);
 }
 
 bool
@@ -139,7 +193,7 @@ vacate_for(Node *stmt, bool top_level)
 
 	/* PostgreSQL refuses the others in a transaction block */
 	if (ours && (rename || (top_level && !IsTransactionBlock())))
-		vacate(lock);
+		vacate(lock, is_forced(stmt));
 	return ours && rename;
 }
 

@@ -21,10 +21,12 @@
 
 #include <poll.h>
 
+#include "catalog/pg_authid.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/shmem.h"
+#include "utils/backend_status.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -488,6 +490,14 @@ proxy_is_client(void)
 {
 	return application_name != NULL &&
 		strcmp(application_name, APPLICATION_NAME) == 0;
+}
+
+bool
+proxy_is_loopback_client(const PgBackendStatus *session)
+{
+	return session->st_userid == BOOTSTRAP_SUPERUSERID &&
+		session->st_clientaddr.addr.ss_family == AF_UNIX &&
+		strcmp(session->st_appname, APPLICATION_NAME) == 0;
 }
 
 bool

@@ -67,6 +67,10 @@ extern void proxy_refuse_client(void);
 /* Has a proxy opened this session? */
 extern bool proxy_is_client(void);
 
+/* Does that session serve one in another database of this server? */
+struct PgBackendStatus;
+extern bool proxy_is_loopback_client(const struct PgBackendStatus *session);
+
 /* Called once: when the library is loaded, or by proxy_note_database() */
 extern void proxy_init(void);
 
