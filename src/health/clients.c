@@ -42,7 +42,7 @@ static const char *const causes[REFUSAL_KINDS] = {
 };
 
 /* As pg_stat_ssl, which does not show others' certificates to every role */
-static bool
+bool
 may_see_clients(void)
 {
 	Oid			admin = get_role_oid("quorum_admin", true);

@@ -173,6 +173,10 @@ extern void examine_names(Diagnosis *d);
 extern void examine_connections(Diagnosis *d);
 extern void examine_certificates(Diagnosis *d);
 extern void examine_clients(Diagnosis *d);
+extern void examine_listeners(Diagnosis *d);
+
+/* May the current role learn who the clients are? */
+extern bool may_see_clients(void);
 
 /* The field "clients", as JSON */
 extern const char *clients_document(void);

@@ -191,6 +191,7 @@ examine_setup(Diagnosis *d)
 	examine_extension(d);
 	examine_names(d);
 	examine_connections(d);
+	examine_listeners(d);
 	if (d->meta != NULL && d->leader != NULL)
 		examine_history(d);
 }

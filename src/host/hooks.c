@@ -31,6 +31,7 @@
 #include "member/network/reserve.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_sessions.h"
+#include "member/volume/notify_queue.h"
 #include "sql/notify/notify.h"
 #include "proxy/proxy.h"
 #include "require_leader.h"
@@ -136,6 +137,7 @@ run_alter_set(UTILITY_PARAMETERS)
 static pg_noinline void
 run_listen(UTILITY_PARAMETERS)
 {
+	notify_queue_note_listener();
 	notify_listen(((ListenStmt *) pstmt->utilityStmt)->conditionname);
 	next_utility(UTILITY_ARGUMENTS);
 }

@@ -32,6 +32,7 @@
 #include "member/shmem.h"
 #include "member/logins/logins_sessions.h"
 #include "member/upkeep/lapse_sessions.h"
+#include "member/volume/notify_queue.h"
 
 Size
 member_shmem_size(void)
@@ -53,6 +54,7 @@ member_shmem_size(void)
 	size = add_size(size, logins_sessions_shmem_size());
 	size = add_size(size, lapse_sessions_shmem_size());
 	size = add_size(size, clients_shmem_size());
+	size = add_size(size, notify_queue_shmem_size());
 	return size;
 }
 
@@ -78,4 +80,5 @@ member_shmem_init(void)
 	logins_sessions_shmem_init();
 	lapse_sessions_shmem_init();
 	clients_shmem_init();
+	notify_queue_shmem_init();
 }

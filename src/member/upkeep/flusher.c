@@ -55,6 +55,7 @@
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
 #include "member/volume/disks.h"
+#include "member/volume/notify_queue.h"
 #include "member/volume/wal_ahead.h"
 #include "member/world/world.h"
 #include "settings/settings.h"
@@ -173,6 +174,7 @@ member_flusher_main(Datum arg)
 		{
 			looked_at = clock_now();
 			watch_disks();
+			notify_queue_trim();
 			/* these two have something to do when the server is told to stop */
 			if (!shutdown_is_known() && shutdown_has_begun())
 			{
