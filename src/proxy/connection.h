@@ -92,12 +92,6 @@ extern void proxy_unlock_last_row(void);
 /* The next call may lock rows until the member's transaction ends */
 extern void proxy_expect_row_locks(void);
 
-/*
- * Let a worker of a member be a proxy of its own server, with the privileges
- * of a role.  Needs a transaction.
- */
-extern void proxy_loopback_as(Oid role);
-
 /* Give up the connection, for example because it is in an unknown state */
 extern void proxy_disconnect(void);
 

@@ -35,9 +35,6 @@
 
 bool		proxy_loopback = false;
 
-/* Of a worker, whose connections have it from the start */
-static Oid	fixed_role = InvalidOid;
-
 void
 proxy_note_database(const char *database)
 {
@@ -47,14 +44,6 @@ proxy_note_database(const char *database)
 	/* now, so that libraries which the session loads commit before the keys */
 	if (proxy_loopback)
 		proxy_init();
-}
-
-void
-proxy_loopback_as(Oid role)
-{
-	proxy_loopback = true;
-	fixed_role = role;
-	(void) proxy_members();		/* that reads the catalogs once */
 }
 
 static void
@@ -72,18 +61,12 @@ require_connect(Oid login)
 						   GetUserNameFromId(login, false))));
 }
 
-/*
- * A worker connects outside of transactions.  It serves only the watches of
- * sessions that were admitted.
- */
 void
 proxy_loopback_admit(void)
 {
-	Oid			login = OidIsValid(fixed_role) ? InvalidOid :
-		GetSessionUserId();
+	Oid			login = GetSessionUserId();
 
-	if (OidIsValid(login))
-		require_connect(login);
+	require_connect(login);
 	reserve_check_on_behalf(login);
 }
 
@@ -111,19 +94,6 @@ add_parameter(StringInfo conninfo, const char *name, const char *value)
 	appendStringInfoChar(conninfo, '\'');
 }
 
-/* The server splits its options at spaces */
-static char *
-role_option(Oid role)
-{
-	StringInfoData option;
-
-	initStringInfo(&option);
-	appendStringInfoString(&option, "-c role=");
-	for (const char *p = GetUserNameFromId(role, false); *p != '\0'; p++)
-		appendStringInfo(&option, "\\%c", *p);
-	return option.data;
-}
-
 char *
 proxy_loopback_conninfo(void)
 {
@@ -143,7 +113,5 @@ proxy_loopback_conninfo(void)
 	add_parameter(&conninfo, "dbname", setting_database);
 	add_parameter(&conninfo, "user",
 				  GetUserNameFromId(BOOTSTRAP_SUPERUSERID, false));
-	if (OidIsValid(fixed_role))
-		add_parameter(&conninfo, "options", role_option(fixed_role));
 	return conninfo.data;
 }

@@ -67,7 +67,9 @@ typedef enum CursorStatus
 	CURSOR_OUTDATED,			/* the store went back behind its position */
 	CURSOR_DROPPED,				/* the history has another id */
 	CURSOR_DENIED,				/* its user may not read the range */
-	CURSOR_STRANDED				/* the member will get no more events */
+	CURSOR_STRANDED,			/* the member will get no more events */
+	CURSOR_LAPSED,				/* it gets none at present */
+	CURSOR_UNREADABLE			/* the history could not be read for long */
 } CursorStatus;
 
 /* Where events come from, as its owner has last seen it */
@@ -150,6 +152,13 @@ watch_range_is_empty(const WatchRange *range)
 						 range->end_len) >= 0;
 }
 
+static inline bool
+watch_range_is_same(const WatchRange *a, const WatchRange *b)
+{
+	return bytes_equal(a->key, a->key_len, b->key, b->key_len) &&
+		bytes_equal(a->end, a->end_len, b->end, b->end_len);
+}
+
 static inline int
 watch_kind_of(const Mvccpb__Event *event)
 {
@@ -163,6 +172,36 @@ position_compare(const StorePosition *a, const StorePosition *b)
 	if (a->revision != b->revision)
 		return a->revision < b->revision ? -1 : 1;
 	return a->sub < b->sub ? -1 : a->sub > b->sub ? 1 : 0;
+}
+
+static inline bool
+position_precedes(StorePosition a, StorePosition b)
+{
+	return position_compare(&a, &b) < 0;
+}
+
+static inline StorePosition
+position_max(StorePosition a, StorePosition b)
+{
+	return position_precedes(a, b) ? b : a;
+}
+
+static inline StorePosition
+position_min(StorePosition a, StorePosition b)
+{
+	return position_precedes(a, b) ? a : b;
+}
+
+static inline StorePosition
+position_after(StorePosition change)
+{
+	return (StorePosition) {change.revision, change.sub + 1};
+}
+
+static inline bool
+history_is_same(WatchHistory a, WatchHistory b)
+{
+	return a.id == b.id && a.epoch == b.epoch;
 }
 
 #endif							/* PGQ_WATCH_CURSOR_H */

@@ -23,7 +23,6 @@
 
 /* Types of messages to the client */
 #define NO_MESSAGE				'\0'
-#define NOTIFICATION_RESPONSE	'A'
 #define ERROR_RESPONSE			'E'
 #define NOTICE_RESPONSE			'N'
 #define READY_FOR_QUERY			'Z'
@@ -52,9 +51,7 @@ call(OutputMoment moment)
 static int
 put_message(char type, const char *body, size_t len)
 {
-	if (type == NOTIFICATION_RESPONSE)
-		call(OUTPUT_BEFORE_NOTIFICATION);
-	else if (type == READY_FOR_QUERY)
+	if (type == READY_FOR_QUERY)
 	{
 		call(OUTPUT_BEFORE_READY);
 		call(OUTPUT_READY);

@@ -32,9 +32,6 @@ typedef enum OutputMoment
 	/* ReadyForQuery is flushed, outside of a transaction block */
 	OUTPUT_IDLE,
 
-	/* a notification is next, also one that a user of this file puts */
-	OUTPUT_BEFORE_NOTIFICATION,
-
 	/* a flush is next, but not of ReadyForQuery, an error or a notice */
 	OUTPUT_BEFORE_FLUSH,
 

@@ -17,7 +17,7 @@
 
 #include "fmgr.h"
 
-#include "sql/notify/registry.h"
+#include "sql/notify/spec.h"
 
 extern void argument_range(FunctionCallInfo fcinfo, int argno,
 						   WatchRange *range);

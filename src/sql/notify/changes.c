@@ -24,7 +24,8 @@
 #include "member/member.h"
 #include "member/process/statement_snapshot.h"
 #include "sql/notify/arguments.h"
-#include "sql/notify/session.h"
+#include "sql/notify/follow.h"
+#include "sql/notify/permit.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 
@@ -152,6 +153,34 @@ wait_timeout(FunctionCallInfo fcinfo, int argno)
 	return timeout;
 }
 
+/* FollowEvent: wait() reads the event itself */
+static bool
+note_event(Follow *follow, const Change *change)
+{
+	follow->is_done = true;
+	return false;
+}
+
+/*
+ * Sleep until the cursor has an event or cannot go on, or until the deadline.
+ * Moves it past the changes of other keys, which may be compacted meanwhile.
+ */
+static void
+await_event(WatchCursor *cursor, ClockTime deadline)
+{
+	Follow		follow = {.event = note_event, .deadline = deadline};
+	WatchSpec	spec = {
+		.range = cursor->range,
+		.kinds = cursor->kinds,
+		.told_revision = cursor->next.revision - 1,
+		.history = cursor->history
+	};
+
+	follow_watch(&follow, &spec);
+	if (follow.status == CURSOR_OK)
+		cursor->next.revision = follow.next.revision;
+}
+
 /*
  * wait(key, range_end, prefix, since, timeout, max_rows)
  *
@@ -168,7 +197,6 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 	WatchSource source;
 	int64		since;
 	int			timeout;
-	int			rest = 0;
 	KeyGroups	groups;
 	ClockTime	deadline;
 
@@ -192,26 +220,22 @@ wait_form(FunctionCallInfo fcinfo, SqlForm form)
 	begin_changes(&changes, &source, since);
 	for (;;)
 	{
-		long		left;
-
 		/* a revision that was compacted must cause its error */
 		if (next->revision > source.compacted)
 			next->revision = member_skip_unchanged(next->revision - 1,
 												   groups) + 1;
 		add_changes(&changes, &source);
 		sql_end_read(source.tree);
-		left = clock_ms_between(clock_now(), deadline);
-		if (changes.sink.rows > 0 || left <= 0)
+		if (changes.sink.rows > 0 || clock_now() >= deadline)
 			break;
-		since = next->revision - 1;
 		statement_snapshot_drop(fcinfo);
-		member_wait_change(&since, groups, (int) left, &rest);
+		await_event(&changes.cursor, deadline);
 		statement_snapshot_renew(fcinfo);
-		next->revision = since + 1;
-		CHECK_FOR_INTERRUPTS();
 		member_refuse_quarantined();
 		watch_source_look(&source, sql_begin_read(true));
 	}
+	if (changes.sink.rows == 0)
+		follow_require_service();
 	end_changes(&changes);
 	return (Datum) 0;
 }

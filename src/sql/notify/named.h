@@ -15,36 +15,24 @@
 #ifndef PGQ_NOTIFY_NAMED_H
 #define PGQ_NOTIFY_NAMED_H
 
-#include "storage/lockdefs.h"
+#include "nodes/pg_list.h"
+#include "utils/relcache.h"
 
-#include "sql/notify/registry.h"
+#include "sql/notify/spec.h"
 
-/*
- * Functions for the notifier.  All except named_load() and named_least_told()
- * must be called inside a transaction.
- */
+typedef struct NamedWatch
+{
+	char		channel[NAMEDATALEN];
+	NameData	created_by;
+	WatchSpec	spec;			/* told_revision is its start revision */
+} NamedWatch;
 
-/* The relation of the store; InvalidOid if the extension does not exist */
-extern Oid	named_find_store(void);
+/* Both need a transaction */
+extern NamedWatch *named_find(const char *channel);
+extern List *named_all(void);
 
-/*
- * Before named_save_progress() and named_go_back(): keep the tables from being
- * dropped until the end of the transaction.  Returns false, without waiting, if
- * that is not possible now.
- */
-extern bool named_lock_tables(LOCKMODE mode);
-
-/*
- * Make the slots of the registry agree with the tables.  Returns the
- * named_generation for which they agree, and the saved progress in *progress.
- * Runs its own transactions.
- */
-extern uint64 named_load(int64 *progress);
-
-extern int64 named_least_told(int64 *most);
-extern int64 named_save_progress(int64 revision);
-extern void named_go_back(int64 revision);
-extern void named_save_end(const char *channel, int64 revision,
-						   const char *reason);
+/* For a member's notifier */
+extern uint64 named_version(Relation tree);
+extern bool named_offer_rows(void);
 
 #endif							/* PGQ_NOTIFY_NAMED_H */

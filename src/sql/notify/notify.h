@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * notify.h
- *	  Shared memory and worker of the watches that use NOTIFY.
+ *	  Shared memory, worker and hooks of the watches in SQL.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

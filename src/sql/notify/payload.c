@@ -28,7 +28,10 @@
 
 #include "common/base64.h"
 #include "lib/stringinfo.h"
+#include "libpq/libpq.h"
+#include "libpq/pqformat.h"
 #include "mb/pg_wchar.h"
+#include "utils/builtins.h"
 
 #include "util/bytes.h"
 #include "json/base64.h"
@@ -46,13 +49,17 @@ StaticAssertDecl((STORE_MAX_KEY_BYTES + 2) / 3 * 4 +
 				 PAYLOAD_FRAME_BYTES <= NOTIFY_MAX_PAYLOAD,
 				 "the longest key must fit in a notification");
 
-/* On a proxy, the encoding of the member's database; otherwise -1 */
+/* The type of the message NotificationResponse in PostgreSQL's protocol */
+#define NOTIFICATION_RESPONSE	'A'
+
+/* The encoding of the store's database; -1: that of this one */
 static int	member_encoding = -1;
 
-void
+bool
 payload_set_encoding(int encoding)
 {
 	member_encoding = encoding;
+	return encoding != PG_UTF8 || GetDatabaseEncoding() != PG_UTF8;
 }
 
 /*
@@ -210,28 +217,31 @@ append_bytes(StringInfo buf, const char *name, ProtobufCBinaryData bytes,
 		is_text = false;
 		text = bytes;
 	}
+	appendStringInfoString(buf, ", \"");
+	appendStringInfoString(buf, name);
+	appendStringInfoString(buf, is_text ? "\": " : "_base64\": ");
 	if (is_text)
-	{
-		appendStringInfo(buf, ", \"%s\": ", name);
 		append_json_string(buf, (const char *) text.data, text.len);
-	}
 	else
-	{
-		appendStringInfo(buf, ", \"%s_base64\": ", name);
 		append_base64(buf, (const char *) text.data, text.len);
-	}
+}
+
+/* Each session makes its own payloads, and printf would double their cost. */
+static void
+append_number(StringInfo buf, const char *before, int64 number)
+{
+	appendStringInfoString(buf, before);
+	enlargeStringInfo(buf, MAXINT8LEN + 1);
+	buf->len += pg_lltoa(number, buf->data + buf->len);
 }
 
 static void
 append_numbers(StringInfo buf, const Mvccpb__KeyValue *kv)
 {
-	appendStringInfo(buf,
-					 ", \"mod_revision\": " INT64_FORMAT
-					 ", \"create_revision\": " INT64_FORMAT
-					 ", \"version\": " INT64_FORMAT
-					 ", \"lease\": ",
-					 (int64) kv->mod_revision, (int64) kv->create_revision,
-					 (int64) kv->version);
+	append_number(buf, ", \"mod_revision\": ", kv->mod_revision);
+	append_number(buf, ", \"create_revision\": ", kv->create_revision);
+	append_number(buf, ", \"version\": ", kv->version);
+	appendStringInfoString(buf, ", \"lease\": ");
 	pbjson_append_exact(buf, kv->lease);
 }
 
@@ -242,13 +252,16 @@ append_numbers(StringInfo buf, const Mvccpb__KeyValue *kv)
  * NOTIFY_MAX_PAYLOAD.
  */
 char *
-payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
+payload_event(const Mvccpb__Event *event, bool prev_value, int prefix_len,
+			  Size max_bytes)
 {
 	const Mvccpb__KeyValue *kv = event->kv;
+	ProtobufCBinaryData key = bytes_of(kv->key.data + prefix_len,
+									   kv->key.len - prefix_len);
 	bool		put = event->type == MVCCPB__EVENT__EVENT_TYPE__PUT;
 	const char *head = put ? "{\"type\": \"PUT\"" : "{\"type\": \"DELETE\"";
 	const Mvccpb__KeyValue *prev = prev_value ? event->prev_kv : NULL;
-	Size		bytes = kv->key.len + (put ? kv->value.len : 0) +
+	Size		bytes = key.len + (put ? kv->value.len : 0) +
 		(prev ? prev->value.len : 0);
 	StringInfoData buf;
 
@@ -256,7 +269,7 @@ payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
 	if (max_bytes == 0 || bytes <= max_bytes)
 	{
 		appendStringInfoString(&buf, head);
-		append_bytes(&buf, "key", kv->key, 0);
+		append_bytes(&buf, "key", key, 0);
 		if (put)
 			append_bytes(&buf, "value", kv->value, 0);
 		else
@@ -273,60 +286,34 @@ payload_event(const Mvccpb__Event *event, bool prev_value, Size max_bytes)
 
 	resetStringInfo(&buf);
 	appendStringInfoString(&buf, head);
-	append_bytes(&buf, "key", kv->key, max_bytes - PAYLOAD_FRAME_BYTES);
+	append_bytes(&buf, "key", key, max_bytes - PAYLOAD_FRAME_BYTES);
 	append_numbers(&buf, kv);
 	appendStringInfoString(&buf, ", \"truncated\": true}");
 	Assert((Size) buf.len <= max_bytes);
 	return buf.data;
 }
 
-/*
- * payload_without_prefix() -- see payload.h.
- *
- * All watches share the payload of an event, whatever their prefix.  The key is
- * its second member, and a prefix has no characters that are escaped.
- */
-const char *
-payload_without_prefix(const char *payload, Size prefix_len)
+static const char *
+reason_of(CursorStatus why)
 {
-	const char *name;
-	const char *key;
-	StringInfoData buf;
-
-	if (prefix_len == 0)
-		return payload;
-	name = strstr(payload, "\"key");
-	key = strstr(name, ": \"") + strlen(": \"");
-	initStringInfo(&buf);
-	if (name[strlen("\"key")] == '"')
-	{
-		appendBinaryStringInfo(&buf, payload, (int) (key - payload));
-		appendStringInfoString(&buf, key + prefix_len);
-	}
-	else
-	{
-		int			len = (int) strcspn(key, "\"");
-		char	   *bytes = palloc(len);
-		int			decoded = pg_b64_decode(key, len, (void *) bytes, len);
-
-		appendBinaryStringInfo(&buf, payload, (int) (key - payload) - 1);
-		append_base64(&buf, bytes + prefix_len, decoded - prefix_len);
-		appendStringInfoString(&buf, key + len + 1);
-		pfree(bytes);
-	}
-	return buf.data;
+	if (why == CURSOR_DENIED)
+		return "permission denied";
+	if (why == CURSOR_STRANDED)
+		return "member has left the cluster";
+	if (why == CURSOR_DROPPED)
+		return "extension was dropped";
+	return "member does not serve";
 }
 
 /* payload_end() -- the last payload of a watch whose cursor cannot go on. */
 char *
-payload_end(CursorStatus why, const WatchSource *source)
+payload_end(CursorStatus why, int64 compacted)
 {
-	if (why == CURSOR_DENIED || why == CURSOR_STRANDED)
+	if (why != CURSOR_COMPACTED && why != CURSOR_OUTDATED)
 		return psprintf("{\"type\": \"CANCELED\", \"reason\": \"%s\"}",
-						why == CURSOR_DENIED ? "permission denied" :
-						"member has left the cluster");
+						reason_of(why));
 	return psprintf("{\"type\": \"COMPACTED\", \"compact_revision\": " INT64_FORMAT "}",
-					Max(source->compacted, 1));
+					Max(compacted, 1));
 }
 
 /*
@@ -337,4 +324,18 @@ char *
 payload_revision(int64 revision)
 {
 	return psprintf("{\"revision\": " INT64_FORMAT "}", revision);
+}
+
+int
+payload_send(int pid, const char *channel, const char *payload)
+{
+	StringInfoData buf;
+
+	initStringInfo(&buf);
+	pq_sendint32(&buf, pid);
+	pq_sendstring(&buf, channel);
+	pq_sendstring(&buf, payload);
+	pq_putmessage_noblock(NOTIFICATION_RESPONSE, buf.data, buf.len);
+	pfree(buf.data);
+	return buf.len;
 }

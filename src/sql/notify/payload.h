@@ -20,18 +20,23 @@
 /* Longest payload that NOTIFY accepts, in bytes */
 #define NOTIFY_MAX_PAYLOAD		(BLCKSZ - NAMEDATALEN - 128 - 1)
 
-/* The results are palloc'd.  With max_bytes 0 the length is not limited. */
+/*
+ * The results are palloc'd.  The key lacks its first prefix_len bytes.  With
+ * max_bytes 0 the length is not limited.
+ */
 extern char *payload_event(const Mvccpb__Event *event, bool prev_value,
-						   Size max_bytes);
-
-/* The payload of an event without the first bytes of its key, a prefix */
-extern const char *payload_without_prefix(const char *payload, Size prefix_len);
-
-extern char *payload_end(CursorStatus why, const WatchSource *source);
+						   int prefix_len, Size max_bytes);
+extern char *payload_end(CursorStatus why, int64 compacted);
 extern char *payload_revision(int64 revision);
 
-/* On a proxy: events come from a database with this encoding */
-extern void payload_set_encoding(int encoding);
+/* Puts a notification into the output without blocking; returns its length */
+extern int	payload_send(int pid, const char *channel, const char *payload);
+
+/*
+ * The events come from a database with this encoding.  Returns true if
+ * payload_event() then needs a transaction.
+ */
+extern bool payload_set_encoding(int encoding);
 
 /* Can these bytes be written as a JSON string in this database's encoding? */
 extern bool payload_is_text(const char *bytes, Size len);

@@ -22,7 +22,7 @@
 
 #include "member/member.h"
 #include "sql/notify/payload.h"
-#include "sql/notify/session.h"
+#include "sql/notify/permit.h"
 #include "pull.pb-c.h"
 #include "sql/sql.h"
 #include "store/auth/access.h"

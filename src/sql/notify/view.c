@@ -20,7 +20,10 @@
 #include "utils/tuplestore.h"
 
 #include "util/bytes.h"
-#include "sql/notify/registry.h"
+#include "member/member.h"
+#include "sql/notify/feed/feed.h"
+#include "sql/notify/feed/registry.h"
+#include "sql/notify/named.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/sql.h"
@@ -32,15 +35,20 @@
 
 #define WATCH_COLUMNS			12
 
+static bool
+is_named(const PlacedWatch *watch)
+{
+	return watch->pid == 0;
+}
+
 /*
- * Channel names of sessions are random, and knowing one is enough to receive
- * its events.  So the name is shown only to roles that could act as the role
- * that created the watch.
+ * Channel names of sessions are random.  A name is shown only to roles that
+ * could act as the role that created the watch.
  */
 static bool
-may_see_channel(const SharedWatch *watch)
+may_see_channel(const PlacedWatch *watch)
 {
-	return watch->named || watch->pid == MyProcPid ||
+	return is_named(watch) || watch->pid == MyProcPid ||
 		has_privs_of_role(GetUserId(), watch->role);
 }
 
@@ -68,7 +76,7 @@ sees_all_watches(void)
  * store that could say who is root, and their privileges are not the store's.
  */
 static bool
-may_see_watch(const SharedWatch *watch, bool sees_all)
+may_see_watch(const PlacedWatch *watch, bool sees_all)
 {
 	if (proxy_loopback && watch->database != MyDatabaseId)
 		return false;
@@ -76,22 +84,11 @@ may_see_watch(const SharedWatch *watch, bool sees_all)
 }
 
 static const char *
-state_name(const SharedWatch *watch)
+state_name(const PlacedWatch *watch)
 {
-	switch (watch->state)
-	{
-		case WATCH_PENDING:
-			return "pending";
-		case WATCH_ACTIVE:
-			return watch->following ? "active" : "catching up";
-		case WATCH_ENDED:
-			return "compacted";
-		case WATCH_DENIED:
-			return "denied";
-		case WATCH_FREE:
-			break;
-	}
-	return NULL;
+	if (watch->is_pending)
+		return "pending";
+	return watch->is_behind ? "catching up" : "active";
 }
 
 /* Change a range to how this session names it; false if it begins elsewhere */
@@ -112,71 +109,77 @@ see_with_prefix(WatchRange *range)
 }
 
 static void
-add_row(ReturnSetInfo *rsinfo, const SharedWatch *watch)
+add_row(ReturnSetInfo *rsinfo, const PlacedWatch *watch)
 {
 	Datum		values[WATCH_COLUMNS] = {0};
 	bool		isnull[WATCH_COLUMNS] = {false};
-	WatchRange	range;
+	WatchRange	range = watch->spec.range;
 
-	registry_range(watch, &range);
 	if (!see_with_prefix(&range))
 		return;
 	if (may_see_channel(watch))
 		values[0] = CStringGetTextDatum(watch->channel);
 	else
 		isnull[0] = true;
-	values[1] = BoolGetDatum(watch->named);
+	values[1] = BoolGetDatum(is_named(watch));
 	values[2] = Int32GetDatum(watch->pid);
-	isnull[2] = watch->named;
+	isnull[2] = is_named(watch);
 	values[3] = ObjectIdGetDatum(watch->role);
 	isnull[3] = !OidIsValid(watch->role);
 	values[4] = bytes_datum(range.key, range.key_len);
 	values[5] = bytes_datum(range.end, range.end_len);
 	isnull[5] = range.end_len == 0;
-	if (watch->kinds == WATCH_PUT)
+	if (watch->spec.kinds == WATCH_PUT)
 		values[6] = CStringGetTextDatum("PUT");
-	else if (watch->kinds == WATCH_DELETE)
+	else if (watch->spec.kinds == WATCH_DELETE)
 		values[6] = CStringGetTextDatum("DELETE");
 	else
 		isnull[6] = true;
-	values[7] = BoolGetDatum(watch->prev_value);
-	values[8] = CStringGetTextDatum(watch->payload == WATCH_PAYLOAD_REVISION ?
+	values[7] = BoolGetDatum(watch->spec.prev_value);
+	values[8] = CStringGetTextDatum(watch->spec.payload == WATCH_PAYLOAD_REVISION ?
 									"revision" : "event");
-	values[9] = Int64GetDatum(watch->told_revision);
+	values[9] = Int64GetDatum(watch->spec.told_revision);
 	values[10] = CStringGetTextDatum(state_name(watch));
 	values[11] = Int64GetDatum((int64) watch->id);
 	tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, isnull);
 }
 
-/*
- * scan_watches(): one row for each watch of this instance
- *
- * Each slot is copied while the lock is held, and the row is made afterwards.
- */
+/* A named watch has no position of its own; its listeners begin at the present */
+static PlacedWatch *
+show_named(const NamedWatch *named)
+{
+	PlacedWatch *watch = palloc0(sizeof(PlacedWatch));
+	int64		revision = Max(member_published_revision(),
+							   feed_head().revision);
+
+	watch->channel = pstrdup(named->channel);
+	watch->spec = named->spec;
+	watch->spec.told_revision = Max(named->spec.told_revision, revision);
+	watch->role = get_role_oid(NameStr(named->created_by), true);
+	watch->database = MyDatabaseId;
+	return watch;
+}
+
+/* scan_watches(): the named watches, and those of this server's sessions */
 PG_FUNCTION_INFO_V1(quorum_scan_watches);
 Datum
 quorum_scan_watches(PG_FUNCTION_ARGS)
 {
-	SharedWatch *copy = palloc(sizeof(SharedWatch));
+	List	   *watches = NIL;
 	bool		sees_all;
-	int			n;
-	int			i;
+	ListCell   *lc;
 
 	registry_attach();
 	sees_all = !proxy_loopback && sees_all_watches();
 	InitMaterializedSRF(fcinfo, 0);
 
-	registry_lock(LW_SHARED);
-	n = watch_registry->high_water;
-	registry_unlock();
-	for (i = 0; i < n; i++)
+	foreach(lc, named_all())
+		watches = lappend(watches, show_named(lfirst(lc)));
+	foreach(lc, list_concat(watches, registry_placed()))
 	{
 		CHECK_FOR_INTERRUPTS();
-		registry_lock(LW_SHARED);
-		memcpy(copy, &watch_registry->slots[i], sizeof(SharedWatch));
-		registry_unlock();
-		if (copy->state != WATCH_FREE && may_see_watch(copy, sees_all))
-			add_row((ReturnSetInfo *) fcinfo->resultinfo, copy);
+		if (may_see_watch(lfirst(lc), sees_all))
+			add_row((ReturnSetInfo *) fcinfo->resultinfo, lfirst(lc));
 	}
 	return (Datum) 0;
 }

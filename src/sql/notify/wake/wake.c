@@ -3,8 +3,8 @@
  * wake.c
  *	  A session's subscription, and the notifications that it sends.
  *
- * A poll puts the subscription into the session's mailbox.  The notifier adds
- * messages, which the backend sends to its client while the session is idle.
+ * Each item of the subscription is a watch of a reader.  Whatever a notification
+ * cannot express ends the subscription, and makes the client poll.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -19,25 +19,22 @@
 #include "libpq/pqformat.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
+#include "storage/lwlock.h"
 #include "utils/memutils.h"
 
+#include "json/pbjson.h"
 #include "member/member.h"
 #include "queue/keys.h"
 #include "settings/prefix.h"
-#include "sql/notify/mailbox.h"
-#include "sql/notify/wake/idle.h"
-#include "sql/notify/wake/overflow.h"
-#include "sql/notify/wake/subscription.h"
+#include "sql/notify/feed/feed.h"
+#include "sql/notify/feed/reader.h"
+#include "sql/notify/idle.h"
+#include "sql/notify/payload.h"
 #include "sql/notify/wake/wake.h"
 #include "transaction/open_commits.h"
 
-#include "util/compat.h"
-
 /* No process has it, so NOTIFY cannot imitate these notifications */
 #define SENDER_PID				0
-
-/* The type of the message NotificationResponse in PostgreSQL's protocol */
-#define NOTIFICATION_RESPONSE	'A'
 
 /*
  * After so many bytes the client must poll.  On a slow link, more would delay
@@ -45,191 +42,231 @@
  */
 #define WINDOW_BYTES			(64 * 1024)
 
-/* SubscriptionItem.revision of a waiter whose admission was sent */
-#define REVISION_ADMITTED		PG_INT64_MAX
+typedef enum ItemKind
+{
+	ITEM_WATCH,
+	ITEM_WAITER,				/* a key that waits for a lock */
+	ITEM_OBSERVER				/* of the leader of an election */
+} ItemKind;
 
-/*
- * The session's subscription, or NULL; in TopMemoryContext.  Unlike in the
- * notifier's copy, the revisions are those that the client was last told.
- */
+/* An item of a poll */
+typedef struct Item
+{
+	Watch		watch;			/* must be first; not in the reader once
+								 * admitted */
+	uint32		id;
+	ItemKind	kind;
+	WatchSpec	spec;			/* the client knows all up to told_revision */
+	QueuePosition position;		/* as in WakeQueue; zero for a watch */
+
+	/* While notifications are made: the JSON of its events, and their end */
+	StringInfo	events;
+	int64		revision;
+} Item;
+
+typedef struct Subscription
+{
+	MemoryContext context;		/* of all of it */
+	uint64		cluster;
+	WatchHistory history;
+	Oid			role;			/* whose permissions count */
+	int			prefix_len;		/* bytes that the client's keys lack */
+	int			nitems;
+	Item	   *items;
+
+	int			bytes_since_poll;
+	bool		must_poll;
+	List	   *changed;		/* the watches with events */
+	List	   *candidates;		/* the waiters that may have been admitted */
+} Subscription;
+
+static bool tell_event(Watch *watch, const Change *change);
+static void tell_alert(Watch *watch, CursorStatus why, int64 compacted);
+
+static const ReaderListener listener = {tell_event, tell_alert, false};
+static Reader reader = {.kind = FOLLOWER_POLL, .listener = &listener};
+
+/* The session's subscription, or NULL */
 static Subscription *current = NULL;
 
-static int	bytes_since_poll = 0;
+/* ----------------------------------------------------------------
+ *	Events
+ * ----------------------------------------------------------------
+ */
+
+static void
+append_event(StringInfo json, const Change *change, bool prev_kv)
+{
+	Mvccpb__Event event = change->event;
+	Mvccpb__KeyValue kv = change->kv;
+	Mvccpb__KeyValue prev = change->prev_kv;
+
+	kv.key = prev.key = bytes_of(kv.key.data + current->prefix_len,
+								 kv.key.len - current->prefix_len);
+	event.kv = &kv;
+	event.prev_kv = prev_kv && event.prev_kv != NULL ? &prev : NULL;
+	pbjson_append(json, &event.base, PBJSON_WIRE);
+}
+
+/* ReaderListener.event */
+static bool
+tell_event(Watch *watch, const Change *change)
+{
+	Item	   *item = (Item *) watch;
+	int			before;
+
+	current->must_poll |= current->bytes_since_poll >= WINDOW_BYTES ||
+		change_lacks_value(change, item->spec.prev_value);
+	if (current->must_poll)
+		return false;
+	if (item->events == NULL)
+	{
+		item->events = makeStringInfo();
+		current->changed = lappend(current->changed, item);
+	}
+	before = item->events->len;
+	appendStringInfoChar(item->events, before == 0 ? '[' : ',');
+	append_event(item->events, change, item->spec.prev_value);
+	item->revision = change->position.revision;
+	current->bytes_since_poll += item->events->len - before;
+	return true;
+}
+
+/* ReaderListener.alert */
+static void
+tell_alert(Watch *watch, CursorStatus why, int64 compacted)
+{
+	MemoryContext old = MemoryContextSwitchTo(current->context);
+
+	if (why == CURSOR_OK && ((Item *) watch)->kind == ITEM_WAITER)
+		current->candidates = lappend(current->candidates, watch);
+	else
+		current->must_poll = true;
+	MemoryContextSwitchTo(old);
+}
+
+/*
+ * Reads all that is published.  The wait for a commit is short, because the
+ * client's next statement may be a renewal.
+ */
+static void
+read_news(void)
+{
+	ClockTime	began = clock_now();
+
+	while (!current->must_poll)
+	{
+		long		wait_ms = reader_read(&reader, true);
+
+		if (wait_ms == READ_WHEN_WOKEN)
+			break;
+		if (wait_ms == READ_AGAIN)
+			continue;
+		if (clock_exceeds(began, clock_now(), OPEN_COMMIT_BRIEF_MS))
+			current->must_poll = true;
+		else
+			open_commits_pause();
+	}
+}
 
 /* ----------------------------------------------------------------
  *	Notifications
  * ----------------------------------------------------------------
  */
 
-/* Payloads are ASCII, which needs no conversion to the client's encoding. */
 static void
-begin_notification(StringInfo buf)
+send_events(Item *item)
 {
-	initStringInfo(buf);
-	pq_sendint32(buf, SENDER_PID);
-	appendBinaryStringInfo(buf, WAKE_CHANNEL, sizeof(WAKE_CHANNEL));
-}
-
-static void
-end_notification(StringInfo buf)
-{
-	/* with the zero byte that ends the payload */
-	pq_putmessage_noblock(NOTIFICATION_RESPONSE, buf->data, buf->len + 1);
-	bytes_since_poll += buf->len;
-	pfree(buf->data);
-}
-
-static void
-send_admission(SubscriptionItem *waiter)
-{
-	StringInfoData buf;
-
-	begin_notification(&buf);
-	appendStringInfo(&buf,
-					 "{\"items\":[{\"id\":%u,\"token\":\"%lld\",\"admitted\":true}]}",
-					 waiter->id, (long long) waiter->position.token);
-	end_notification(&buf);
-	waiter->revision = REVISION_ADMITTED;
-}
-
-/*
- * Are the rows visible that were committed with this revision?  The wait is
- * short, because the client's next statement may be a renewal.  It counts from
- * the time at which the messages were taken from the mailbox.
- */
-static bool
-await_rows(int64 revision, ClockTime taken_at)
-{
-	for (;;)
-	{
-		List	   *commits = open_commits(taken_at);
-		bool		is_open = open_commit_of(commits, revision,
-											 revision) != NULL;
-
-		list_free_deep(commits);
-		if (!is_open)
-			return true;
-		if (clock_exceeds(taken_at, clock_now(), OPEN_COMMIT_BRIEF_MS))
-			return false;
-		open_commits_pause();
-	}
-}
-
-static WakeMessage
-read_message(const char *next)
-{
-	WakeMessage message;
-
-	memcpy(&message, next, sizeof(WakeMessage));
-	return message;
-}
-
-/*
- * Send the message at "next", and those of the same watch that follow it, as one
- * notification.  Returns where they end, or NULL if they must not be sent yet.
- */
-static const char *
-send_events(const char *next, const char *end, ClockTime taken_at)
-{
-	int			index = read_message(next).item;
-	SubscriptionItem *watch = &current->items[index];
 	unsigned long long cluster = current->cluster;
-	int64		revision = watch->revision;
-	char		separator = '[';
 	StringInfoData buf;
 
-	Assert(watch->kind == SUBSCRIBED_WATCH);
-	begin_notification(&buf);
+	initStringInfo(&buf);
 	appendStringInfo(&buf,
 					 "{\"items\":[{\"id\":%u,\"from\":\"" WAKE_POSITION "\",\"events\":",
-					 watch->id, cluster, (long long) watch->revision);
-	while (next < end)
-	{
-		WakeMessage message = read_message(next);
-
-		if (message.item != index)
-			break;
-		if (!await_rows(message.revision, taken_at))
-		{
-			pfree(buf.data);
-			return NULL;
-		}
-		next += sizeof(WakeMessage);
-		appendStringInfoChar(&buf, separator);
-		appendBinaryStringInfo(&buf, next, (int) message.json_len);
-		next += message.json_len;
-		separator = ',';
-		revision = message.revision;
-	}
-	watch->revision = revision;
+					 item->id, cluster, (long long) item->spec.told_revision);
+	appendBinaryStringInfo(&buf, item->events->data, item->events->len);
 	appendStringInfo(&buf,
 					 "],\"position\":\"" WAKE_POSITION "\",\"revision\":\"%lld\"}]}",
-					 cluster, (long long) watch->revision,
-					 (long long) watch->revision);
-	end_notification(&buf);
-	return next;
+					 cluster, (long long) item->revision,
+					 (long long) item->revision);
+	current->bytes_since_poll +=
+		payload_send(SENDER_PID, WAKE_CHANNEL, buf.data) - item->events->len;
+	item->spec.told_revision = item->revision;
+	item->events = NULL;
 }
 
-/* Tell the client to poll, and end the subscription. */
+/*
+ * The count must be of all revisions that the member has, and of no part of
+ * one.  The rest may delete the waiter's own key.
+ */
 static void
-send_poll_request(void)
+send_admission(Item *waiter)
 {
-	StringInfoData buf;
+	SharedWatch counted = registry_copy(waiter->watch.shared);
+	FeedHead	head = feed_head();
 
-	begin_notification(&buf);
-	appendStringInfoString(&buf, "{\"poll\":true}");
-	end_notification(&buf);
-	wake_unsubscribe();
+	if (counted.is_miscounted || head.end.position.revision <= head.revision ||
+		head.revision < waiter->spec.told_revision ||
+		position_precedes(head.end.position, counted.quiet_from))
+		current->must_poll = true;
+	else if (queue_position_excess(&counted.queue) == 0)
+	{
+		(void) payload_send(SENDER_PID, WAKE_CHANNEL,
+							psprintf("{\"items\":[{\"id\":%u,\"token\":\"%lld\",\"admitted\":true}]}",
+									 waiter->id,
+									 (long long) waiter->position.token));
+		reader_remove(&reader, &waiter->watch);
+	}
 }
 
-/* IdleWork: empty the mailbox, and send what is news to the client */
 static void
+send_news(void)
+{
+	ListCell   *lc;
+
+	/* a notification cannot end in the middle of a revision */
+	foreach(lc, current->changed)
+	{
+		Item	   *item = lfirst(lc);
+
+		if (item->revision < reader.next.revision)
+			send_events(item);
+		else
+			current->must_poll = true;
+	}
+	current->changed = NIL;
+	if (!reader_is_current(&reader))
+		return;
+	foreach(lc, current->candidates)
+	{
+		Item	   *waiter = lfirst(lc);
+
+		if (waiter->watch.shared != NULL && !current->must_poll)
+			send_admission(waiter);
+	}
+	list_free(current->candidates);
+	current->candidates = NIL;
+}
+
+/* IdleWork */
+static long
 send_notifications(void)
 {
-	char		buffer[MAILBOX_BYTES];
-	Size		len;
-	bool		is_open = mailbox_take(buffer, &len, NULL);
-	bool		must_poll = !is_open;
-	ClockTime	taken_at = clock_now();
-	const char *next = buffer;
-	const char *end = buffer + len;
+	MemoryContext context = AllocSetContextCreate(TopMemoryContext,
+												  "pg_quorum news",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(context);
 
-	while (next < end)
+	read_news();
+	send_news();
+	if (current->must_poll || current->bytes_since_poll >= WINDOW_BYTES)
 	{
-		WakeMessage message = read_message(next);
-		SubscriptionItem *item = &current->items[message.item];
-		bool		is_news = message.revision > item->revision;
-
-		Assert(message.item < current->nitems);
-		if (item->kind == SUBSCRIBED_WAITER)
-		{
-			/*
-			 * If a later poll has seen the key wait, an older key has raised
-			 * its permits.  The notifier no longer follows this waiter.
-			 */
-			if (is_news)
-				send_admission(item);
-			else
-				must_poll = true;
-			next += sizeof(WakeMessage);
-		}
-		else if (is_news)
-		{
-			next = send_events(next, end, taken_at);
-			if (next == NULL)
-			{
-				must_poll = true;
-				break;
-			}
-		}
-		else
-		{
-			/* a poll has returned this event */
-			next += sizeof(WakeMessage) + message.json_len;
-		}
+		(void) payload_send(SENDER_PID, WAKE_CHANNEL, "{\"poll\":true}");
+		wake_unsubscribe();
 	}
-	if (must_poll || bytes_since_poll >= WINDOW_BYTES)
-		send_poll_request();
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(context);
+	return READ_WHEN_WOKEN;
 }
 
 /* ----------------------------------------------------------------
@@ -237,185 +274,155 @@ send_notifications(void)
  * ----------------------------------------------------------------
  */
 
-/* Append the bytes of an item's range to those of all ranges. */
-static void
-add_range(SubscriptionItem *item, WatchRange range, StringInfo ranges)
+static Item
+watch_item(const WakeWatch *watch)
 {
-	item->key_offset = ranges->len;
-	item->key_len = range.key_len;
-	item->end_len = range.end_len;
-	if (range.key_len > 0)
-		appendBinaryStringInfo(ranges, range.key, (int) range.key_len);
-	if (range.end_len > 0)
-		appendBinaryStringInfo(ranges, range.end, (int) range.end_len);
+	const WatchCursor *cursor = &watch->cursor;
+
+	Assert(cursor->next.sub == 0);
+	return (Item) {
+		.id = watch->id,
+		.kind = ITEM_WATCH,
+		.spec = {.range = cursor->range, .kinds = cursor->kinds,
+			.prev_value = cursor->prev_kv,
+		.told_revision = cursor->next.revision - 1}
+	};
 }
 
-static void
-fill_watch_item(SubscriptionItem *item, const WakeWatch *watch,
-				StringInfo ranges)
+static Item
+queue_item(const WakeQueue *queue, int64 revision)
 {
-	Assert(watch->cursor.next.sub == 0);
-	item->id = watch->id;
-	item->kind = SUBSCRIBED_WATCH;
-	item->event_kinds = watch->cursor.kinds;
-	item->prev_kv = watch->cursor.prev_kv;
-	item->revision = watch->cursor.next.revision - 1;
-	add_range(item, watch->cursor.range, ranges);
-}
+	Item		item = {
+		.id = queue->id,
+		.kind = queue->is_waiter ? ITEM_WAITER : ITEM_OBSERVER,
+		.spec = {.range = watch_range_of(queue->prefix, queue_end(queue->prefix)),
+		.kinds = WATCH_ALL, .prev_value = true, .told_revision = revision},
+		.position = queue->position
+	};
 
-static void
-fill_queue_item(SubscriptionItem *item, const WakeQueue *queue, int64 revision,
-				StringInfo ranges)
-{
 	Assert(!queue->is_waiter || queue_position_excess(&queue->position) > 0);
-	item->id = queue->id;
-	item->kind = queue->is_waiter ? SUBSCRIBED_WAITER : SUBSCRIBED_OBSERVER;
-	item->event_kinds = WATCH_ALL;
-	item->prev_kv = true;
-	item->position = queue->position;
-	item->revision = revision;
-	add_range(item, watch_range_of(queue->prefix, queue_end(queue->prefix)),
-			  ranges);
+	if (!queue->is_waiter)
+		item.position.limit = 0;
+	return item;
 }
 
-/* Serialize a request, with the current role and prefix; palloc'd */
-static Subscription *
-make_subscription(const WakeRequest *request)
+/* The watches of a request come first, and then its queues. */
+static Item
+item_of(const WakeRequest *request, int i)
 {
-	int			nitems = request->nwatches + request->nqueues;
-	Size		ranges_offset = offsetof(Subscription, items) +
-		nitems * sizeof(SubscriptionItem);
-	Subscription *subscription = palloc0(ranges_offset);
-	SubscriptionItem *watch_items = subscription->items;
-	SubscriptionItem *queue_items = watch_items + request->nwatches;
-	StringInfoData ranges;
-
-	initStringInfo(&ranges);
-	for (int i = 0; i < request->nwatches; i++)
-		fill_watch_item(&watch_items[i], &request->watches[i], &ranges);
-	for (int i = 0; i < request->nqueues; i++)
-		fill_queue_item(&queue_items[i], &request->queues[i], request->revision,
-						&ranges);
-	subscription->len = ranges_offset + ranges.len;
-	subscription->cluster = request->cluster;
-	subscription->history = request->history;
-	subscription->role = GetUserId();
-	subscription->prefix_len = (int) prefix_current().len;
-	subscription->nitems = nitems;
-	subscription = repalloc(subscription, subscription->len);
-	memcpy(subscription_ranges(subscription), ranges.data, ranges.len);
-	return subscription;
+	return i < request->nwatches ? watch_item(&request->watches[i]) :
+		queue_item(&request->queues[i - request->nwatches], request->revision);
 }
 
+/* Is an item the same as before, at the same or at a later revision? */
 static bool
-is_same_range(WatchRange a, WatchRange b)
+continues_item(const Item *old, const Item *new)
 {
-	return bytes_equal(a.key, a.key_len, b.key, b.key_len) &&
-		bytes_equal(a.end, a.end_len, b.end, b.end_len);
+	return old->watch.shared != NULL && old->id == new->id &&
+		old->kind == new->kind && old->spec.kinds == new->spec.kinds &&
+		old->spec.prev_value == new->spec.prev_value &&
+		old->position.token == new->position.token &&
+		old->position.capacity == new->position.capacity &&
+		old->spec.told_revision <= new->spec.told_revision &&
+		watch_range_is_same(&old->spec.range, &new->spec.range);
 }
 
-/* Are two items equal, but for the range and for what moves with the store? */
+/* Moves the subscription on, or returns false if the request is another one. */
 static bool
-is_same_item(const SubscriptionItem *a, const SubscriptionItem *b)
+continue_subscription(const WakeRequest *request)
 {
-	return a->id == b->id &&
-		a->kind == b->kind &&
-		a->event_kinds == b->event_kinds &&
-		a->prev_kv == b->prev_kv &&
-		a->position.token == b->position.token &&
-		a->position.capacity == b->position.capacity;
-}
-
-/* Is a subscription the current one, at the same or at later revisions? */
-static bool
-continues_current(Subscription *wanted)
-{
-	if (current == NULL || current->nitems != wanted->nitems ||
-		current->role != wanted->role ||
-		current->prefix_len != wanted->prefix_len ||
-		current->history.id != wanted->history.id ||
-		current->history.epoch != wanted->history.epoch)
+	if (current == NULL ||
+		current->nitems != request->nwatches + request->nqueues ||
+		current->role != GetUserId() ||
+		current->prefix_len != (int) prefix_current().len ||
+		!history_is_same(current->history, request->history))
 		return false;
-	for (int i = 0; i < wanted->nitems; i++)
+	for (int i = 0; i < current->nitems; i++)
 	{
-		const SubscriptionItem *old_item = &current->items[i];
-		const SubscriptionItem *new_item = &wanted->items[i];
+		Item	   *item = &current->items[i];
+		Item		wanted = item_of(request, i);
 
-		if (!is_same_item(old_item, new_item) ||
-			new_item->revision < old_item->revision)
+		if (!continues_item(item, &wanted))
 			return false;
-		if (!is_same_range(subscription_range(current, old_item),
-						   subscription_range(wanted, new_item)))
-			return false;
+		item->spec.told_revision = wanted.spec.told_revision;
+
+		/* the poll has returned the events up to there */
+		if (item->kind == ITEM_WATCH)
+			item->watch.next = (StorePosition) {item->spec.told_revision + 1, 0};
 	}
+	current->cluster = request->cluster;
+	current->bytes_since_poll = 0;
 	return true;
 }
 
 static void
 unsubscribe_at_exit(int code, Datum arg)
 {
+	LWLockReleaseAll();
 	wake_unsubscribe();
 }
 
-/* Hand a subscription to the notifier.  Returns false if there is no room. */
+/* Returns false if there is no room. */
 static bool
-begin_subscription(const Subscription *wanted)
+begin_subscription(const WakeRequest *request)
 {
 	static bool exit_callback_registered = false;
-	char	   *overflow = NULL;
+	int			nitems = request->nwatches + request->nqueues;
+	MemoryContext context = AllocSetContextCreate(TopMemoryContext,
+												  "pg_quorum subscription",
+												  ALLOCSET_SMALL_SIZES);
 
-	Assert(current == NULL);
 	if (!exit_callback_registered)
-	{
-		on_shmem_exit(unsubscribe_at_exit, (Datum) 0);
-		exit_callback_registered = true;
-	}
+		before_shmem_exit(unsubscribe_at_exit, (Datum) 0);
+	exit_callback_registered = true;
 
-	current = MemoryContextAlloc(TopMemoryContext, wanted->len);
-	memcpy(current, wanted, wanted->len);
-	if (wanted->len > MAILBOX_SUBSCRIPTION_BYTES)
+	current = MemoryContextAlloc(context, sizeof(Subscription));
+	*current = (Subscription) {
+		.context = context,
+		.cluster = request->cluster,
+		.history = request->history,
+		.role = GetUserId(),
+		.prefix_len = (int) prefix_current().len
+	};
+	current->items = MemoryContextAlloc(context, nitems * sizeof(Item));
+	for (; current->nitems < nitems; current->nitems++)
 	{
-		overflow = overflow_allocate(wanted->len);
-		if (overflow == NULL)
-		{
-			wake_unsubscribe();
+		Item	   *item = &current->items[current->nitems];
+		WatchOrder	order = {.role = current->role};
+
+		*item = item_of(request, current->nitems);
+		item->spec.history = request->history;
+		if (item->kind != ITEM_WATCH)
+			order.queue = &item->position;
+		if (!reader_add(&reader, &item->watch, &item->spec, &order))
 			return false;
-		}
+		item->spec.range = watch_node_range(&item->watch.node);
 	}
-	mailbox_subscribe(wanted, wanted->len, overflow);
-	idle_set_work(send_notifications);
+	idle_set_work(IDLE_POLL, send_notifications);
 	return true;
 }
 
 static bool
 can_notify(void)
 {
-	return idle_is_possible() && mailbox_is_served() &&
+	return idle_is_possible() && registry_has_notifier() &&
 		!member_is_quarantined() && !damage_ends_watches();
 }
 
 bool
 wake_subscribe(const WakeRequest *request)
 {
-	Subscription *wanted;
-
-	if (request->nwatches + request->nqueues == 0 || !can_notify())
-	{
-		wake_unsubscribe();
-		return false;
-	}
-	wanted = make_subscription(request);
-	bytes_since_poll = 0;
+	bool		is_wanted = request->nwatches + request->nqueues > 0 &&
+		can_notify();
 
 	/* the usual case, which costs the notifier nothing */
-	if (continues_current(wanted) && mailbox_is_open())
-	{
-		Assert(current->len == wanted->len);
-		memcpy(current, wanted, wanted->len);
+	if (is_wanted && continue_subscription(request))
 		return true;
-	}
 	wake_unsubscribe();
-	return begin_subscription(wanted);
+	if (is_wanted && begin_subscription(request))
+		return true;
+	wake_unsubscribe();
+	return false;
 }
 
 void
@@ -423,10 +430,9 @@ wake_unsubscribe(void)
 {
 	if (current == NULL)
 		return;
-	idle_set_work(NULL);
-	mailbox_close();
-	overflow_free();
-	pfree(current);
+	idle_set_work(IDLE_POLL, NULL);
+	reader_remove_all(&reader);
+	MemoryContextDelete(current->context);
 	current = NULL;
 }
 
@@ -440,18 +446,14 @@ wake_skip_unchanged(uint32 id, WatchRange range, int64 after)
 		return after;
 	for (int tries = 0; tries < current->nitems; tries++)
 	{
-		const SubscriptionItem *item;
+		const Item *item;
 
 		last_index = (last_index + 1) % current->nitems;
 		item = &current->items[last_index];
-		if (item->id == id && item->kind == SUBSCRIBED_WATCH &&
-			item->revision <= after &&
-			is_same_range(range, subscription_range(current, item)))
-		{
-			int64		taken_until = mailbox_taken_until();
-
-			return Max(after, taken_until);
-		}
+		if (item->id == id && item->kind == ITEM_WATCH &&
+			watch_range_is_same(&range, &item->spec.range))
+			return reader_skip_quiet(&item->watch,
+									 (StorePosition) {after + 1, 0}).revision - 1;
 	}
 	return after;
 }

@@ -1,0 +1,339 @@
+/*-------------------------------------------------------------------------
+ *
+ * listen.c
+ *	  A session that listens to a named watch, or to another session's.
+ *
+ * Such a session gets a watch of its own with the same definition, if it may read
+ * the keys.  So a named watch has no position and no process, and works wherever
+ * its definition is known.  A channel can get a definition at any time, so every
+ * LISTEN has a listener, which looks again whenever the registry says so.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/notify/session/listen.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/relation.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_proc.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/catcache.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "member/member.h"
+#include "proxy/proxy.h"
+#include "settings/prefix.h"
+#include "sql/notify/feed/feed.h"
+#include "sql/notify/named.h"
+#include "sql/notify/payload.h"
+#include "sql/notify/permit.h"
+#include "sql/notify/session/listen.h"
+#include "sql/notify/session/session.h"
+#include "sql/notify/start.h"
+#include "storage/open.h"
+#include "util/bytes.h"
+
+#include "util/compat.h"
+#include "util/reason.h"
+
+struct Listener
+{
+	dlist_node	link;
+	char		channel[NAMEDATALEN];
+	Oid			role;
+	char		prefix[MAX_PREFIX_BYTES + 1];
+	int64		since;			/* it hears nothing up to this revision */
+
+	/* told_revision of the definition that is older than that, or -1 */
+	int64		older;
+
+	WatchSpec  *spec;			/* that it follows or is denied, or NULL */
+	SessionWatch *watch;		/* or NULL */
+};
+
+static dlist_head listeners = DLIST_STATIC_INIT(listeners);
+
+/* Of registry_definitions(), at the last look; 0 causes the next one */
+static uint64 definitions = 0;
+
+/* ----------------------------------------------------------------
+ *	Definitions
+ * ----------------------------------------------------------------
+ */
+
+bool
+listener_is_needed(const char *channel)
+{
+	return !proxy_loopback || session_may_have_channel(channel);
+}
+
+/* NULL if the channel has none */
+static WatchSpec *
+find_definition(const char *channel)
+{
+	NamedWatch *named = named_find(channel);
+	PlacedWatch *other;
+
+	if (named != NULL)
+		return &named->spec;
+	if (!session_may_have_channel(channel))
+		return NULL;
+	other = registry_share(channel);
+	if (other == NULL || other->database != MyDatabaseId)
+		return NULL;
+	other->spec.told_revision = 0;	/* nobody knew the channel before it began */
+	return &other->spec;
+}
+
+static bool
+is_same_definition(const WatchSpec *a, const WatchSpec *b)
+{
+	if (a == NULL || b == NULL)
+		return a == b;
+	return watch_range_is_same(&a->range, &b->range) &&
+		a->prefix_len == b->prefix_len && a->kinds == b->kinds &&
+		a->prev_value == b->prev_value && a->payload == b->payload;
+}
+
+static void
+set_definition(Listener *listener, const WatchSpec *spec)
+{
+	const WatchRange *range;
+	char	   *bytes;
+
+	if (listener->spec != NULL)
+		pfree(listener->spec);
+	listener->spec = NULL;
+	if (spec == NULL)
+		return;
+	range = &spec->range;
+	listener->spec = MemoryContextAlloc(TopMemoryContext, sizeof(WatchSpec) +
+										range->key_len + range->end_len);
+	*listener->spec = *spec;
+	bytes = (char *) (listener->spec + 1);
+	listener->spec->range.key = memcpy(bytes, range->key, range->key_len);
+	listener->spec->range.end = bytes + range->key_len;
+	if (range->end_len > 0)
+		memcpy(bytes + range->key_len, range->end, range->end_len);
+}
+
+/* ----------------------------------------------------------------
+ *	Privileges; the notifier checks the store's permissions
+ * ----------------------------------------------------------------
+ */
+
+static bool
+may_execute(const char *function, Oid role)
+{
+	Oid			schema = get_namespace_oid("quorum", true);
+	CatCList   *all = SearchSysCacheList1(PROCNAMEARGSNSP,
+										  CStringGetDatum(function));
+	bool		result = false;
+
+	for (int i = 0; i < all->n_members && !result; i++)
+	{
+		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&all->members[i]->tuple);
+
+		result = form->pronamespace == schema &&
+			pgq_may_execute(form->oid, role);
+	}
+	ReleaseSysCacheList(all);
+	return result;
+}
+
+static bool
+is_within_prefix(const WatchRange *range, const char *text)
+{
+	ProtobufCBinaryData prefix = bytes_of_string(text);
+	ProtobufCBinaryData end = bytes_of(range->end, range->end_len);
+	ProtobufCBinaryData first = bytes_of("", 1);
+	ProtobufCBinaryData last = first;
+
+	if (prefix.len == 0)
+		return true;
+	prefix_add_to_range(prefix, &first, &last);
+	return prefix_covers(prefix, bytes_of(range->key, range->key_len)) &&
+		(end.len == 0 || prefix_covers(prefix, end) || bytes_same(end, last));
+}
+
+/* A revision tells neither keys nor values. */
+static bool
+may_listen(const Listener *listener, const WatchSpec *spec)
+{
+	return spec->payload == WATCH_PAYLOAD_REVISION ||
+		(is_within_prefix(&spec->range, listener->prefix) &&
+		 (may_execute("changes", listener->role) ||
+		  may_execute("watch", listener->role)));
+}
+
+/* If the store cannot say it now, the notifier will. */
+static void
+require_permission(const WatchRange *range)
+{
+	Relation	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
+
+	if (tree == NULL)
+		return;
+	if (member_store_is_formatted(tree))
+		permit_require(tree, range);
+	relation_close(tree, AccessShareLock);
+}
+
+/* ----------------------------------------------------------------
+ *	LISTEN and UNLISTEN
+ * ----------------------------------------------------------------
+ */
+
+Listener *
+listener_create(const char *channel)
+{
+	Listener   *listener = MemoryContextAllocZero(TopTransactionContext,
+												  sizeof(Listener));
+	WatchSpec  *spec = find_definition(channel);
+
+	strlcpy(listener->channel, channel, NAMEDATALEN);
+	listener->role = GetUserId();
+	strlcpy(listener->prefix, (const char *) prefix_current().data,
+			sizeof(listener->prefix));
+	listener->older = spec != NULL ? spec->told_revision : -1;
+	if (spec == NULL)
+		return listener;
+	if (!may_listen(listener, spec))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errreason("permission_denied"),
+				 errmsg("permission denied to listen to the watch \"%s\"",
+						channel),
+				 errdetail("Its notifications have keys and values that this session may not read."),
+				 errhint("Grant quorum_reader, and check \"%s\".  Anybody may listen to a named watch with payload => 'revision'.",
+						 PREFIX_SETTING)));
+	if (proxy_is_on())
+	{
+		session_watch_start(0, spec);
+		listener->since = spec->told_revision;
+	}
+	else if (spec->payload == WATCH_PAYLOAD_EVENT)
+		require_permission(&spec->range);
+	return listener;
+}
+
+Listener *
+listener_begin(const Listener *created)
+{
+	Listener   *listener = MemoryContextAlloc(TopMemoryContext,
+											  sizeof(Listener));
+
+	*listener = *created;
+	if (!proxy_is_on())
+		listener->since = member_published_revision();
+	dlist_push_tail(&listeners, &listener->link);
+	registry_set_listening(true);
+	definitions = 0;
+	return listener;
+}
+
+void
+listener_end(Listener *listener)
+{
+	if (listener->watch != NULL)
+		send_remove(listener->watch);
+	send_remove_faded(listener->channel);
+	set_definition(listener, NULL);
+	dlist_delete(&listener->link);
+	pfree(listener);
+	if (dlist_is_empty(&listeners))
+		registry_set_listening(false);
+}
+
+bool
+listener_is_denied(const Listener *listener)
+{
+	return listener->spec != NULL && listener->watch == NULL;
+}
+
+/* ----------------------------------------------------------------
+ *	The listener's watch
+ * ----------------------------------------------------------------
+ */
+
+static void
+begin_watch(Listener *listener, int64 told_revision)
+{
+	WatchSpec	spec = *listener->spec;
+	WatchOrder	order = {0};
+
+	if (spec.payload == WATCH_PAYLOAD_EVENT)
+		order.role = listener->role;
+	spec.told_revision = told_revision;
+	spec.history = (WatchHistory) {0};
+	listener->watch = send_add(listener->channel, &spec, &order);
+}
+
+static void
+look_again(Listener *listener, int64 changed_at)
+{
+	WatchSpec  *spec = find_definition(listener->channel);
+	bool		is_same = is_same_definition(listener->spec, spec);
+	bool		is_denied = spec != NULL && !may_listen(listener, spec);
+
+	if (listener->watch != NULL && is_same && is_denied)
+		send_remove(listener->watch);
+	else if (listener->watch != NULL && !is_same)
+		send_fade(listener->watch, changed_at);
+	else if (is_same)
+		return;
+	listener->watch = NULL;
+	set_definition(listener, spec);
+	if (is_denied)
+		send_notice(listener->channel, payload_end(CURSOR_DENIED, 0));
+	else if (spec != NULL)
+		begin_watch(listener, spec->told_revision == listener->older ?
+					listener->since :
+					Max(listener->since, spec->told_revision));
+}
+
+void
+listeners_prepare(void)
+{
+	MemoryContext context = CurrentMemoryContext;
+	int64		changed_at;
+	dlist_iter	iter;
+
+	if (dlist_is_empty(&listeners) || definitions == registry_definitions(NULL))
+		return;
+	definitions = registry_definitions(NULL);
+	(void) registry_definitions(&changed_at);
+	StartTransactionCommand();
+	dlist_foreach(iter, &listeners)
+		look_again(dlist_container(Listener, link, iter.cur), changed_at);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(context);
+}
+
+/* A listener that has been told of a gap goes on behind it. */
+void
+listener_watch_ended(Listener *listener, CursorStatus why, int64 compacted)
+{
+	SharedWatch shared = registry_copy(listener->watch->watch.shared);
+
+	/* after a halt, the watch goes on without a gap */
+	if (shared.stage != WATCH_ENDED && why != CURSOR_COMPACTED &&
+		why != CURSOR_UNREADABLE)
+		return;
+	send_remove(listener->watch);
+	listener->watch = NULL;
+	if (why == CURSOR_DENIED)
+		return;
+	if (why == CURSOR_COMPACTED)
+		listener->since = compacted - 1;
+	else
+		listener->since = feed_head().revision;
+	begin_watch(listener, listener->since);
+}
