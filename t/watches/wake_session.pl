@@ -184,10 +184,11 @@ $cluster->wait_until(
 		$admin->sql("SELECT wait_event_type FROM pg_stat_activity WHERE pid = $pid") eq 'Extension';
 	});
 $admin->sql("SELECT quorum.put('k', 'streamed')");
-like($session->hear, qr/^quorum: .*streamed/, 'a stream takes the mailbox over');
+like($session->hear, qr/^quorum: .*streamed/, 'a stream runs beside a subscription');
 $admin->sql("SELECT pg_cancel_backend($pid)");
 like(error_of(sub { $session->result }), qr/57014/, 'and can be canceled');
 $session->result;
+is(text_of($session->hear), 'streamed', 'which then tells its own events');
 
 my $position = subscribe($session, watch_of('k'))->{items}[0]{position};
 $admin->sql(
@@ -205,7 +206,7 @@ dispatched();
 is(text_of($session->poll({ %{ watch_of('other') }, position => $position })),
 	'kept', 'but another one with its id skips nothing');
 
-# More than a mailbox holds
+# Many places
 my @places = map {
 	{ id => $_, lock => bytes_of("lock$_"), holder => bytes_of('waiter'), ttl_ms => 3_600_000 }
 } 1 .. MANY;
@@ -277,7 +278,12 @@ ok( $cluster->wait_until(
 subscribe($session, watch_of('k'));
 dispatched();
 kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier'));
-is(text_of($session->hear), 'poll', 'a new notifier asks for a poll');
+$admin->sql("SELECT quorum.put('k', 'later')");
+is(text_of($session->hear), 'later', 'a new notifier goes on with a watch');
+subscribe($session, $places[2]);
+dispatched();
+kill('TERM', $cluster->worker_pid(1, 'pg_quorum notifier'));
+is(text_of($session->hear), 'poll', 'and has a waiter poll');
 
 $admin->sql(
 	"CREATE ROLE demoted SUPERUSER IN ROLE quorum_reader;

@@ -246,14 +246,10 @@ sql("SET pg_quorum.commit_mode = immediate;
 	FROM generate_series(1, 12000) n GROUP BY n / 100) t");
 is($watchers->settles_at(4000, $_), 4000, "session $_ heard of all puts") for 0, 1;
 
-# The notifier ends between two parts, and the next one goes on there.
-sql("ALTER SYSTEM SET pg_quorum.notify_interval = '10s'; SELECT pg_reload_conf()");
-$node->poll_query_until('postgres', 'SHOW pg_quorum.notify_interval', '10s') or die 'no reload';
-$rev = sql("SELECT quorum.delete('big/', prefix => true) \\g /dev/null\nSELECT quorum.revision()");
-$watchers->heard_until(sub { $watchers->payloads(0) > 4000 }) or die 'no first part';
+# The notifier ends meanwhile, and the next one goes on there.
 $pid = notifier();
+$rev = sql("SELECT quorum.delete('big/', prefix => true) \\g /dev/null\nSELECT quorum.revision()");
 sql("SELECT pg_terminate_backend($pid, 120000)");
-sql('ALTER SYSTEM RESET pg_quorum.notify_interval; SELECT pg_reload_conf()');
 $cluster->worker_came_back(1, 'pg_quorum notifier', $pid) or die 'no notifier';
 for my $s (0, 1)
 {
@@ -270,19 +266,22 @@ $watchers->finish;
 sql("SELECT quorum.create_watch('named_c', 'c/', prefix => true)");
 sql("SELECT quorum.create_watch('named_r', 'c/', prefix => true, payload => 'revision')");
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('c/', prefix => true); LISTEN named_c; LISTEN named_r");
+sql("SELECT quorum.put('c/0', 'first')");
+$watchers->settles_at(3);
 $pid = notifier();
 $cluster->stop_asleep(1, $pid);
 sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('c/1', n::text) FROM generate_series(1, 10) n");
 my $compacted = sql('SELECT quorum.revision()');
 sql("SELECT quorum.compact($compacted)");
 kill('CONT', $pid);
-is($watchers->settles_at(3), 3, 'one notification for each watch');
-is(join(' ', sort map { $_->{type} ? "$_->{type} $_->{compact_revision}" : "revision $_->{revision}" } $watchers->events),
-	"COMPACTED $compacted COMPACTED $compacted revision $compacted", 'says that events are gone, or how far to read');
+is($watchers->settles_at(7), 7, 'each watch tells of the gap, and a named one what is left');
+is(join(' ', sort map { $_->{type} ? "$_->{type} " . ($_->{compact_revision} // $_->{mod_revision}) : "revision $_->{revision}" }
+		  ($watchers->events)[ 3 .. 6 ]),
+	"COMPACTED $compacted COMPACTED $compacted PUT $compacted revision $compacted", 'says that events are gone, or how far to read');
 comes_to('SELECT string_agg(channel || state, \' \' ORDER BY channel) FROM quorum.watches',
-	'named_ccompacted named_ractive', 'watches of events end; a named one is kept to be seen');
+	'named_cactive named_ractive', "a session's watch ends");
 sql("SELECT quorum.put('c/1', 'more')");
-is($watchers->settles_at(4), 4, 'a watch of revisions goes on');
+is($watchers->settles_at(9), 9, 'the listeners of named watches go on');
 $watchers->finish;
 my ($state, $message) = $cluster->sql_error(1, 'SELECT * FROM quorum.changes(' . ($compacted - 5) . ", 'c/', prefix => true)");
 is($state, '22023', 'changes() refuses what is compacted');
@@ -312,7 +311,7 @@ my $xid = sql('SELECT pg_snapshot_xmax(pg_current_snapshot())');
 sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('t/' || n, 'x') FROM generate_series(1, 100) n");
 $cluster->advance_clock(10);
 is($watchers->settles_at(100), 100, 'a hundred puts in a window');
-cmp_ok(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())') - $xid, '<=', 4, 'cost few transactions');
+cmp_ok(sql('SELECT pg_snapshot_xmax(pg_current_snapshot())') - $xid, '==', 0, 'cost no transaction id');
 $rev = sql('SELECT quorum.revision()');
 $revisions->heard_until(sub { grep { $_->{revision} == $rev } $revisions->events });
 cmp_ok(scalar $revisions->payloads, '<=', 3, 'and few notifications of the revision alone');
@@ -387,6 +386,8 @@ sql('CREATE EXTENSION pg_quorum');
 $cluster->leader;
 is(notifier(), $pid, 'the notifier lives through DROP EXTENSION');
 ok($node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'which ends all watches');
+$watchers->settles_at(1);
+is(($watchers->events)[0]{reason}, 'extension was dropped', 'and they say so');
 $watchers->finish;
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('n/', prefix => true)");
 sql("SELECT quorum.put('n/new', 'x')");

@@ -27,13 +27,15 @@ Psql::keep_all_sessions();
 
 my $cluster = QuorumCluster->new('watch3', proxies => 1, conf => "pg_quorum.request_timeout = '3s'")->start;
 $cluster->sql(1, "SELECT quorum.put('start', 'x')");
-my $since = $cluster->sql(1, 'SELECT quorum.revision()');
+my $since = $cluster->sql(1, "SELECT quorum.create_watch('load', 'load', prefix => true)");
 
-# What a session of watchers has heard, as history() would tell it.
+# What a session of watchers has heard, as history() would tell it.  The listener of a named watch
+# also hears when its member is cut off for long, and goes on afterwards.
 sub heard
 {
 	my ($watchers, $session) = @_;
-	return join("\n", map { /"type": "(\w+)", "key": "([^"]*)".*?"mod_revision": (\d+)/ ? "$3 $1 $2" : $_ } $watchers->payloads($session));
+	return join("\n", map { /"type": "(\w+)", "key": "([^"]*)".*?"mod_revision": (\d+)/ ? "$3 $1 $2" : $_ }
+		  grep { !/"member does not serve"/ } $watchers->payloads($session));
 }
 
 sub history
@@ -63,7 +65,7 @@ sub compare
 	return;
 }
 
-my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, "SET pg_quorum.request_timeout = '120s'; SELECT quorum.watch('load', prefix => true)")) } $cluster->members;
+my %watchers = map { ($_ => Watchers->new($cluster->conninfo($_), 4, 'LISTEN load')) } $cluster->members;
 
 # A leader is cut off and another elected; then a follower; then healed.  The
 # member that was away catches up, and so do its listeners.

@@ -96,18 +96,15 @@ cmp_ok($now, '<', $revision, "its revision is lower than before ($now, $revision
 
 hears('events', '.*COMPACTED.*', 'a named watch tells that changes were missed');
 hears('revisions', "..revision.. $now.", 'the channel for revisions tells the present one');
-is($cluster->sql($member, "SELECT string_agg(state, ',' ORDER BY channel) FROM quorum.watches WHERE named"),
-	'compacted,active', 'a named watch of events has ended, one of revisions has not');
 
 # What is written now.
 my $next = watch_by_grpc();
 $now = $cluster->sql($leader, "SELECT quorum.put('w/new', '2')");
 hears('revisions', "..revision.. $now.", 'the channel for revisions goes on');
+hears('events', '.*w/new.*value\W+2\W.*', 'and so does that for events');
 is(scalar(@{ $next->response->{events} }), 1, 'a new watch by gRPC is told the next change');
 
-# The progress of named watches goes back too, so that none is missed after a restart.
-$cluster->sql($member, "SELECT quorum.drop_watch('events')");
-$cluster->sql($member, "SELECT quorum.create_watch('events', 'w/', prefix => true)");
+# After a restart too
 $cluster->close_session($session);
 $cluster->node($member)->stop('fast');
 $cluster->start_member($member);

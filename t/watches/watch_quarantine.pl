@@ -112,8 +112,10 @@ all_are_told('quarantined', sub { set_fsync('off') });
 $cluster->sql($leader, "SELECT quorum.put('key', 'meanwhile')");
 set_fsync('on');
 $cluster->agreed;
-$_->settles_at(1) for $named, $relayed;
-is_deeply([ map { $_->{value} } $named->events ], ['meanwhile'], 'a named watch goes on after the quarantine');
+$named->settles_at(2);
+$relayed->settles_at(1);
+is_deeply([ map { $_->{value} // $_->{type} } $named->events ], [qw(CANCELED meanwhile)],
+	'the listener of a named watch is told too, and goes on after the quarantine');
 is_deeply([ map { $_->{value} } $relayed->events ], ['meanwhile'], 'the watch of a proxy has not ended');
 $_->finish for $named, $relayed;
 

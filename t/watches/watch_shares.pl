@@ -80,12 +80,18 @@ cmp_ok(scalar @$others, '>=', 5, 'the other role has a session for each of sever
 is(watch_many('third', 1), 1, 'and leaves room for a third one');
 is(watch_many($superuser, 1), 1, 'and for a superuser');
 
-sql("SELECT quorum.create_watch('named' || n, 'x') FROM generate_series(1, " . PLACES . " - (SELECT count(*) FROM quorum.watches)) n");
-is(sql('SELECT count(*) FROM quorum.watches'), PLACES, 'named watches can take all places');
-like(watch_many('third', 1), qr/All 64 are in use on this server/, 'then nobody gets one');
-sql("SELECT quorum.drop_watch(channel::name) FROM quorum.watches WHERE named");
+my @rest = map {
+	sql("CREATE ROLE last$_ LOGIN IN ROLE quorum_reader");
+	Watchers->new(as("last$_"), 1, "SELECT quorum.watch('taken')")
+} 1 .. PLACES - sql('SELECT count(*) FROM quorum.watches');
+like(watch_many('third', 1), qr/All 64 are in use on this server/, 'when other roles have the rest, nobody gets one');
+sql("SELECT quorum.create_watch('named', 'x')");
+push @rest, Watchers->new(as('third'), 1, 'LISTEN named');
+sql("SELECT quorum.put('x', 'y')");
+is($rest[-1]->settles_at(1), 1, 'a named watch and its listeners need no place');
+sql("SELECT quorum.drop_watch('named')");
 
-$_->finish for @$taken, @$others;
+$_->finish for @$taken, @$others, @rest;
 ok($node->poll_query_until('postgres', 'SELECT count(*) = 0 FROM quorum.watches'), 'all sessions have gone');
 like(watch_many('greedy', 49), qr/too many watches/, 'a single session gets no more than three quarters');
 is(watch_many('greedy', 48), 48, 'which it gets');
@@ -142,13 +148,12 @@ $_->finish for $greedy, $local;
 $proxy->stop;
 
 # ---------------------------------------------------------------------------
-# Watches that start in the past share one reader
+# Watches that start in the past do not hold up each other
 # ---------------------------------------------------------------------------
 
 sql("SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('past', repeat('x', 7000))) FROM generate_series(1, 500)");
 my $revision = sql("SELECT quorum.put('wanted', 'x')");
-sql("ALTER SYSTEM SET pg_quorum.notify_interval = '50ms'; SELECT pg_reload_conf()");
 my $again = $cluster->session(1);
 $cluster->send_to($again, "\\o /dev/null\nSELECT quorum.unwatch(channel) FROM quorum.watches WHERE pid = pg_backend_pid() \\;
 	SELECT quorum.watch('past', start_revision => 1) \\watch 0.01");

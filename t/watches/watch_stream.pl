@@ -194,11 +194,6 @@ my $watchers = Watchers->new($conninfo, 14, "SELECT quorum.watch('limit/%d')");
 ($state, $message) = $cluster->sql_error(1, "SELECT quorum.watch('one more')");
 is($state, '53400', 'too many watches');
 like($message, qr/max_watches/, 'with a hint');
-sql("SELECT quorum.create_watch('last_' || n, 'x') FROM generate_series(1, 2) n");
-($state) = $cluster->sql_error(1, "SELECT quorum.create_watch('one_more', 'x')");
-is($state, '53400', 'too many for a named one as well');
-is(sql('SELECT count(*) FROM quorum.named_watch'), 2, 'which leaves no row');
-sql("SELECT quorum.drop_watch('last_' || n) FROM generate_series(1, 2) n");
 
 # The channel of a session is nobody else's business.
 sql("CREATE ROLE other LOGIN IN ROLE quorum_reader");
@@ -224,9 +219,6 @@ $node->poll_query_until('postgres', "SELECT count(*) $watching", 5) or die 'no s
 my @idle = split(/\n/, sql("SELECT pid $watching"));
 sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('else', n::text) FROM generate_series(1, 20) n");
 
-# The progress of the named watch is saved once.  It would be again every ten seconds.
-$cluster->advance_clock(10);
-$node->poll_query_until('postgres', 'SELECT told_revision = quorum.revision() FROM quorum.watch_progress') or die 'no progress is saved';
 my $before = sql('SELECT pg_snapshot_xmax(pg_current_snapshot())');
 my $lsn = sql('SELECT pg_current_wal_insert_lsn()');
 my $held = '';

@@ -331,9 +331,11 @@ listener_watch_ended(Listener *listener, CursorStatus why, int64 compacted)
 	listener->watch = NULL;
 	if (why == CURSOR_DENIED)
 		return;
-	if (why == CURSOR_COMPACTED)
-		listener->since = compacted - 1;
-	else
+	if (why != CURSOR_COMPACTED)
 		listener->since = feed_head().revision;
+	else if (listener->spec->payload == WATCH_PAYLOAD_REVISION)
+		listener->since = compacted;
+	else
+		listener->since = compacted - 1;
 	begin_watch(listener, listener->since);
 }

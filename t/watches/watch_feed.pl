@@ -1,4 +1,4 @@
-# Streams get their events from the notifier, and read for themselves when it cannot help.
+# Streams get their events from the feed, and read the history when that does not have them.
 #
 # Tier: default
 # Needs: nothing
@@ -6,7 +6,7 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/watches/watch_mailboxes.pl
+#   t/watches/watch_feed.pl
 
 use strict;
 use warnings;
@@ -28,7 +28,7 @@ Psql::keep_all_sessions();
 local $ENV{PGQ_FAULTS} = 1;
 
 my $cluster =
-  QuorumCluster->new('mailboxes', members => 1, conf => "pg_quorum.request_timeout = '120s'")
+  QuorumCluster->new('feed', members => 1, conf => "pg_quorum.request_timeout = '120s'")
   ->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
@@ -76,11 +76,10 @@ sub put_many
 
 all_heard('each stream gets its own events');
 
-# A stream that reads the store takes this file away.  It does that after a second in which
-# the notifier was starved, so one round without is enough.
-my $unread = $cluster->node(1)->data_dir . '/fault.stream_reads';
+# A stream that reads the store takes this file away.
+my $unread = $cluster->node(1)->data_dir . '/fault.reader_history';
 
-sub by_mail
+sub by_feed
 {
 	return $cluster->wait_until(
 		'events without a read',
@@ -92,40 +91,39 @@ sub by_mail
 			  && unlink($unread);
 		});
 }
-ok(by_mail(), 'no stream reads the store, for its own events or those of others');
+ok(by_feed(), 'no stream reads the store, for its own events or those of others');
 
 put_many(150, 'CASE WHEN n % 11 = 0 THEN 40000 WHEN n % 3 = 0 THEN 9000 ELSE n END');
-all_heard('values that fit in a mailbox, and others between them');
+all_heard('values that fit in the feed, and others between them');
 
 sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('s/1/many/' || n, 'v') FROM generate_series(1, 400) n"
 );
 sql("SELECT quorum.delete('s/', prefix => true)");
-all_heard('a revision that is larger than a mailbox');
+all_heard('a revision with many events');
 
 my @backends = split(/\n/, sql("SELECT pid $streams"));
 $cluster->stop_asleep(1, $_) for @backends;
-put_many(300, 1000);
+put_many(1000, 30_000);
 kill('CONT', @backends);
-all_heard('mailboxes that overflow');
+all_heard('the feed has moved on');
 
 my $notifier = notifier();
 $cluster->stop_asleep(1, $notifier);
 put_many(20, 1);
-all_heard('a notifier that has stalled');
 kill('CONT', $notifier);
-all_heard('and goes on');
+all_heard('a notifier that has stalled');
 
-ok(by_mail(), 'with the mailboxes');
+ok(by_feed(), 'the streams are back at the feed');
 kill('TERM', $notifier);
 put_many(50, 1);
 all_heard('a notifier that is replaced');
-ok(by_mail(), 'the new one fills the mailboxes');
+ok(by_feed(), 'the new one fills the feed');
 all_heard('and repeats nothing');
 $watchers->finish;
 ok($cluster->wait_until('the end of the streams', sub { sql("SELECT count(*) $streams") == 0 }),
 	'the streams end with their clients');
 
-# The mailbox of a canceled stream serves the next one of the session.
+# A canceled stream leaves nothing to the next one of the session.
 my $session = $cluster->session(1);
 $cluster->send_to($session, "CALL quorum.watch_stream('first');");
 
