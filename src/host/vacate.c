@@ -8,7 +8,7 @@
  * our background workers, and the other members of the cluster.  So before
  * such a command runs, this file locks the database and terminates these
  * processes.  When the command has ended, the workers start again and the
- * members reconnect, as after a crash.
+ * members reconnect, as after a crash.  A proxy's workers use no database.
  *
  * They must be gone before the command looks: DROP DATABASE WITH (FORCE) fails
  * at once if its user may not terminate a process that it finds.
@@ -189,7 +189,8 @@ vacate_for(Node *stmt, bool top_level)
 	LOCKMODE	lock;
 	const char *name = database_needed(stmt, &lock);
 	bool		rename = IsA(stmt, RenameStmt);
-	bool		ours = name != NULL && strcmp(name, setting_database) == 0;
+	bool		ours = name != NULL && setting_proxy_for[0] == '\0' &&
+		strcmp(name, setting_database) == 0;
 
 	/* PostgreSQL refuses the others in a transaction block */
 	if (ours && (rename || (top_level && !IsTransactionBlock())))

@@ -121,7 +121,9 @@ proxy_check_connection(void)
 	if (conn == NULL ||
 		(PQstatus(conn) == CONNECTION_OK && poll(&input, 1, 0) == 0))
 		return;
-	if (PQconsumeInput(conn) && PQconsumeInput(conn))
+	/* the second read finds the end that follows the last message */
+	(void) PQconsumeInput(conn);
+	if (PQstatus(conn) == CONNECTION_OK && PQconsumeInput(conn))
 		(void) PQisBusy(conn);	/* passes the messages to proxy_pass_notice() */
 	if (PQstatus(conn) != CONNECTION_OK || proxy_connection.ended)
 		proxy_disconnect();

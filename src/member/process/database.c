@@ -69,14 +69,10 @@ ask(void)
 
 /*
  * database_await() -- wait until the database pg_quorum.database exists.
- *
- * Returns at once on a proxy, which has no flusher to ask.
  */
 void
 database_await(void)
 {
-	if (setting_proxy_for[0] != '\0')
-		return;
 	while (!ask())
 		worker_pause(RECHECK_MS);
 }

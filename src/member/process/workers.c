@@ -132,8 +132,7 @@ worker_begin(void)
 }
 
 /*
- * worker_connect() -- connect to the database pg_quorum.database, unless the
- * worker has chosen another one.
+ * worker_connect() -- connect to the database pg_quorum.database.
  *
  * Settings in postgresql.conf and those made with ALTER DATABASE are meant for
  * users and could stop a worker from doing its work.  So the critical ones are
@@ -142,8 +141,7 @@ worker_begin(void)
 void
 worker_connect(void)
 {
-	if (!OidIsValid(MyDatabaseId))
-		BackgroundWorkerInitializeConnection(setting_database, NULL, 0);
+	BackgroundWorkerInitializeConnection(setting_database, NULL, 0);
 
 	SetConfigOption("lock_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);
 	SetConfigOption("statement_timeout", "0", PGC_SUSET, PGC_S_OVERRIDE);

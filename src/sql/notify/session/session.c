@@ -30,6 +30,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "member/volume/notify_queue.h"
 #include "sql/notify/arguments.h"
 #include "sql/notify/notify.h"
 #include "sql/notify/session/listen.h"
@@ -387,7 +388,10 @@ quorum_watch(PG_FUNCTION_ARGS)
 	channel = add_channel(order.channel);
 	channel->watch = send_add(order.channel, &spec, &order);
 	if (send_needs_listen())
+	{
+		notify_queue_note_listener();
 		Async_Listen(order.channel);
+	}
 
 	values[0] = CStringGetTextDatum(order.channel);
 	values[1] = Int64GetDatum(spec.told_revision);
