@@ -165,9 +165,7 @@ encoded_event(GroupRead *read, HubForm form)
 		return event;
 	event = read->encoded[form] = palloc0(sizeof(HubEvent));
 	event->position = read->position;
-	if (form != FORM_BARE)
-		read->group->hub->config->encode(event, read->event,
-										 form == FORM_PREV_KV);
+	read->group->hub->config->encode(event, read->event, form == FORM_PREV_KV);
 	batch->events[form] = lappend(batch->events[form], event);
 	batch->memory += sizeof(HubEvent) + event->len;
 	return event;

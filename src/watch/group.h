@@ -24,7 +24,6 @@ typedef enum HubForm
 {
 	FORM_PLAIN,
 	FORM_PREV_KV,
-	FORM_BARE,
 	NUM_FORMS
 } HubForm;
 

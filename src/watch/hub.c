@@ -205,8 +205,7 @@ hub_watch(Hub *hub, const WatchCursor *cursor, const HubListener *listener,
 	watch->listener = listener;
 	watch->arg = arg;
 	watch->kinds = cursor->kinds;
-	watch->form = listener->bare ? FORM_BARE :
-		cursor->prev_kv ? FORM_PREV_KV : FORM_PLAIN;
+	watch->form = cursor->prev_kv ? FORM_PREV_KV : FORM_PLAIN;
 	watch->next = cursor->next;
 	watch->history = cursor->history;
 	watch->status = cursor_check_history(&watch->history, &watch->next,
@@ -250,21 +249,6 @@ hub_cursor(const HubWatch *watch)
 		position_compare(&cursor.next, &watch->group->next) < 0)
 		cursor.next = watch->group->next;
 	return cursor;
-}
-
-bool
-hub_is_bare(const HubWatch *watch)
-{
-	return watch->form == FORM_BARE;
-}
-
-/* A watch that asks for compacted revisions ends, whatever they contained. */
-void
-hub_skip(HubWatch *watch, int64 revision)
-{
-	if (hub_is_synced(watch) && watch->target == NULL && !watch->open &&
-		watch->next.revision < revision)
-		watch->next = (StorePosition) {revision, 0};
 }
 
 bool

@@ -63,7 +63,6 @@ typedef struct HubListener
 	 */
 	bool		(*permitted) (HubWatch *watch, const WatchRange *range,
 							  void *arg);
-	bool		bare;			/* it needs only the positions of events */
 } HubListener;
 
 typedef struct HubConfig
@@ -115,14 +114,6 @@ extern void hub_resume(HubWatch *watch);
 
 /* How far a watch has been told; the bytes of the range belong to the watch */
 extern WatchCursor hub_cursor(const HubWatch *watch);
-
-/*
- * For WatchSource.read, whose ranges are HubWatches.  Does the watch need only
- * the positions of events?  And before STORE_COMPACTED: it has no event from
- * the position up to this revision, so it need not end.
- */
-extern bool hub_is_bare(const HubWatch *watch);
-extern void hub_skip(HubWatch *watch, int64 revision);
 
 /* Is the watch in the synced group?  That has been told up to hub_revision() */
 extern bool hub_is_synced(const HubWatch *watch);
