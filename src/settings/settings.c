@@ -778,7 +778,7 @@ settings_define(void)
 							NULL, &setting_max_txn_ops, 128, 1, 100000,
 							PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.notify_interval",
-							"Sets how long notifications are collected before they are sent.",
+							"Sets the least time between notifications that have only a revision.",
 							NULL, &setting_notify_interval, 10, 1, 10000,
 							PGC_SIGHUP, GUC_UNIT_MS, NULL, NULL, NULL);
 	DefineCustomRealVariable("pg_quorum.quota_bytes",
