@@ -504,7 +504,7 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 	const char **texts = argument_texts(fcinfo, function);
 	ProxyRequest request = {function->sql, &function->prepared, fcinfo->nargs,
 		texts, kind, add_rows, rows, function->brief, function->awaited,
-	false, false, JOIN_NOTHING};
+	false, false, JOIN_NOTHING, false};
 
 	if (function->traits & (FN_KEYS | FN_FENCE))
 		tie_to_transaction(fcinfo, function->traits, &request);

@@ -472,8 +472,6 @@ proxy_connect(void)
 				 errreason("misconfigured"),
 				 errmsg("\"pg_quorum.proxy_for\" leads to a proxy"),
 				 errhint("Name members of the cluster there.")));
-	if (proxy_loopback && !prefix_is_set() && MyBackendType != B_BG_WORKER)
-		proxy_refuse_database();
 	settings_require_right();
 	if (proxy_connection.conn == NULL)
 		connect_to_any();
@@ -532,6 +530,7 @@ proxy_connection_number(void)
 int
 proxy_member_encoding(void)
 {
+	proxy_require_prefix();
 	proxy_connect();
 	return proxy_known_encoding();
 }

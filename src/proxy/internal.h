@@ -54,6 +54,7 @@ typedef struct ProxyRequest
 	bool		binary;			/* the format of its rows, if it is prepared */
 	bool		of_relay;		/* it serves sessions with any prefix */
 	ProxyJoin	join;
+	bool		of_watches;		/* see proxy_session_reset() */
 } ProxyRequest;
 
 /*
@@ -262,6 +263,16 @@ extern void proxy_session_begins(const char *prefix);
  */
 extern char *proxy_session_change(void);
 extern void proxy_session_changed(void);
+
+/*
+ * The same before the events of watches are read.  Each watch has been checked
+ * with the role and prefix that made it, and the session may have others now.
+ */
+extern char *proxy_session_reset(void);
+extern void proxy_session_was_reset(void);
+
+/* ERROR 55000 in a member's other database, unless the session has a prefix */
+extern void proxy_require_prefix(void);
 
 /* ---------- lease.c ---------- */
 

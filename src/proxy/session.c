@@ -96,3 +96,22 @@ proxy_session_changed(void)
 	role_there = GetUserId();
 	consistency_there = setting_keys_consistency;
 }
+
+char *
+proxy_session_reset(void)
+{
+	return proxy_loopback && OidIsValid(role_there) ? "SET ROLE NONE" : NULL;
+}
+
+void
+proxy_session_was_reset(void)
+{
+	role_there = InvalidOid;
+}
+
+void
+proxy_require_prefix(void)
+{
+	if (proxy_loopback && !prefix_is_set())
+		proxy_refuse_database();
+}

@@ -445,7 +445,8 @@ send_request_timeout(void)
 static bool
 send_prefix(const ProxyRequest *request)
 {
-	char	   *sql = request->of_relay ? NULL : proxy_session_change();
+	char	   *sql = request->of_watches ? proxy_session_reset() :
+		request->of_relay ? NULL : proxy_session_change();
 	Outcome		outcome = NOT_DONE;
 
 	if (likely(sql == NULL))
@@ -457,7 +458,9 @@ send_prefix(const ProxyRequest *request)
 	RESUME_CANCEL_INTERRUPTS();
 	if (InterruptPending)
 		SetLatch(MyLatch);
-	if (outcome == DONE)
+	if (outcome == DONE && request->of_watches)
+		proxy_session_was_reset();
+	else if (outcome == DONE)
 		proxy_session_changed();
 	return outcome == DONE;
 }
@@ -566,6 +569,8 @@ proxy_run(const ProxyRequest *request)
 	bool		about_locks = request->kind >= PROXY_SESSION;
 
 	session_refuse_parallel_worker();
+	if (!request->of_watches)
+		proxy_require_prefix();
 	proxy_begin_waits(request->awaited);
 	note_refusal(NULL);
 	while (tries-- > 0)
@@ -631,7 +636,7 @@ proxy_execute_prepared(const char *sql, ProxyPrepared *prepared, int nparams,
 					   ProxyResultVisit visit, void *arg)
 {
 	ProxyRequest request = {sql, prepared, nparams, values, kind, visit, arg,
-		false, NULL, false, false, JOIN_NOTHING};
+		false, NULL, false, false, JOIN_NOTHING, false};
 
 	proxy_run(&request);
 }
@@ -654,9 +659,18 @@ proxy_pull(const Quorum__PullRequest *pull)
 	size_t		len;
 	const char *bytes = pb_pack(&pull->base, &len);
 	const char *value = proxy_bytea(bytes, len);
-	ProxyRequest request = {"SELECT quorum.pull($1::bytea)", &prepared, 1, &value,
-	PROXY_READ, take_pulled, &response, true, NULL, true,
-	MyBackendType == B_BG_WORKER, JOIN_NOTHING};
+	ProxyRequest request = {
+		.sql = "SELECT quorum.pull($1::bytea)",
+		.prepared = &prepared,
+		.nparams = 1,
+		.values = &value,
+		.kind = PROXY_READ,
+		.visit = take_pulled,
+		.arg = &response,
+		.brief = true,
+		.binary = true,
+		.of_watches = pull->check == NULL || MyBackendType == B_BG_WORKER
+	};
 
 	proxy_run(&request);
 	if (response == NULL)
