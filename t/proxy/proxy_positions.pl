@@ -57,17 +57,11 @@ sub heard
 	return join(' ', map { $_->{mod_revision} // $_->{type} } $listener->events);
 }
 
-# Restart the proxy, and listen before the relay can reach the member.
 sub listen_after_restart
 {
 	my ($channel) = @_;
-	$proxy->stop;
-	$member->stop;
-	$proxy->start;
-	my $listener = listener("LISTEN $channel");
-	$member->start;
-	await_cluster($member);
-	return $listener;
+	$proxy->restart;
+	return listener("LISTEN $channel");
 }
 
 sub replace_cluster
@@ -100,7 +94,7 @@ SKIP:
 	cmp_ok($sleeps, '<', 100, "the relay starts with the server ($sleeps sleeps)");
 }
 
-px("SELECT quorum.create_watch('busy', 'k'), quorum.create_watch('idle', 'nothing')");
+px("SELECT quorum.create_watch('busy', 'k')");
 my $named = listener('LISTEN busy');
 put('k') for 1 .. 4;
 is(heard($named, 4), '2 3 4 5', 'a named watch');
@@ -108,22 +102,21 @@ $named = listen_after_restart('busy');
 put('k');
 is(heard($named, 1), '6', 'repeats nothing after a restart of the proxy');
 
-# Progress is saved every ten seconds.
-my $began = time();
-my %saved;
-for (1 .. 6)
-{
-	my $revision = put('other');
-	$proxy->poll_query_until('postgres', "SELECT min(told_revision) = $revision FROM quorum.watches") or die 'no progress';
-	$saved{ px('TABLE quorum.watch_progress') } = 1;
-}
-cmp_ok(scalar(keys %saved), '<=', 2 + (time() + 1 - $began) / 10,
-	'watches without events follow the revision, more often than their progress is saved');
-$named = listener('LISTEN busy');
+# Without a member, the proxy cannot know from which revision on the session must hear.
+$member->stop;
+like(($proxy->psql('postgres', "\\set VERBOSITY sqlstate\nLISTEN busy"))[2], qr/57P03/, 'LISTEN to it needs a member');
+is($proxy->psql('postgres', 'LISTEN own'), 0, "LISTEN to an application's channel does not");
+$member->start;
+await_cluster($member);
+
+$named = listener("LISTEN busy; SELECT quorum.watch('nothing')");
+my $revision = (map { put('other') } 1 .. 3)[-1];
+ok($proxy->poll_query_until('postgres', "SELECT told_revision = $revision FROM quorum.watches WHERE NOT named"),
+	'watches without events follow the revision');
 sql('SELECT quorum.compact(quorum.revision())');
 $member->restart;
 await_cluster($member);
-my $revision = put('k');
+$revision = put('k');
 is(heard($named, 1), $revision, 'and survive a compaction and a restart of the member');
 
 # ---------------------------------------------------------------------------
@@ -146,16 +139,20 @@ $named = listener('LISTEN busy');
 my $pulse = listener('LISTEN pulse');
 replace_cluster('', 'SELECT');
 is(heard($watch, 1), 'COMPACTED', 'a cluster with a lower revision ends a watch');
-is(heard($named, 1), 'COMPACTED', 'and a named watch');
+$named->settles_at(1);
 $revision = put('k');
+is(heard($named, 2), "COMPACTED $revision", 'the listener of a named watch is told, and goes on');
 ok($pulse->heard_until(sub { grep { $_->{revision} == $revision } $pulse->events }), 'a watch of revisions continues');
 $pulse->finish;
 
-px("SELECT quorum.drop_watch('busy'); SELECT quorum.create_watch('busy', 'k')");
 $named = listen_after_restart('busy');
 $revision = put('k');
-is(heard($named, 1), $revision, 'a new named watch does not get the old position at a restart');
-is(px("SELECT told_revision <= $revision FROM quorum.watches WHERE channel = 'pulse'"), 't', 'nor does the watch of revisions');
+is(heard($named, 1), $revision, 'a later listener begins at the revision of the new cluster');
+
+px("SELECT quorum.drop_watch('busy'); SELECT quorum.create_watch('busy', 'k')");
+$named = listener('LISTEN busy');
+$revision = put('k');
+is(heard($named, 1), $revision, 'so does that of a new named watch');
 
 $watch = listener("SELECT quorum.watch('k', start_revision => $revision + 2)");
 $member->restart;

@@ -1,6 +1,6 @@
 # Watches of sessions whose database is no member: every event once and in order,
-# while members fail in turn and while it cannot notify; named watches go on after a
-# failover of that database.  A database with another encoding.
+# while members fail in turn; named watches exist after a failover of that database.
+# A database with another encoding.
 #
 # Tier: default
 # Needs: nothing
@@ -35,7 +35,6 @@ my $proxy = QuorumNode->new('proxy');
 $proxy->init(allows_streaming => 1);
 $proxy->append_conf('postgresql.conf', "max_connections = 100\nshared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '" .
 	join('; ', map { $cluster->conninfo($_) } $cluster->members) . "'\n");
-$proxy->append_conf('postgresql.conf', "pg_quorum.notify_interval = '100ms'");    # each batch wakes all sessions
 $proxy->start;
 $proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 
@@ -136,25 +135,6 @@ sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('c/1', 'a'), quoru
 ok($one->heard_until(sub { $one->payloads >= 2 }), 'options are those of a member');
 is(join(' ', map { "$_->{value}:" . ($_->{prev_value} // '') } $one->events), 'a: b:a', 'values, and previous ones');
 $_->finish for $one, $named, $pulse;
-
-# ---------------------------------------------------------------------------
-# For some time, the proxy's database cannot write notifications
-# ---------------------------------------------------------------------------
-
-# With another channel, the session gets its events through PostgreSQL's queue.
-my $behind = Watchers->new($conninfo, 1, "LISTEN another; SELECT quorum.watch('n/', prefix => true)");
-my $log_end = -s $proxy->logfile;
-$since = sql('SELECT quorum.revision()');
-chmod(0, $proxy->data_dir . '/pg_notify');
-sql("SET pg_quorum.commit_mode = immediate;
-	SELECT count(quorum.put('n/' || i, repeat('x', 3000))) FROM generate_series(1, 320) i");
-ok($cluster->wait_until('errors', sub { slurp_file($proxy->logfile, $log_end) =~ /could not open file "pg_notify/i }),
-	'notifications fail');
-chmod(0700, $proxy->data_dir . '/pg_notify');
-sql("SELECT quorum.put('n/end', 'end')");
-$behind->heard_until(sub { my @p = $behind->payloads; @p && $p[-1] =~ m{/end"} });
-ok(is_complete($behind, 0, 'n/', $since), 'then all of them come, once');
-$behind->finish;
 
 # ---------------------------------------------------------------------------
 # The member that watches for the proxy gets no events any more, but its server runs on
@@ -263,18 +243,27 @@ ok($standby->poll_query_until('postgres', 'SELECT count(*) = 2 FROM quorum.watch
 $late->finish;
 
 # ---------------------------------------------------------------------------
-# Authentication is enabled: everybody can listen to the channel of a named watch
+# Who may listen to a named watch, also while authentication is enabled
 # ---------------------------------------------------------------------------
 
 $named = Watchers->new($standby->connstr('postgres'), 1, 'LISTEN config');
 sql("SELECT quorum.user_add('root', 'Secret1!'), quorum.user_grant_role('root', 'root')");
 sql('SELECT quorum.auth_enable()');
-($rc, $stdout, $stderr) = $standby->psql('postgres', "SELECT quorum.create_watch('late', 'w/')");
-like($stderr, qr/named watch cannot send events/, 'no named watch with events can be created');
-$standby->safe_psql('postgres', "SELECT quorum.create_watch('late', 'w/', payload => 'revision')");
-ok($standby->poll_query_until('postgres', "SELECT string_agg(state, ' ' ORDER BY channel) = 'denied active active' FROM quorum.watches"),
-	'one that exists ends, and those of revisions go on');
-ok($named->heard_until(sub { my @p = $named->events; @p && $p[-1]{type} eq 'CANCELED' }), 'its sessions are told');
+$standby->safe_psql('postgres', "SELECT quorum.create_watch('late', 'w/', prefix => true); CREATE ROLE stranger");
+$late = Watchers->new($standby->connstr('postgres'), 1, 'LISTEN late');
+$pulse = Watchers->new($standby->connstr('postgres'), 1, 'SET ROLE stranger; LISTEN pulse');
+$revision = sql("SELECT quorum.put('w/3/secret', 'v')");
+for my $case ([ $named, 'an older watch' ], [ $late, 'a new one' ])
+{
+	my ($listener, $name) = @$case;
+	$listener->settles_at(1);
+	is(join(' ', map { $_->{key} // $_->{type} } $listener->events), 'w/3/secret', "a role that may read hears the events of $name");
+}
+$pulse->settles_at(1);
+is_deeply([ $pulse->events ], [ { revision => $revision } ], 'another role hears revisions');
+($rc, $stdout, $stderr) = $standby->psql('postgres', 'SET ROLE stranger; LISTEN config');
+like($stderr, qr/permission denied to listen/, 'but no events');
+$_->finish for $late, $pulse;
 $named->finish;
 $standby->stop;
 $cluster->stop;
