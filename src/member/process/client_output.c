@@ -17,12 +17,15 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "libpq/libpq.h"
 
 #include "member/process/client_output.h"
 
 /* Types of messages to the client */
 #define NO_MESSAGE				'\0'
+#define CLOSE_COMPLETE			'3'
+#define NOTIFICATION			'A'
 #define ERROR_RESPONSE			'E'
 #define NOTICE_RESPONSE			'N'
 #define READY_FOR_QUERY			'Z'
@@ -40,6 +43,9 @@ static OutputCallback callbacks[OUTPUT_MOMENTS];
 static char last_type = NO_MESSAGE;
 static bool becomes_idle = false;
 
+/* Input has ended OUTPUT_IDLE, and has caused no output since */
+static bool was_idle = false;
+
 static void
 call(OutputMoment moment)
 {
@@ -47,10 +53,33 @@ call(OutputMoment moment)
 		callbacks[moment] ();
 }
 
+static void
+call_idle(void)
+{
+	was_idle = false;
+	call(OUTPUT_IDLE);
+	was_idle = true;
+}
+
+/*
+ * No ReadyForQuery follows the client's Flush or Close, but the session is idle
+ * again.  PostgreSQL also flushes notifications in the middle of a read, whose
+ * bytes are then neither in its buffer nor in the socket.
+ */
+static bool
+is_still_idle(void)
+{
+	return was_idle && !IsTransactionOrTransactionBlock() &&
+		!pq_is_reading_msg();
+}
+
 /* PQcommMethods.putmessage */
 static int
 put_message(char type, const char *body, size_t len)
 {
+	int			result;
+
+	was_idle &= type == CLOSE_COMPLETE || type == NOTIFICATION;
 	if (type == READY_FOR_QUERY)
 	{
 		call(OUTPUT_BEFORE_READY);
@@ -61,7 +90,10 @@ put_message(char type, const char *body, size_t len)
 	/* only after the calls, whose own messages come through here too */
 	last_type = type;
 	becomes_idle = type == READY_FOR_QUERY && body[0] == STATUS_IDLE;
-	return next_methods->putmessage(type, body, len);
+	result = next_methods->putmessage(type, body, len);
+	if (result == 0 && type == CLOSE_COMPLETE && is_still_idle())
+		call_idle();
+	return result;
 }
 
 /* PQcommMethods.flush */
@@ -77,8 +109,8 @@ flush_messages(void)
 	last_type = NO_MESSAGE;
 	becomes_idle = false;
 	result = next_methods->flush();
-	if (result == 0 && is_idle)
-		call(OUTPUT_IDLE);
+	if (result == 0 && (is_idle || is_still_idle()))
+		call_idle();
 	return result;
 }
 

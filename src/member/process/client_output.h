@@ -29,7 +29,10 @@ typedef enum OutputMoment
 	/* the function takes over the session, and returns only by an error */
 	OUTPUT_IN_PLACE_OF_READY,
 
-	/* ReadyForQuery is flushed, outside of a transaction block */
+	/*
+	 * ReadyForQuery is flushed, outside of a transaction block; and again
+	 * after a Flush or a Close that the client then sends
+	 */
 	OUTPUT_IDLE,
 
 	/* a flush is next, but not of ReadyForQuery, an error or a notice */

@@ -304,6 +304,7 @@ fill_from_store(Relation tree, uint64 new_id)
 	if (error == STORE_COMPACTED)
 	{
 		store_read_revisions(tree, &revision, &source->compacted);
+		publish();				/* the readers tell the head's "compacted" */
 		(void) registry_visit(end_if_compacted, NULL);
 		skip_to(source->compacted);
 	}
@@ -358,12 +359,20 @@ take_page(const Quorum__PullResponse *page)
 	filler.position = (StorePosition) {page->next_revision, page->next_sub};
 }
 
+static void
+skip_compacted(const protobuf_c_boolean *is_intact)
+{
+	publish();					/* the readers tell the head's "compacted" */
+	if (registry_visit_version(filler.sent_version, end_if_compacted,
+							   is_intact != NULL ? &is_intact : NULL))
+		skip_to(filler.source.compacted);
+}
+
 void
 fill_from_member(uint64 new_id)
 {
 	MemoryContext context = CurrentMemoryContext;
 	const Quorum__PullResponse *page;
-	const protobuf_c_boolean *is_intact;
 
 	if (filler.source.revision == 0 || relay_is_outdated(&filler.source) ||
 		registry_counts().followed == 0)
@@ -380,16 +389,14 @@ fill_from_member(uint64 new_id)
 	if (page == NULL)
 		return;
 
-	is_intact = page->intact_ranges;
 	if (follow_history() || page->unknown_ranges)
 		filler.sent_version = 0;
 	else if (page->error == STORE_OK)
 		take_page(page);
 	else if (page->error != STORE_COMPACTED)
 		(void) registry_visit(registry_visit_uncheck, NULL);
-	else if (registry_visit_version(filler.sent_version, end_if_compacted,
-									is_intact != NULL ? &is_intact : NULL))
-		skip_to(filler.source.compacted);
+	else
+		skip_compacted(page->intact_ranges);
 	publish_if_whole();
 }
 

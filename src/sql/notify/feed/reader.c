@@ -19,6 +19,7 @@
 #include "access/relation.h"
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "storage/latch.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
@@ -390,7 +391,7 @@ read_in_transaction(HistoryRead *read)
 		AbortCurrentTransaction();
 		InterruptHoldoffCount = holdoff;
 		QueryCancelHoldoffCount = cancel_holdoff;
-		if (read->reader->retry_at == 0)
+		if (read->reader->failing_since == 0)
 			ereport(LOG_SERVER_ONLY,
 					(errmsg("could not read the history for the watches of this session: %s",
 							error->message)));
@@ -417,9 +418,13 @@ fill_from_history(Reader *reader, const FeedHead *head, StorePosition limit)
 	else
 		read_in_transaction(&read);
 
+	/* a wait in there may have taken the wake-up of another reader */
+	SetLatch(MyLatch);
+
 	if (!read.is_done)
 	{
 		drop_records(reader);
+		reader->retry_at = Max(reader->retry_at, clock_plus_ms(now, PAUSE_MS));
 		if (reader->failing_since == 0)
 			reader->failing_since = now;
 		if (!clock_exceeds(reader->failing_since, now, PATIENCE_MS))
@@ -431,6 +436,10 @@ fill_from_history(Reader *reader, const FeedHead *head, StorePosition limit)
 	reader->failing_since = reader->retry_at = 0;
 	reader->skips_feed = false;
 	reader->until = (FeedPlace) {position_min(read.position, limit), 0};
+
+	/* back to the feed, though steady writes have moved its head meanwhile */
+	if (!position_precedes(reader->until.position, head->end.position))
+		reader->until = head->end;
 
 	/* what was read before a compaction is told first */
 	if (read.compacted != 0 && reader->records.len == 0)

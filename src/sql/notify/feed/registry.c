@@ -695,8 +695,9 @@ registry_visit_uncheck(SharedWatch *watch, void *arg)
 void
 registry_visit_end(SharedWatch *watch, CursorStatus why)
 {
-	stop_following(watch);
+	/* first, or the reader of a fresh watch that is denied could read on */
 	alert(watch, why);
+	stop_following(watch);
 	feed_wake_later(watch->follower);
 }
 
