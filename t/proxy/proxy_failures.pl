@@ -130,7 +130,7 @@ is(answer($session), 'gap', 'a repeated wait() returns what has happened since t
 $cluster->close_session($session);
 
 # ---------------------------------------------------------------------------
-# A revision reaches a listener in one transaction
+# A large revision
 # ---------------------------------------------------------------------------
 
 my $listener = Watchers->new($proxy->connstr('postgres'), 1, "SELECT quorum.watch('whole/', prefix => true)");
@@ -138,8 +138,7 @@ my $next_xid = 'SELECT pg_snapshot_xmax(pg_current_snapshot())';
 my $xid = px($next_xid);
 $cluster->sql(2, "SET pg_quorum.commit_mode = on_commit; SELECT count(quorum.put('whole/' || i, repeat('v', 500))) FROM generate_series(1001, 3000) i");
 is($listener->settles_at(2000), 2000, 'a large revision arrives');
-# The saved progress of watches can take some too.
-cmp_ok(px($next_xid) - $xid, '<', 5, 'the relay does not send a revision piece by piece');
+is(px($next_xid), $xid, "and the proxy's database writes nothing for it");
 $listener->finish;
 
 # ---------------------------------------------------------------------------

@@ -109,7 +109,8 @@ $cluster->wait_until('the removal', sub { $cluster->try_sql($last, "SELECT quoru
 ok($cluster->hear($stream, qr/57P03/), 'a stream ends with an error when its member is removed, since another one would miss events');
 
 $cluster->wait_until('a leader', sub { $cluster->try_sql($last, 'SELECT quorum.revision()') });
-px("SELECT quorum.create_watch('named', 'event')");
+my $watching = running("SELECT quorum.watch('event'), 'watching';");
+$cluster->hear($watching, qr/watching/);
 $cluster->sql($last, "ALTER SYSTEM SET pg_quorum.request_timeout = '1min'; ALTER SYSTEM SET log_statement = 'all'; SELECT pg_reload_conf()");
 $cluster->node($_)->stop('immediate') for $serving, $other;
 like(($proxy->psql('postgres', "SET pg_quorum.request_timeout = 123; SELECT quorum.get('a')"))[2], qr/within 123 ms/,
