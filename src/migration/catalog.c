@@ -108,16 +108,6 @@ catalog_present_declaration(const char *declaration)
 	return declaration;
 }
 
-/*
- * SQL 1.0 lacks the column.  Its named watches must go on all the same, or a
- * compaction before the update would end them.
- */
-const char *
-catalog_watch_prefix(const char *version)
-{
-	return is_version(version, "1.0") ? "0" : "prefix_length";
-}
-
 /* SQL 1.2 declares count_keys() so */
 bool
 catalog_shares_count_symbol(Oid function)

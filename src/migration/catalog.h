@@ -25,9 +25,6 @@ extern bool catalog_needs_function(const char *declaration);
 /* The line of declarations.c that serves a declaration; often the same */
 extern const char *catalog_present_declaration(const char *declaration);
 
-/* An expression for the prefix length in a row of quorum.named_watch */
-extern const char *catalog_watch_prefix(const char *version);
-
 /* Has this function the symbol of the full count(), but is another form? */
 extern bool catalog_shares_count_symbol(Oid function);
 

@@ -94,6 +94,20 @@ named_watch_is_alike(const Quorum__NamedWatch *a, const Quorum__NamedWatch *b)
 		a->prev_value == b->prev_value && a->prefix_length == b->prefix_length;
 }
 
+Quorum__NamedWatch *
+named_watch_in(List *watches, const char *channel)
+{
+	ListCell   *cell;
+
+	foreach(cell, watches)
+	{
+		if (strcmp(((Quorum__NamedWatch *) lfirst(cell))->channel,
+				   channel) == 0)
+			return lfirst(cell);
+	}
+	return NULL;
+}
+
 static void
 watch_tree_key(TreeKey *key, const char *channel)
 {
@@ -291,6 +305,17 @@ append_pointer(void *array, size_t *n, void *pointer)
 	return longer;
 }
 
+static bool
+plan_drops(const WatchPlan *plan, const char *channel)
+{
+	for (size_t i = 0; i < plan->change.n_drops; i++)
+	{
+		if (strcmp(plan->change.drops[i], channel) == 0)
+			return true;
+	}
+	return false;
+}
+
 /*
  * The drop of an absent watch is sent too.  So a creation that was planned
  * before, and is still on its way, fails.
@@ -302,22 +327,12 @@ watch_plan_drop(WatchPlan *plan, const Quorum__NamedWatch *watch)
 	const Quorum__NamedWatch *known = named_watches_find(plan->tree,
 														 watch->channel);
 
-	if (known != NULL && !named_watch_is_alike(known, watch))
+	if ((known != NULL && !named_watch_is_alike(known, watch)) ||
+		plan_drops(plan, watch->channel))
 		return;
 	change->drops = append_pointer(change->drops, &change->n_drops,
 								   watch->channel);
 	plan->count -= known != NULL;
-}
-
-static bool
-plan_drops(const WatchPlan *plan, const char *channel)
-{
-	for (size_t i = 0; i < plan->change.n_drops; i++)
-	{
-		if (strcmp(plan->change.drops[i], channel) == 0)
-			return true;
-	}
-	return false;
 }
 
 WatchVerdict

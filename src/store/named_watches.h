@@ -26,6 +26,9 @@ extern bool named_watch_is_valid(const Quorum__NamedWatch *watch);
 extern bool named_watch_is_alike(const Quorum__NamedWatch *a,
 								 const Quorum__NamedWatch *b);
 
+/* The watch of a channel in a list of Quorum__NamedWatch *, or NULL */
+extern Quorum__NamedWatch *named_watch_in(List *watches, const char *channel);
+
 /* reader: may a WatchChange be proposed to this cluster? */
 extern bool named_watches_are_known(Relation tree);
 
@@ -56,7 +59,7 @@ typedef enum WatchVerdict
 } WatchVerdict;
 
 /*
- * reader: begin a plan, add all drops, then the creations, each channel once.
+ * reader: begin a plan, add all drops, then the creations, one for a channel.
  * The plan points to the watches that are added.
  */
 extern void watch_plan_begin(WatchPlan *plan, Relation tree);

@@ -1,4 +1,5 @@
-# Named watches are rows of a table, and nobody can silence the other watches with them.
+# Named watches belong to the cluster: they work on each member, obey transactions and the rights
+# of their listeners, and come back from a backup.  On a proxy they are rows of a database.
 #
 # Tier: default
 # Needs: nothing
@@ -19,89 +20,281 @@ use Test::More;
 use Watchers;
 
 local $ENV{PGSSLMODE} = 'disable';    # handshakes are costly
+local $ENV{PGQ_FAULTS} = 1;
 
-Psql::keep_all_sessions();
-
-my $cluster = QuorumCluster->new('named', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
-my $writer = $cluster->conninfo(1) =~ s/user=\S+/user=writes_all/r;
+my $conf = "pg_quorum.request_timeout = '120s'\n";
+my $cluster = QuorumCluster->new('named', members => 4, founders => 3, conf => $conf)->start;
 my $written = 0;
 
 sub sql { return $cluster->sql(1, $_[0]) }
+sub state_of { return ($cluster->sql_error(1, $_[0]))[0] }
+sub listener { return Watchers->new($_[0], 1, $_[1]) }
+sub on_member { return listener($cluster->conninfo($_[0]), "LISTEN $_[1]") }
+sub as_role { return $cluster->conninfo(1) =~ s/user=\S+/user=$_[0]/r }
 
-# Another session receives an event that happens now.
-sub others_hear
+sub defined_on
 {
-	my ($when) = @_;
-	my $watcher = Watchers->new($cluster->conninfo(1), 1, "SELECT quorum.watch('key')");
-	$written++;
-	sql("SELECT quorum.put('key', 'value $written')");
-	ok($watcher->heard_until(sub { grep { /value $written/ } $watcher->payloads(0) }), "$when: another watch receives its events");
-	$watcher->finish;
+	return $cluster->current_sql($_[0],
+		"SELECT string_agg(channel || '=' || key, ' ' ORDER BY channel) FROM quorum.watches WHERE named"
+	);
+}
+
+# Give a key a new value, which is returned
+sub put
+{
+	my ($key) = @_;
+	my $value = 'value ' . ++$written;
+	sql("SELECT quorum.put('$key', '$value')");
+	return $value;
+}
+
+# The listener hears these values or types, and no more.  Ends it.
+sub hears
+{
+	my ($listener, $expected, $name) = @_;
+	$listener->settles_at(scalar @$expected);
+	is_deeply([ map { $_->{value} // $_->{type} } $listener->events ], $expected, $name);
+	$listener->finish;
 	return;
 }
 
-# What a role with pg_write_all_data gets for a statement
-sub as_writer
+# Run statements in an open session, and return what it has said
+sub step
 {
-	my ($statement) = @_;
-	my ($out, $err) = ('', '');
-	$cluster->node(1)->psql('postgres', $statement, connstr => $writer, stdout => \$out, stderr => \$err);
-	return "$out$err";
+	my ($session, $statements) = @_;
+	$session->{out} = '';
+	$cluster->send_to($session, "$statements;\n\\echo the end");
+	$cluster->hear($session, qr/the end/);
+	return $session->{out};
 }
 
-my $columns = "(channel, key, range_end, puts, deletes, payload, prev_value, start_revision, created_by)";
-sql('CREATE ROLE writes_all LOGIN IN ROLE pg_write_all_data, pg_read_all_data');
-sql("SELECT quorum.create_watch('events', 'key'), quorum.create_watch('dropped', 'key')");
-like(as_writer("INSERT INTO quorum.named_watch $columns VALUES ('', 'a', 'b', true, true, 'event', false, 0, 'postgres')"),
-	qr/row-level security/, 'a role that writes all tables adds no named watch');
-is(as_writer('UPDATE quorum.watch_progress SET told_revision = 0 RETURNING 1'), '', 'nor changes the progress');
-is(as_writer('SELECT 1 FROM quorum.watch_progress FOR UPDATE'), '', 'nor locks it');
+subtest 'each member' => sub {
+	$cluster->node(3)->stop;
+	$cluster->agreed;
+	my $early = on_member(2, 'app');
+	put('app/before');
+	sql("SELECT quorum.create_watch('app', 'app/', prefix => true)");
+	hears($early, [ put('app/a') ], 'a session of another member that listened before the creation');
 
-# A superuser can add any row.
-sql("INSERT INTO quorum.named_watch $columns VALUES ('', 'key', '', true, true, 'event', false, 0, 'postgres'),
-	('long', repeat('k', 100000)::bytea, '', true, true, 'event', false, 0, 'postgres')");
-sql("SELECT quorum.create_watch('again', 'key')");  # the notifier reads the table
-others_hear('rows that are not valid');
-like(slurp_file($cluster->node(1)->logfile), qr/named watch "long" is not valid and is ignored/, 'and the log names the rows');
-sql("SELECT quorum.drop_watch(''), quorum.drop_watch('long')");
+	$cluster->start_member(3);
+	$cluster->add_members(1, 4);
+	is(defined_on($_), 'app=app/', "n$_ has the watch") for 1 .. 4;
+	my @listeners = map { on_member($_, 'app') } 1 .. 4;
+	my $value = put('app/a');
+	hears($listeners[ $_ - 1 ], [$value], "n$_ hears the events since its LISTEN") for 1 .. 4;
+	is(sql('SELECT count(*) FROM quorum.named_watch'), 0, 'there is no row');
 
-# Everybody can lock the extension, with a function of their own.
-my $session = $cluster->session(1);
-$cluster->send_to($session, "SET ROLE writes_all; BEGIN; CREATE FUNCTION pg_temp.f() RETURNS int LANGUAGE sql AS 'SELECT 1';
-	ALTER FUNCTION pg_temp.f() DEPENDS ON EXTENSION pg_quorum; SELECT 'is locked';");
-$cluster->hear($session, qr/is locked/);
-others_hear('a locked extension');
-$cluster->close_session($session);
+	$cluster->sql(2, "SELECT quorum.create_watch('failover', 'f')");
+	$cluster->stop_immediately(2);
+	$cluster->agreed;
+	my $next = on_member(3, 'failover');
+	hears($next, [ put('f') ], 'the watch outlives the member that has created it');
 
-# The progress that is saved does not pass a watch whose transaction is still open.
-$session = $cluster->session(1);
-$cluster->send_to($session, "BEGIN; SELECT 'begins after ' || quorum.create_watch('open', 'key') || '.';");
-$cluster->hear($session, qr/begins after \d+\./);
-my ($start) = $session->{out} =~ /begins after (\d+)/;
-others_hear('a named watch that is not committed');
-sql("SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE backend_type = 'pg_quorum notifier'");
-is(sql('SELECT told_revision FROM quorum.watch_progress'), $start, 'a restart would not skip the first events of that watch');
-$cluster->wait_until('a notifier', sub { $cluster->try_sql(1, "SELECT quorum.watch('key')") });
+	my $listener = on_member(3, 'failover');
+	$cluster->sql(4, "SELECT quorum.drop_watch('failover')");
+	$cluster->start_member(2);
+	is(defined_on($_), 'app=app/', "n$_ has lost a watch that n4 has dropped") for 1 .. 4;
+	sql("SELECT quorum.create_watch('failover', 'g')");
+	put('f');
+	hears($listener, [ put('g') ], 'a listener follows a new definition');
+	sql("SELECT quorum.drop_watch('failover')");
+};
 
-# Another session waits for that name, while the notifier has to read the table.
-my $second = $cluster->session(1);
-$cluster->send_to($second, "BEGIN; SELECT quorum.create_watch('open', 'key');");
-$cluster->wait_until('the wait', sub { sql('SELECT count(*) FROM pg_locks WHERE NOT granted') > 0 });
-sql("SELECT quorum.drop_watch('again')");
-others_hear('a call of create_watch() that waits');
-$cluster->close_session($_) for $session, $second;
+subtest 'a channel that is taken' => sub {
+	my $listener = on_member(1, 'app');
+	my $value = put('app/a');
+	is( $cluster->sql(2, "SELECT quorum.create_watch('app', 'app/', prefix => true)"),
+		sql('SELECT quorum.revision()'),
+		'the same definition succeeds, with the present revision');
+	hears($listener, [ $value, put('app/a') ], 'and repeats no event');
+	is(state_of("SELECT quorum.create_watch('app', 'app/'$_)"), '42710', "another one fails: $_")
+	  for '', map { ", prefix => true, $_" } "events => 'PUT'", "payload => 'revision'",
+	  'prev_value => true';
 
-# The notifier has to change a row that a session is dropping.
-$session = $cluster->session(1);
-$cluster->send_to($session, "BEGIN; SELECT 'dropped ' || quorum.drop_watch('dropped');");
-$cluster->hear($session, qr/dropped true/);
-sql("SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()");
-others_hear('a named watch that is being dropped');
-is(sql("SELECT ended_by FROM quorum.named_watch WHERE channel = 'events'"), 'permission', 'another named watch has ended');
-$cluster->send_to($session, "ROLLBACK; SELECT 'rolled back';");
-$cluster->hear($session, qr/rolled back/);
-is(sql("SELECT state FROM quorum.watches WHERE channel = 'dropped'"), 'denied', 'so has that one');
-$cluster->close_session($session);
+	my $session = $cluster->session(2);
+	step($session, "BEGIN; SELECT quorum.create_watch('race', 'a'), quorum.put('raced', '1')");
+	sql("SELECT quorum.create_watch('race', 'b')");
+	$cluster->current_sql(2, 'SELECT 1');
+	like(step($session, 'COMMIT'), qr/watch "race" already exists/, 'the later commit fails');
+	is(sql("SELECT quorum.get('raced')"), '', 'and writes no key');
+
+	step($session, "BEGIN; SELECT quorum.drop_watch('race')");
+	sql("SELECT quorum.drop_watch('race'); SELECT quorum.create_watch('race', 'c')");
+	step($session, 'COMMIT');
+	is(defined_on(1), 'app=app/ race=c', 'a drop spares a definition that it has not seen');
+	sql("SELECT quorum.drop_watch('race')");
+	$cluster->close_session($session);
+};
+
+subtest 'a channel that is taken after the keys were written' => sub {
+	my $session = $cluster->session(1);
+	my ($pid) = step($session, 'SELECT pg_backend_pid()') =~ /(\d+)/;
+	append_to_file($cluster->node(1)->data_dir . '/fault.keys_committed', 'stop');
+	$cluster->send_to($session,
+		"\\set VERBOSITY sqlstate\nSELECT quorum.create_watch('race', 'a'), quorum.put('raced', '1');");
+	$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
+	$cluster->sql(2, "SELECT quorum.create_watch('race', 'b')");
+	kill('CONT', $pid);
+	ok($cluster->hear($session, qr/ERROR:  08007/), 'the error does not invite a repetition');
+	sql("SELECT quorum.drop_watch('race')");
+	$cluster->close_session($session);
+};
+
+subtest 'transactions' => sub {
+	my $session = $cluster->session(1);
+	my $listener = on_member(2, 'late');
+	step($session, "BEGIN; SELECT quorum.create_watch('late', 'late'), quorum.drop_watch('app')");
+	is(defined_on(1), 'app=app/', 'others see no change before the commit');
+	step($session, 'ROLLBACK');
+	is(defined_on(1), 'app=app/', 'nor after a rollback');
+	put('late');
+
+	step($session, "BEGIN; SELECT quorum.create_watch('late', 'late');
+		SAVEPOINT s; SELECT quorum.drop_watch('late'), quorum.create_watch('undone', 'x'); ROLLBACK TO s");
+	my $value = put('late');
+	step($session, "SELECT quorum.put('late', 'own'); COMMIT");
+	is(defined_on(2), 'app=app/ late=late', 'a savepoint undoes its part');
+	hears($listener, [ $value, 'own' ], 'events begin at the call');
+
+	$listener = listener($cluster->conninfo(1),
+		"BEGIN; SELECT quorum.create_watch('own', 'own'); LISTEN own; SELECT quorum.put('own', 'first'); COMMIT"
+	);
+	hears($listener, [ 'first', put('own') ], 'one transaction creates, listens and writes');
+	sql("SELECT quorum.drop_watch('own')");
+	is(state_of('BEGIN; LISTEN app; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE'),
+		'', 'LISTEN takes no snapshot');
+
+	step($session, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT quorum.get('read')");
+	put('read');
+	like(step($session, "SELECT quorum.put('read', 'x'), quorum.drop_watch('late'); COMMIT"),
+		qr/could not (serialize|commit)/, 'a commit is refused for its keys');
+	is(defined_on(1), 'app=app/ late=late', 'and drops nothing');
+	sql("SELECT quorum.drop_watch('late')");
+	$cluster->close_session($session);
+};
+
+subtest 'the limit' => sub {
+	my $each = "FROM generate_series(2, 10000) n";
+	sql("SELECT count(quorum.create_watch('w' || n, 'k')) $each");
+	my ($state, $message) = $cluster->sql_error(2, "SELECT quorum.create_watch('more', 'k')");
+	is($state, '53400', 'the cluster takes no more');
+	like($message, qr/at most 10000/, 'and names the number');
+	is(state_of("SELECT quorum.drop_watch('w2'), quorum.create_watch('w2', 'other')"),
+		'', 'a watch can still be replaced');
+	sql("SELECT count(quorum.drop_watch('w' || n)) $each");
+	is(defined_on(3), 'app=app/', 'all are dropped');
+};
+
+subtest 'backups' => sub {
+	my $file = PostgreSQL::Test::Utils::tempdir() . '/backup';
+	my $import = "CREATE TEMP TABLE c (n serial, chunk bytea); COPY c (chunk) FROM '$file';
+		SELECT quorum.import('SELECT chunk FROM c ORDER BY n'";
+	sql("SELECT quorum.create_watch('lost', 'lost'), quorum.create_watch('changed', 'old')");
+	put('lost');
+	sql("COPY (SELECT quorum.export(format => 'etcd')) TO '$file'");
+
+	my $restored = QuorumCluster->new('restored', members => 1, conf => $conf);
+	$restored->make_member(1, "pg_quorum.initial_cluster_state = restore\n");
+	$restored->sql(1, "$import)");
+	my $listener = listener($restored->conninfo(1), 'LISTEN lost');
+	$restored->sql(1, "SELECT quorum.put('lost', 'restored')");
+	hears($listener, ['restored'], 'a restored cluster has the watch, and repeats no event');
+	$restored->stop;
+
+	sql("SELECT quorum.drop_watch('lost'), quorum.drop_watch('changed');
+		SELECT quorum.create_watch('changed', 'new'), quorum.create_watch('later', 'later')");
+	$listener = on_member(2, 'lost');
+	like(
+		($cluster->sql_error(1, "$import, 'bump', true)"))[1],
+		qr/"changed" keeps its present definition/,
+		'an import names a watch that differs');
+	is(defined_on(2), 'app=app/ changed=new later=later lost=lost', 'and adds the missing one');
+	hears($listener, [ put('lost') ], 'which begins after the import');
+	sql("SELECT quorum.drop_watch(c) FROM unnest('{lost,changed,later}'::name[]) c");
+};
+
+subtest 'a proxy' => sub {
+	my $proxy = $cluster->start_proxy($conf);
+	$proxy->safe_psql('postgres', 'CREATE DATABASE other');
+	$proxy->safe_psql('other', 'CREATE EXTENSION pg_quorum');
+	for my $database (qw(postgres other))
+	{
+		my $create = "SELECT quorum.create_watch('local', '$database')";
+		my $early = listener($proxy->connstr($database), 'LISTEN local');
+		$proxy->safe_psql($database, "BEGIN; SELECT quorum.create_watch('local', 'x'); ROLLBACK");
+		$proxy->safe_psql($database, $create) for 1, 2;
+		my %value = map { $_ => put($_) } qw(postgres other);
+		hears($early, [ $value{$database} ], "\"$database\" has a watch of its own");
+	}
+	is(defined_on(1), 'app=app/', 'the cluster does not have it');
+	$proxy->restart;
+	my $listener = listener($proxy->connstr('other'), 'LISTEN local');
+	hears($listener, [ put('other') ], 'it outlives a restart');
+	$proxy->stop;
+
+	sql('CREATE DATABASE other');
+	my (undef, undef, $error) = $cluster->node(1)->psql('other',
+		"CREATE EXTENSION pg_quorum; SET quorum.prefix = 'o/'; SELECT quorum.create_watch('w', 'k')");
+	like($error, qr/named watches are possible only in/, "a member's other database has none");
+};
+
+subtest 'rows of a member' => sub {
+	my $insert = 'INSERT INTO quorum.named_watch
+		(channel, key, range_end, puts, deletes, payload, prev_value, start_revision, created_by)';
+	my $rest = "'', true, true, 'event', false, 0, 'postgres'";
+	sql('CREATE ROLE writes_all LOGIN IN ROLE pg_write_all_data');
+	is(state_of("SET ROLE writes_all; $insert VALUES ('w', 'a', $rest)"),
+		'42501', 'a role that writes all tables adds none');
+
+	sql("$insert VALUES ('', 'a', $rest), ('long', repeat('k', 100000)::bytea, $rest)");
+	is(defined_on(1), 'app=app/', 'those of a superuser are ignored unless they are valid');
+	is(sql("SELECT quorum.drop_watch(''), quorum.drop_watch('long')"), 't|t', 'and can be dropped');
+};
+
+subtest 'the rights of listeners' => sub {
+	my $listen = sub {
+		my ($role, $statement) = @_;
+		my $error = '';
+		$cluster->node(1)->psql('postgres', $statement, connstr => as_role($role), stderr => \$error,
+			extra_params => [ '-v', 'VERBOSITY=sqlstate' ]);
+		return $error =~ /ERROR:\s+(\w+)/ ? $1 : 'listens';
+	};
+	sql("CREATE ROLE nobody LOGIN; CREATE ROLE reader LOGIN IN ROLE quorum_reader;
+		CREATE ROLE tenant LOGIN IN ROLE quorum_reader; ALTER ROLE tenant SET quorum.prefix = 'tenant/';
+		SELECT quorum.create_watch('revisions', 'app/', prefix => true, payload => 'revision');
+		SET quorum.prefix = 'tenant/'; SELECT quorum.create_watch('inside', 'k'); RESET quorum.prefix");
+	is($listen->('nobody', 'LISTEN app'), '42501', 'a role that may read no key does not listen');
+	is($listen->('nobody', 'LISTEN own'), 'listens', 'but it does to other channels');
+	is($listen->('tenant', 'LISTEN app'), '42501', 'nor does a role outside of its prefix');
+	is(state_of("SET quorum.prefix = 'tenant/'; SELECT quorum.drop_watch('app')"),
+		'42704', 'which also limits drop_watch()');
+
+	my $tenant = listener(as_role('tenant'), 'LISTEN inside');
+	hears($tenant, [ put('tenant/k') ], 'within the prefix it hears');
+	is(($tenant->events)[0]{key}, 'k', 'keys without the prefix');
+
+	my $early = listener(as_role('nobody'), 'LISTEN secrets');
+	my $revisions = listener(as_role('nobody'), 'LISTEN revisions');
+	sql("SELECT quorum.create_watch('secrets', 'app/', prefix => true)");
+	put('app/a');
+	hears($early, ['CANCELED'], 'a LISTEN before the creation gains nothing');
+	$revisions->settles_at(1);
+	is_deeply([ $revisions->events ], [ { revision => sql('SELECT quorum.revision()') } ],
+		'anybody hears revisions');
+	$revisions->finish;
+
+	sql("SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.role_add('r'),
+		quorum.role_grant_permission('r', 'read', 'app/', prefix => true), quorum.user_add('reader'),
+		quorum.user_grant_role('reader', 'r'), quorum.auth_enable();
+		SELECT quorum.create_watch('closed', 'closed')");
+	is($listen->('reader', 'LISTEN closed'), '42501', "the store's permissions count");
+	my $reader = listener(as_role('reader'), 'LISTEN app');
+	my $value = put('app/a');
+	$reader->settles_at(1);
+	sql("SELECT quorum.user_revoke_role('reader', 'r')");
+	put('app/a');
+	hears($reader, [ $value, 'CANCELED' ], 'a listener hears events until it loses the permission');
+};
 
 $cluster->stop;
 done_testing();

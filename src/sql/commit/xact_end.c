@@ -3,7 +3,8 @@
  * xact_end.c
  *	  The steps at the end of an SQL transaction, in their order.
  *
- * First come the reads, then the pending writes, and last the changes of roles.
+ * First come the reads, then the pending writes, and last the changes of roles
+ * and of named watches.
  *
  * PostgreSQL calls the newest transaction callback first.  So a library that a
  * session loads, such as postgres_fdw, has committed its work before this.
@@ -25,13 +26,19 @@
 #include "transaction/reads.h"
 
 /* See xact_end_call_last() */
-static XactCallback last_callback = NULL;
+static XactCallback last_callbacks[2];
+static int	n_last = 0;
 
 void
 xact_end_call_last(XactCallback callback)
 {
-	Assert(last_callback == NULL || last_callback == callback);
-	last_callback = callback;
+	for (int i = 0; i < n_last; i++)
+	{
+		if (last_callbacks[i] == callback)
+			return;
+	}
+	Assert(n_last < (int) lengthof(last_callbacks));
+	last_callbacks[n_last++] = callback;
 }
 
 static pg_noinline void
@@ -42,17 +49,17 @@ end_transaction(XactEvent event)
 		guarded_check();
 	reads_end_transaction(event);
 	pending_end_transaction(event);
-	if (last_callback != NULL)
-		last_callback(event, NULL);
+	for (int i = 0; i < n_last; i++)
+		last_callbacks[i] (event, NULL);
 	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE)
-		last_callback = NULL;
+		n_last = 0;
 }
 
 /* Every transaction of every session comes here */
 static void
 on_transaction(XactEvent event, void *arg)
 {
-	if (unlikely(last_callback != NULL) || pending_exist() || reads_in_use())
+	if (unlikely(n_last > 0) || pending_exist() || reads_in_use())
 		end_transaction(event);
 }
 

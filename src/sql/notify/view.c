@@ -23,7 +23,7 @@
 #include "member/member.h"
 #include "sql/notify/feed/feed.h"
 #include "sql/notify/feed/registry.h"
-#include "sql/notify/named.h"
+#include "sql/notify/named/named.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/sql.h"

@@ -4,8 +4,8 @@
  *	  Strong locks on tables: only the owner of a table may stop a member.
  *
  * A member does nothing while somebody else has locked the store or its log
- * against changes.  While the tables of the named watches are locked, no
- * watch receives anything.  Without the system catalogs no process can work.
+ * against changes.  While the table of the named watches is locked, LISTEN
+ * waits.  Without the system catalogs no process can work.
  * A session that waits for a strong lock has the same effect, because all later
  * requests wait behind it.
  *

@@ -27,7 +27,7 @@
 #include "sql/notify/feed/feed.h"
 #include "sql/notify/feed/fill.h"
 #include "sql/notify/feed/relay.h"
-#include "sql/notify/named.h"
+#include "sql/notify/named/named.h"
 #include "sql/notify/permit.h"
 #include "store/read/meta.h"
 

@@ -42,7 +42,7 @@
 #include "sql/notify/feed/fill.h"
 #include "sql/notify/feed/registry.h"
 #include "sql/notify/feed/relay.h"
-#include "sql/notify/named.h"
+#include "migration/watches/offer.h"
 #include "sql/notify/notify.h"
 #include "storage/open.h"
 #include "storage/storage.h"

@@ -31,7 +31,7 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/notify/feed/feed.h"
-#include "sql/notify/named.h"
+#include "sql/notify/named/named.h"
 #include "sql/notify/payload.h"
 #include "sql/notify/permit.h"
 #include "sql/notify/session/listen.h"
@@ -202,6 +202,9 @@ listener_create(const char *channel)
 	listener->role = GetUserId();
 	strlcpy(listener->prefix, (const char *) prefix_current().data,
 			sizeof(listener->prefix));
+	/* not at the commit, which follows the transaction's own writes of keys */
+	if (!proxy_is_on())
+		listener->since = member_published_revision();
 	listener->older = spec != NULL ? spec->told_revision : -1;
 	if (spec == NULL)
 		return listener;
@@ -231,8 +234,6 @@ listener_begin(const Listener *created)
 											  sizeof(Listener));
 
 	*listener = *created;
-	if (!proxy_is_on())
-		listener->since = member_published_revision();
 	dlist_push_tail(&listeners, &listener->link);
 	registry_set_listening(true);
 	definitions = 0;

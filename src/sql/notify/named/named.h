@@ -1,14 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * named.h
- *	  Named watches, which are stored in a table.
- *
- * Private to src/sql/notify/.
+ *	  The definitions of named watches, as this session sees them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/sql/notify/named.h
+ *	  src/sql/notify/named/named.h
  *
  *-------------------------------------------------------------------------
  */
@@ -27,12 +25,17 @@ typedef struct NamedWatch
 	WatchSpec	spec;			/* told_revision is its start revision */
 } NamedWatch;
 
-/* Both need a transaction */
+/*
+ * The watch of a channel, palloc'd; NULL if there is none.  The result has what
+ * is committed now, and this transaction's own changes.  Works in any database
+ * and in any state of the member, and needs a transaction but no snapshot.
+ */
 extern NamedWatch *named_find(const char *channel);
+
+/* The same for all channels: a list of NamedWatch * */
 extern List *named_all(void);
 
-/* For a member's notifier */
+/* Changes whenever the definitions in this store may have */
 extern uint64 named_version(Relation tree);
-extern bool named_offer_rows(void);
 
 #endif							/* PGQ_NOTIFY_NAMED_H */
