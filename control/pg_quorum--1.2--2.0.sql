@@ -137,3 +137,11 @@ BEGIN
 	END LOOP;
 END
 $$;
+
+-- A named watch has no position, and never ends.
+DROP TABLE quorum.watch_progress;
+ALTER TABLE quorum.named_watch DROP COLUMN ended_revision, DROP COLUMN ended_by;
+COMMENT ON TABLE quorum.named_watch IS 'named watches of this database alone; use the view quorum.watches, quorum.create_watch() and quorum.drop_watch()';
+COMMENT ON VIEW quorum.watches IS 'named watches, and the watches of this server''s sessions';
+COMMENT ON COLUMN quorum.watches.state IS 'pending (its transaction is open), catching up, or active';
+COMMENT ON COLUMN quorum.watches.told_revision IS 'all changes up to this revision have been reported; for a named watch, the present revision';

@@ -2380,9 +2380,10 @@ GRANT SELECT ON quorum.locks TO quorum_reader, quorum_writer, quorum_admin;
  *	Watches
  * ----------------------------------------------------------------
  *
- * Only the notifier and the functions below use the two tables, as their owner.
- * Row-level security without a policy keeps all others from seeing, changing or
- * locking a row.
+ * The cluster's named watches are in the store.  The table has those of a proxy,
+ * and those that a member has yet to pass on.  The functions below use it as its
+ * owner.  Row-level security without a policy keeps all others from seeing,
+ * changing or locking a row.
  */
 
 CREATE TABLE quorum.named_watch (
@@ -2395,11 +2396,9 @@ CREATE TABLE quorum.named_watch (
 	prev_value boolean NOT NULL,
 	start_revision bigint NOT NULL,
 	created_by name NOT NULL,
-	ended_revision bigint,
-	ended_by text,
 	prefix_length integer NOT NULL DEFAULT 0
 );
-COMMENT ON TABLE quorum.named_watch IS 'named watches; use the view quorum.watches, quorum.create_watch() and quorum.drop_watch()';
+COMMENT ON TABLE quorum.named_watch IS 'named watches of this database alone; use the view quorum.watches, quorum.create_watch() and quorum.drop_watch()';
 COMMENT ON COLUMN quorum.named_watch.channel IS 'notification channel';
 COMMENT ON COLUMN quorum.named_watch.key IS 'first key';
 COMMENT ON COLUMN quorum.named_watch.range_end IS 'end of the range; empty for a single key, one zero byte for no end';
@@ -2409,28 +2408,12 @@ COMMENT ON COLUMN quorum.named_watch.payload IS 'event or revision';
 COMMENT ON COLUMN quorum.named_watch.prev_value IS 'whether events contain the previous value';
 COMMENT ON COLUMN quorum.named_watch.start_revision IS 'revision after which events are reported';
 COMMENT ON COLUMN quorum.named_watch.created_by IS 'role that created it';
-COMMENT ON COLUMN quorum.named_watch.ended_revision IS 'null, or the revision at which the watch ended: the compacted revision, or the last one reported';
-COMMENT ON COLUMN quorum.named_watch.ended_by IS 'why the watch ended: compaction or permission';
 COMMENT ON COLUMN quorum.named_watch.prefix_length IS 'how many bytes of key are quorum.prefix, which notifications omit';
 ALTER TABLE quorum.named_watch ENABLE ROW LEVEL SECURITY;
 
 CREATE TRIGGER skip_replicated_row BEFORE INSERT OR UPDATE OR DELETE ON quorum.named_watch
 	FOR EACH ROW EXECUTE FUNCTION quorum.skip_replicated_row();
 ALTER TABLE quorum.named_watch ENABLE REPLICA TRIGGER skip_replicated_row;
-
-CREATE TABLE quorum.watch_progress (
-	told_revision bigint NOT NULL,
-	single boolean PRIMARY KEY DEFAULT true CHECK (single)
-);
-COMMENT ON TABLE quorum.watch_progress IS 'progress of the named watches';
-COMMENT ON COLUMN quorum.watch_progress.single IS 'true: the table has one row';
-COMMENT ON COLUMN quorum.watch_progress.told_revision IS 'all named watches have reported at least the changes up to this revision';
-INSERT INTO quorum.watch_progress VALUES (0);
-ALTER TABLE quorum.watch_progress ENABLE ROW LEVEL SECURITY;
-
-CREATE TRIGGER skip_replicated_row BEFORE INSERT OR UPDATE OR DELETE ON quorum.watch_progress
-	FOR EACH ROW EXECUTE FUNCTION quorum.skip_replicated_row();
-ALTER TABLE quorum.watch_progress ENABLE REPLICA TRIGGER skip_replicated_row;
 
 CREATE FUNCTION quorum.watch(
 	key text,
@@ -2664,7 +2647,7 @@ SELECT
 FROM quorum.scan_watches() AS w
 	LEFT JOIN pg_roles AS r ON r.oid = w.role
 ORDER BY w.id;
-COMMENT ON VIEW quorum.watches IS 'watches on this server';
+COMMENT ON VIEW quorum.watches IS 'named watches, and the watches of this server''s sessions';
 COMMENT ON COLUMN quorum.watches.channel IS 'notification channel; null for a watch of another role''s session';
 COMMENT ON COLUMN quorum.watches.named IS 'whether it was created with quorum.create_watch()';
 COMMENT ON COLUMN quorum.watches.pid IS 'process id of its session; null for a named watch';
@@ -2674,8 +2657,8 @@ COMMENT ON COLUMN quorum.watches.range_end IS 'end of the range as text; null fo
 COMMENT ON COLUMN quorum.watches.events IS 'PUT or DELETE; null for both';
 COMMENT ON COLUMN quorum.watches.prev_value IS 'whether events contain the previous value';
 COMMENT ON COLUMN quorum.watches.payload IS 'event or revision';
-COMMENT ON COLUMN quorum.watches.told_revision IS 'all changes up to this revision have been reported';
-COMMENT ON COLUMN quorum.watches.state IS 'pending (its transaction is open), catching up, active, or ended: compacted or denied';
+COMMENT ON COLUMN quorum.watches.told_revision IS 'all changes up to this revision have been reported; for a named watch, the present revision';
+COMMENT ON COLUMN quorum.watches.state IS 'pending (its transaction is open), catching up, or active';
 COMMENT ON COLUMN quorum.watches.key_bytes IS 'key, or start of the range';
 COMMENT ON COLUMN quorum.watches.range_end_bytes IS 'end of the range; one zero byte for no end, null for a single key';
 GRANT SELECT ON quorum.watches

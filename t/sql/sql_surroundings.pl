@@ -211,8 +211,7 @@ for my $options (
 	[ '--freeze', '--analyze' ],
 	[
 		'--full', '--table=quorum.mvcc',
-		'--table=quorum.raft_log', '--table=quorum.named_watch',
-		'--table=quorum.watch_progress'
+		'--table=quorum.raft_log', '--table=quorum.named_watch'
 	])
 {
 	run('DO $$ BEGIN FOR i IN 1..2000 LOOP PERFORM txid_current(); COMMIT; END LOOP; END $$');

@@ -61,10 +61,10 @@ sub dump_of
 # What pg_dump does not show of the extension's objects
 my $catalogs = <<'SQL';
 SET search_path = pg_catalog;
-SELECT relname, relkind, relnatts, relhasrules, relhastriggers, relreplident, reloptions FROM pg_class
+SELECT relname, relkind, relhasrules, relhastriggers, relreplident, reloptions FROM pg_class
 WHERE relnamespace = 'quorum'::regnamespace ORDER BY 1;
-SELECT relname, to_jsonb(a) - '{attrelid, atttypid, attoptions, atthasmissing, attmissingval}'::text[] FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
-WHERE relnamespace = 'quorum'::regnamespace ORDER BY 1, attnum;
+SELECT relname, to_jsonb(a) - '{attrelid, attnum, atttypid, attoptions, atthasmissing, attmissingval}'::text[] FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
+WHERE relnamespace = 'quorum'::regnamespace AND NOT attisdropped ORDER BY 1, attnum;
 SELECT pg_describe_object(classoid, objoid, objsubid), initprivs FROM pg_init_privs WHERE privtype = 'e' ORDER BY 1;
 SELECT * FROM (
 	SELECT pg_describe_object(classid, objid, objsubid) AS object, pg_describe_object(refclassid, refobjid, refobjsubid), deptype
@@ -74,7 +74,6 @@ SELECT * FROM (
 	FROM pg_shdepend JOIN pg_database d ON d.oid = dbid WHERE datname = current_database()) AS d
 WHERE object NOT LIKE '%pg_toast%' ORDER BY 1, 2, 3;
 SELECT count(*) FROM pg_attribute WHERE attrelid NOT IN (SELECT oid FROM pg_class);
-SELECT count(*) FROM quorum.watch_progress;
 SQL
 
 # The definitions of all objects of the extension.  Only in this mode does pg_dump print them.
@@ -82,9 +81,14 @@ sub objects
 {
 	my ($node, $database) = @_;
 
+	# without the traces of dropped columns
+	my $dump = dump_of($node, $database, '--binary-upgrade', '--schema-only');
+	$dump =~ s/^(?:UPDATE|ALTER TABLE) [^;]*pg\.dropped[^;]*;$//mg;
+	$dump =~ s/^.*pg\.dropped.*dummy.*$//mg;
+
 	# without object ids, transaction ids, random words, and the value of an added column in earlier rows
 	my @lines = grep { !/^--|^$|binary_upgrade_set_(?:next|missing)|relfrozenxid|^WHERE oid = |^.(?:un)?restrict / }
-	  split(/\n/, dump_of($node, $database, '--binary-upgrade', '--schema-only'));
+	  split(/\n/, $dump);
 	cmp_ok(scalar(grep { /^CREATE FUNCTION/ } @lines), '>', 100, "$database has the functions");
 	return [ @lines, split(/\n/, $node->safe_psql($database, $catalogs)) ];
 }

@@ -174,15 +174,16 @@ subtest 'transactions' => sub {
 };
 
 subtest 'the limit' => sub {
-	my $each = "FROM generate_series(2, 10000) n";
-	sql("SELECT count(quorum.create_watch('w' || n, 'k')) $each");
-	my ($state, $message) = $cluster->sql_error(2, "SELECT quorum.create_watch('more', 'k')");
-	is($state, '53400', 'the cluster takes no more');
-	like($message, qr/at most 10000/, 'and names the number');
-	is(state_of("SELECT quorum.drop_watch('w2'), quorum.create_watch('w2', 'other')"),
-		'', 'a watch can still be replaced');
-	sql("SELECT count(quorum.drop_watch('w' || n)) $each");
-	is(defined_on(3), 'app=app/', 'all are dropped');
+	my $full = QuorumCluster->new('full', members => 1, conf => $conf)->start;
+	$full->sql(1, "SELECT count(quorum.create_watch('w' || n, 'k')) FROM generate_series(1, 10000) n");
+	like(
+		($full->sql_error(1, "SELECT quorum.create_watch('more', 'k')"))[1],
+		qr/53400.*at most 10000/s,
+		'the cluster takes no more');
+	$full->sql(1, "SELECT quorum.drop_watch('w2'), quorum.create_watch('other', 'k')");
+	is($full->sql(1, "SELECT count(*), min(channel) FROM quorum.watches"),
+		'10000|other', 'but one in the place of another');
+	$full->stop;
 };
 
 subtest 'backups' => sub {
