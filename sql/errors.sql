@@ -89,7 +89,7 @@ SELECT c.command, e.* FROM (VALUES
 	($$quorum.history('a', until => 1000)$$),
 	($$quorum.compact(3)$$),
 	($$quorum.compact(1000)$$),
-	($$quorum.compact(-1)$$),
+	($$quorum.compact(-1000000)$$),
 	($$quorum.hash_kv(1)$$),
 	($$quorum.hash_kv(1000)$$),
 	($$quorum.hash_kv(-1)$$),

@@ -272,6 +272,8 @@ $pid = notifier();
 $cluster->stop_asleep(1, $pid);
 sql("SET pg_quorum.commit_mode = immediate; SELECT quorum.put('c/1', n::text) FROM generate_series(1, 10) n");
 my $compacted = sql('SELECT quorum.revision()');
+is(sql('SELECT quorum.compact(quorum.revision() - 100000) < 0, quorum.compacted_revision() < 2'), 't|t',
+	'to keep more revisions than there are removes none');
 sql("SELECT quorum.compact($compacted)");
 kill('CONT', $pid);
 is($watchers->settles_at(7), 7, 'each watch tells of the gap, and a named one what is left');

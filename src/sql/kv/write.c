@@ -385,6 +385,10 @@ SQL_FUNCTION(quorum_compact)
 
 	sql_require_writable("compact");
 	sql_require_argument(fcinfo, 0, "revision");
+
+	/* revision() - n, while the history is shorter than that */
+	if (PG_GETARG_INT64(0) < 0 && PG_GETARG_INT64(0) > SQL_NO_REVISION)
+		PG_RETURN_DATUM(PG_GETARG_DATUM(0));
 	request.revision = sql_arg_count(fcinfo, 0, "revision");
 	request.physical = sql_arg_bool(fcinfo, 1);
 	(void) sql_execute(sql_command(&request.base));
