@@ -89,10 +89,14 @@ sub news_of
 sub all_are_told
 {
 	my ($case, $sessions, $meanwhile) = @_;
-	like(
-		news_of($sessions->{$_}, $meanwhile),
-		/stream|wait/ ? qr/C57P03/ : CANCELED,
-		"$case: $_ is told") for sort keys %$sessions;
+	for my $who (sort keys %$sessions)
+	{
+		my $expected = $who =~ /stream|wait/ ? qr/C57P03/ : CANCELED;
+
+		# A proxy's stream ends with the connection to its member.
+		$expected = qr/C57P03|C08007/ if "$case $who" =~ /proxy.*stream/;
+		like(news_of($sessions->{$who}, $meanwhile), $expected, "$case: $who is told");
+	}
 	return;
 }
 

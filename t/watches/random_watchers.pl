@@ -22,7 +22,7 @@ use Dice;
 use FaultSeed 'fault_seed';
 use FaultSteps;
 use IdleSession 'bytes_of';
-use List::Util qw(any max);
+use List::Util qw(any max sum);
 use LoadErrors 'crashes';
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -60,6 +60,7 @@ my $proxy = {
 		"listen_addresses = '127.0.0.1'\nmax_connections = 60\nlog_statement = none")
 };
 my @servers = (@members, $proxy);
+$proxy->{some_member} = { name => 'a member of the proxy', lapses => 0, lapses_told => 0 };
 
 for my $server (@servers)
 {
@@ -120,6 +121,13 @@ sub put_some
 	my $key = "'" . some_folder() . "' || (n + " . up_to(8) . ') % 8';
 	return begin_writes(
 		"SELECT count(quorum.put($key, @{[ value_of($size) ]})) FROM generate_series(1, $count) n");
+}
+
+# These go on while the readers take several steps.
+sub put_steadily
+{
+	my $put = "quorum.put('@{[ some_folder() ]}' || n % 8, @{[ value_of(10) ]})";
+	return begin_writes("SELECT count($put), count(pg_sleep(0.001)) FROM generate_series(1, 40) n");
 }
 
 sub bulk_statement
@@ -315,9 +323,10 @@ sub disconnect
 
 sub add_reader
 {
-	my $reader = new_reader();
-	my $call = $dice->one_of(qw(stream wait_in_loop), ('watch') x 5);
+	my ($call, $server, $selector) = @_;
+	my $reader = new_reader($server);
 	my $watch = some_watch();
+	$watch->{selector} = $selector if $selector;
 	$watch->{start} ||= $history->{revision} + 1 if $call ne 'watch';
 	push @readers, $reader;
 	return $reader->$call($watch);
@@ -327,7 +336,9 @@ sub add_reader
 my @STEPS = (
 	(\&put_some) x 10,
 	(\&put_bulk, \&notify) x 3,
-	\&delete_folder, \&disconnect,
+	\&delete_folder,
+	\&put_steadily,
+	\&disconnect,
 	(sub { $_[0]{is_paused} = 1 }) x 2,
 	(sub { $_[0]{is_paused} = 0 }) x 4,
 	(sub { settle() }) x 3);
@@ -342,7 +353,8 @@ sub take_steps
 	for (1 .. $count)
 	{
 		disconnect($_) for grep { $_->{call} && !$_->watches } @{ [@readers] };
-		add_reader() while @readers < READERS;
+		add_reader($dice->one_of(qw(stream wait_in_loop watch watch watch watch)))
+		  while @readers < READERS;
 		my $can_send = $dice->one_of(grep { !$_->{is_paused} && !$_->{call} } @readers);
 		if ($can_send && $dice->chance(0.5)) { $dice->one_of(@STATEMENTS)->($can_send) }
 		else { $dice->one_of(@STEPS)->($dice->one_of(@readers)) }
@@ -396,6 +408,7 @@ sub flood
 	$_->{is_paused} = 1 for $paused, $stream;
 	$in_transaction->sql('BEGIN');
 	push @readers, @added;
+	add_reader('wait_in_loop', undef, 'p/k/f/1');
 
 	my %kb = map { ($_ => $_->private_kb) } my @stalled =
 	  grep { !$_->reads && $_->{call} ne 'wait' } @readers;
@@ -451,8 +464,11 @@ sub cut_off
 	my ($number) = @_;
 	my $member = $members[ $number - 1 ];
 	my @others = grep { $_ != $number } $cluster->members;
-	push @readers, my $witness = new_reader($member);
-	$witness->watch({ selector => 'p/k/a/' });
+	for my $server ($member, $proxy)
+	{
+		add_reader($_, $server, some_folder()) for qw(watch stream wait_in_loop);
+	}
+	delete $_->{is_canceled} for map { $_->watches } grep { $_->reads } @readers;
 	finish_writes();
 	$healthy = $members[ $dice->one_of(@others) - 1 ];
 	$history->read_through($healthy->{sessions}{postgres});
@@ -503,18 +519,14 @@ sub check_queue
 # A member logs the end of each lapse.  The proxy always has a member that serves.
 sub check_lapses
 {
-	my ($server) = @_;
-	my $count = sub {
-		$server->{lapses} = () = slurp_file($server->{node}->logfile) =~ /member serves again/g;
+	my $unjustified = sub {
+		$_->{lapses} = () = slurp_file($_->{node}->logfile) =~ /member serves again/g for @members;
+		$proxy->{some_member}{lapses} = sum(map { $_->{lapses} } @members);
+		return map { "$_->{name} has ended a watch without a lapse" }
+		  grep { $_->{lapses} < $_->{lapses_told} } @servers, $proxy->{some_member};
 	};
-	sql_on($server, 'SELECT quorum.revision()');
-	return await(
-		'the end of the lapse',
-		sub {
-			$count->() < $server->{lapses_told}
-			  ? "$server->{name} has ended a watch without a lapse"
-			  : ();
-		});
+	sql_on($_, 'SELECT quorum.revision()') for @servers;
+	return await('the end of the lapses', $unjustified);
 }
 
 sub create_named_watches
@@ -543,11 +555,10 @@ while ($rounds->take)
 	my $trouble = shift @deck;
 	take_steps(STEPS_OF_ROUND);
 	$TROUBLES{$trouble}->();
-	check_lapses($_) for @servers;
+	check_lapses();
 	take_steps(STEPS_OF_ROUND / 5);
 	settle();
 	$history->{settled} = $history->{revision};
-	$_->service_is_back for @readers;
 	check_queue($_) for @servers;
 	pass("round $round, with $trouble");
 }
@@ -555,11 +566,12 @@ while ($rounds->take)
 $_->{is_paused} = 0 for @readers;
 end_transaction($_) for @readers;
 settle();
-check_lapses($_) for @servers;
+check_lapses();
 pass('in the end, all readers have heard everything');
 
 my %heard = Watching::Reader::heard_counts();
 note 'heard: ' . join(', ', map { "$heard{$_} $_" } sort keys %heard);
+is(scalar keys %heard, 8, 'each kind of notification has come') if $round >= keys %TROUBLES;
 is(crashes($cluster->server_logs, slurp_file($proxy->{node}->logfile)),
 	'', 'no process has crashed');
 

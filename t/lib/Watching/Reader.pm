@@ -4,7 +4,9 @@
 #   $reader->watch({ selector => 'p/k/a/' });
 #   $reader->receive_arrived while $reader->lacks;
 #
-# A server is a hash with "name", "node" and "user".  A watch is a hash:
+# A server is a hash with "name", "node" and "user", and with two counts of its lapses: "lapses" are
+# known to be over, and "lapses_told" must have begun if all that the readers have heard is true.
+# A watch is a hash:
 #
 #   selector, kind, has_previous   what it reports
 #   events, next                   its events in the history, and the index of the next one
@@ -48,6 +50,9 @@ sub new
 	return $self;
 }
 
+# Such a watch goes on after CANCELED, and after COMPACTED behind the gap.
+sub is_listener { my ($watch) = @_; return $watch->{is_named} || $watch->{lender} }
+
 sub name
 {
 	my ($self) = @_;
@@ -64,13 +69,20 @@ sub watches
 sub own_watches
 {
 	my ($self) = @_;
-	return grep { !$_->{is_named} && !$_->{lender} } $self->watches;
+	return grep { !is_listener($_) } $self->watches;
 }
 
 sub private_kb
 {
 	my ($self) = @_;
 	return (slurp_file("/proc/$self->{pid}/status") =~ /^RssAnon:\s+(\d+)/m)[0];
+}
+
+# The server whose lapse ends the session's watches.  A proxy's stream stays with one member.
+sub source
+{
+	my ($self) = @_;
+	return $self->{call} eq 'stream' && $self->{server}{some_member} || $self->{server};
 }
 
 sub fail
@@ -113,7 +125,7 @@ sub expect
 		events => $history->events_of($definition->{selector}, $definition->{kind} // ''),
 		after => $after,
 		in_order_after => $now,
-		lapses => $self->{server}{lapses}
+		lapses => $self->source->{lapses}
 	};
 	$watch->{next} = @{ $watch->{events} };
 	$watch->{next}--
@@ -143,15 +155,12 @@ sub watch
 sub listen_to
 {
 	my ($self, $channel, $definition) = @_;
-	my $watch = $self->expect(
-		$channel,
-		{ %$definition, may_skip_to => UNKNOWN },
-		$self->sql('SELECT quorum.revision()'));
+	my $watch =
+	  $self->expect($channel, { %$definition, may_skip_to => UNKNOWN }, $self->{history}{revision});
 	$watch->{in_order_after} = UNKNOWN;
-	$self->sql("LISTEN $channel");
+	$self->sql("SELECT quorum.read_barrier(); LISTEN $channel");
 	$watch->{in_order_after} = $self->{history}->record;
-	$watch->{may_skip_to} = $watch->{in_order_after}
-	  if $watch->{may_skip_to} && !$watch->{is_canceled};
+	$watch->{may_skip_to} = $watch->{in_order_after} if $watch->{may_skip_to};
 	return;
 }
 
@@ -159,8 +168,8 @@ sub stream
 {
 	my ($self, $definition) = @_;
 	$self->{history}->record;
-	$self->expect('quorum', $definition, $definition->{start} - 1);
 	$self->{call} = 'stream';
+	$self->expect('quorum', $definition, $definition->{start} - 1);
 	$self->begin('CALL quorum.watch_stream(' . $self->arguments_of($definition) . ')');
 	return;
 }
@@ -244,17 +253,6 @@ sub excuse
 {
 	my ($self, $from, $until) = @_;
 	push @{ $self->{excuses} }, { from => $from, until => $until };
-	return;
-}
-
-# All members serve again, so the listeners that were told CANCELED go on.
-sub service_is_back
-{
-	my ($self) = @_;
-	for my $watch (grep { delete $_->{is_canceled} } $self->watches)
-	{
-		$watch->{may_skip_to} &&= $self->{history}{revision};
-	}
 	return;
 }
 
@@ -352,7 +350,7 @@ sub hear_revision
 	my ($self, $watch, $payload) = @_;
 	my ($revision) = $payload =~ /^\{"revision": (\d+)\}\z/
 	  or $self->fail("$payload is no revision");
-	$self->fail("$payload has come after revision $watch->{after}") if $revision <= $watch->{after};
+	$self->fail("$payload has come after revision $watch->{after}") if $revision < $watch->{after};
 	$self->fail("$payload is in the future")
 	  if $revision > $self->{history}{revision} && $revision > $self->{history}->record;
 	$watch->{after} = $revision;
@@ -371,29 +369,20 @@ sub hear_compacted
 	  unless $is_justified;
 	$heard{COMPACTED}++;
 	$self->forget($watch);
-	return unless $watch->{is_named} || $watch->{lender};
-	return $self->go_on($watch, $self->{history}->record);
+	return unless is_listener($watch);
+	$watch->{after} = max($watch->{after}, $compacted - 1);
+	$self->{watches}{ $watch->{channel} } = $watch;
+	return;
 }
 
 # The server's log must show the lapse when that is over.
 sub hear_canceled
 {
 	my ($self, $watch) = @_;
-	$self->{server}{lapses_told} = max($self->{server}{lapses_told}, $watch->{lapses} + 1);
+	$self->source->{lapses_told} = max($self->source->{lapses_told}, $watch->{lapses} + 1);
 	$heard{CANCELED}++;
-	$self->forget($watch);
-	return unless $watch->{is_named} || $watch->{lender};
-	$watch->{is_canceled} = 1;
-	return $self->go_on($watch, UNKNOWN);
-}
-
-# A listener goes on after the end of its watch.
-sub go_on
-{
-	my ($self, $watch, $at_the_latest) = @_;
-	$watch->{may_skip_to} = max($at_the_latest, $watch->{may_skip_to} // 0);
-	$self->{watches}{ $watch->{channel} } = $watch;
-	return;
+	return $self->forget($watch) unless is_listener($watch);
+	return $watch->{is_canceled} = 1;
 }
 
 sub hear_error
