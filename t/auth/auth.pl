@@ -150,15 +150,19 @@ ok($watchers->heard_until(sub { grep { /CANCELED/ } $watchers->payloads(0) }), '
 $watchers->finish;
 $cluster->sql(2, "SELECT quorum.user_grant_role('app', 'app')");
 
-# A named watch that tells events does not outlive the moment authentication goes on.
+# When authentication goes on, a named watch tells events only to those who may read the keys.
 $cluster->sql(1, 'SELECT quorum.auth_disable()');
 $cluster->sql(1, "SELECT quorum.create_watch('named_events', 'app/', prefix => true), quorum.create_watch('named_revisions', 'app/', prefix => true, payload => 'revision')");
+my ($permitted, $denied, $of_revisions) = map { Watchers->new(conninfo_as(1, $_->[0]), 1, "LISTEN named_$_->[1]") }
+  [qw(app events)], [qw(other events)], [qw(other revisions)];
 $cluster->sql(1, 'SELECT quorum.auth_enable()');
-$cluster->sql(1, "SELECT quorum.put('app/a', 'y')");
-ok($cluster->wait_until('its end', sub { $cluster->sql(1, "SELECT state FROM quorum.watches WHERE channel = 'named_events'") eq 'denied' }),
-	'a named watch of events is denied');
-is($cluster->sql(1, "SELECT state FROM quorum.watches WHERE channel = 'named_revisions'"), 'active', 'one of revisions is not');
-is($cluster->wait_until('the record', sub { $cluster->sql(1, "SELECT ended_by FROM quorum.named_watch WHERE channel = 'named_events'") }), 'permission', 'and that is kept');
+my $written = $cluster->sql(1, "SELECT quorum.put('app/a', 'y')");
+ok($permitted->heard_until(sub { grep { /app\/a/ } $permitted->payloads }), 'a listener that may read the keys gets the event');
+ok($of_revisions->heard_until(sub { grep { /\b$written\b/ } $of_revisions->payloads }), 'anybody gets the revision');
+$denied->settles_at(1);
+is(join(' ', $denied->payloads), '{"type": "CANCELED", "reason": "permission denied"}', 'a listener that may not read them is denied');
+is(as_role(1, 'other', 'LISTEN named_events'), '42501', 'and so is a new one');
+$_->finish for $permitted, $denied, $of_revisions;
 $cluster->sql(1, "SELECT quorum.drop_watch('named_events'), quorum.drop_watch('named_revisions')");
 
 # A member that was away for longer than the log reaches gets users with the snapshot.

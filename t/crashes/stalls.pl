@@ -205,8 +205,7 @@ $cluster->hear($session, qr/pid\|\d+\n/) or die "no session\n";
 my ($committer) = $session->{out} =~ /pid\|(\d+)/;
 $cluster->wait_until('its stop', sub { slurp_file("/proc/$committer/stat") =~ /\) T / })
   or die "the session runs on\n";
-await_wait('notifier', 'Lock');
-are_spared('waiting for a transaction');
+are_spared('a commit that hangs');
 kill('CONT', $committer);
 
 for my $type (qw(IO LWLock))

@@ -122,8 +122,9 @@ sub watch
 	return $cluster->client->from_here(sub { Watchers->new($cluster->conninfo($i), 1, $sql) });
 }
 
-# Has the watch reported exactly the changes between two revisions?  If it has lost its
-# connection, another continues it, as docs/use/watches.md says.  Returns '' or what is wrong.
+# Has the watch reported exactly the changes between two revisions?  If it has lost its connection,
+# or its member has not served, another continues it, as docs/use/watches.md says.  Returns '' or
+# what is wrong.
 sub check_watch
 {
 	my ($i, $watch, $since, $until) = @_;
@@ -134,12 +135,15 @@ SQL
 	for my $attempt (1 .. 2)
 	{
 		$watch = watch($i, @heard ? (split(/ /, $heard[-1]))[0] : $since) if $attempt > 1;
-		$watch->heard_until(sub { $watch->has_ended || @heard + $watch->payloads >= @changes },
-			120);
+		my $has_lapsed = sub { (($watch->payloads)[-1] // '') =~ /"member does not serve"/ };
+		my $has_ended = sub { $watch->has_ended || $has_lapsed->() };
+		$watch->heard_until(sub { $has_ended->() || @heard + $watch->payloads >= @changes }, 120);
+		my @events = $watch->events;
+		pop(@events) if @events && ($events[-1]{reason} // '') eq 'member does not serve';
 		push @heard, map {
 			join(' ', grep { defined } @{$_}{qw(mod_revision type key value reason)})
-		} $watch->events;
-		my $ended = $watch->has_ended;
+		} @events;
+		my $ended = $has_ended->();
 		$watch->finish;
 		last if !$ended || @heard >= @changes;
 	}

@@ -14,7 +14,6 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
-use QuorumCluster;
 use QuorumNode;
 use Test::More;
 
@@ -28,9 +27,6 @@ sub server
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum; CREATE TABLE mine (i int PRIMARY KEY)');
 	return $node;
 }
-
-# Servers that are started after this share its clock.
-my $clock = QuorumCluster->new('clock', members => 0);
 
 my $preload = "shared_preload_libraries = 'pg_quorum'";
 my $publisher = server('publisher', $preload);
@@ -57,14 +53,9 @@ for my $name (sort keys %subscriber)
 		"$name: all tables are copied") or diag(slurp_file($node->logfile));
 }
 
-# The notifier saves its progress at shutdown, and after changes every ten seconds.
 $publisher->safe_psql('postgres', "INSERT INTO mine VALUES (2); SELECT quorum.put('a/1', 'x')");
-my $revision = $publisher->safe_psql('postgres', 'SELECT quorum.revision()');
-$clock->advance_clock(10);
-ok( $publisher->poll_query_until('postgres', "SELECT told_revision >= $revision FROM quorum.watch_progress"),
-	'the publisher saves how far its named watches are');
 $publisher->safe_psql('postgres', 'SELECT quorum.drop_watch(\'events\'); INSERT INTO mine VALUES (3)');
-unlike(slurp_file($publisher->logfile), qr/ERROR/, 'without an error');
+unlike(slurp_file($publisher->logfile), qr/ERROR/, 'the publisher drops a named watch without an error');
 
 for my $name (sort keys %subscriber)
 {

@@ -93,10 +93,16 @@ for my $place (@places)
 			'the waits',
 			sub {
 				$node->safe_psql($database,
-					"SELECT count(*) FROM pg_locks WHERE NOT granted AND $writer->{pid} = ANY (pg_blocking_pids(pid))"
-				) == 4;
+					"SELECT count(*) FROM pg_stat_activity WHERE query !~ 'watch_stream' AND $writer->{pid} = ANY (pg_blocking_pids(pid))"
+				) == 2;
 			}),
-		"$name: all who have the event wait for the transaction");
+		"$name: the calls that have the event wait for the transaction");
+
+	# When this one has its event, the others have been woken for theirs.
+	my $witness = Watchers->new($conninfo, 1, "SELECT quorum.watch('later')");
+	$node->safe_psql($database, "SELECT quorum.put('later', 'x')");
+	is($witness->settles_at(1), 1, "$name: a watch of another key does not wait");
+	$witness->finish;
 	is(join(' ', grep { $watchers{$_}->payloads } sort keys %watchers),
 		'', "$name: no watcher has heard of it");
 	is($node->safe_psql($database, "SELECT count(*) FROM quorum.changes($since, 'unrelated')"),
