@@ -15,13 +15,23 @@ BUILD = build
 COMMON = lockfree/parking $(addprefix member/shmem/,shared revision wakeup)
 requests = $(addprefix member/requests/,answers borrow client generation owner pending propose \
 	reads requests slots way_out)
-watches = sql/notify/mailbox
+watches = lockfree/ring store/mvcc/range_index watch/cursor \
+	$(addprefix sql/notify/feed/,feed fill follower reader record registry)
 sessions = member/leases/session_keeper member/leases/session_lease
 
 # What that code calls only on paths that no scenario takes
 UNREACHED = dsa_allocate_extended dsa_free dsa_get_address member_open_store peers_find \
 	peers_queue_forward peers_queue_receipt_request relation_close sizes_get store_generation \
 	store_read_deferred store_read_meta
+
+# The same for the watches, and the functions that may return 0 there and do nothing
+$(BUILD)/watches: UNREACHED = AbortCurrentTransaction CommitTransactionCommand GetUserNameFromId \
+	SendProcSignal StartTransactionCommand open_commit_of open_commits_last_revision permit_role \
+	queue_position_advance queue_position_excess relay_check relay_range relay_read
+$(BUILD)/watches: IGNORED = GetDatabaseEncoding GetSessionUserId InvalidateCatalogSnapshot \
+	$(addprefix dsa_,attach_in_place create_in_place create_in_place_ext detach free pin pin_mapping \
+	set_size_limit) list_free list_free_deep member_store_went_back named_version open_commits \
+	permit_role_changes progress_note relation_close store_auth_enabled
 
 PROGRAMS = $(addprefix $(BUILD)/,requests watches sessions)
 RUNTIME = $(addprefix $(BUILD)/,kernel.o memory.o scheduler.o server.o)
@@ -39,7 +49,12 @@ all: $(PROGRAMS)
 .SECONDEXPANSION:
 tested = $(patsubst %,$(BUILD)/tested/%.o,$(COMMON) $($1))
 $(PROGRAMS): $(BUILD)/%: $(BUILD)/%.o $$(call tested,$$*) $(RUNTIME) $(PROTO)
-	gcc -no-pie -o $@ $^ $(LIBS) -Wl,--gc-sections,-z,now,-T,private.ld $(UNREACHED:%=-Wl,--defsym=%=0)
+	gcc -no-pie -o $@ $^ $(LIBS) -Wl,--gc-sections,-z,now,-T,private.ld $(UNREACHED:%=-Wl,--defsym=%=0) \
+		$(IGNORED:%=-Wl,--defsym=%=do_nothing)
+
+$(BUILD)/watches: $(BUILD)/history.o
+$(BUILD)/tested/sql/notify/%.o: INTERCEPT += -include small_feed.h
+$(BUILD)/tested/lockfree/ring.o: INTERCEPT += -DCOPIES_MAY_RACE
 
 $(BUILD)/tested/%.o: $(SRC)/%.c Makefile | $(PROTO)
 	@mkdir -p $(@D)
@@ -55,7 +70,7 @@ $(PROTO:.o=.c) &: $(wildcard $(TOP)/proto/*.proto)
 $(PROTO): %.o: %.c
 	gcc -w -Ibuild -c -o $@ $<
 
--include $(wildcard $(BUILD)/*.d $(BUILD)/tested/*/*.d $(BUILD)/tested/*/*/*.d)
+-include $(wildcard $(BUILD)/*.d $(addprefix $(BUILD)/tested/*/,*.d */*.d */*/*.d))
 
 clean:
 	rm -rf build

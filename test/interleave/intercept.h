@@ -47,6 +47,10 @@
 #define SpinLockAcquire(lock)			lock_acquire(lock)
 #define SpinLockRelease(lock)			lock_release(lock)
 
+#ifdef COPIES_MAY_RACE
+#define memcpy(to, from, len)			memory_copy_racing(to, from, len)
+#else
 #define memcpy(to, from, len)			memory_copy(to, from, len)
+#endif
 
 #endif							/* INTERLEAVE_INTERCEPT_H */

@@ -55,6 +55,9 @@ extern void restart(void) __attribute__((noreturn));
 extern void *memory_allocate(Size size);
 extern void *memory_copy(void *to, const void *from, Size len);
 
+/* The same, but each shared byte is an atomic */
+extern void memory_copy_racing(void *to, const void *from, Size len);
+
 extern void atomic_create(const volatile void *address, uint64 value);
 extern uint64 atomic_read(const volatile void *address);
 extern uint64 atomic_latest(const volatile void *address);

@@ -271,3 +271,19 @@ atomic_add(const volatile void *address, int64 amount)
 	barrier_full();
 	return before;
 }
+
+/* One step for all bytes would hide a copy that is half old and half new */
+void
+memory_copy_racing(void *to, const void *from, Size len)
+{
+	char	   *target = to;
+	const char *source = from;
+
+	for (Size i = 0; i < len; i++)
+	{
+		if (byte_at(to) != NULL)
+			atomic_write(&target[i], (uint8) source[i]);
+		else
+			target[i] = (char) atomic_read(&source[i]);
+	}
+}

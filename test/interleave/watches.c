@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * watches.c
- *	  Scenario: sessions and the notifier follow the revisions.
+ *	  Scenario: the notifier fills the feed, and sessions read it.
  *
- * Each revision has one event, and changes one of three groups of keys.  A
- * waiter must skip no change of its group, and a stream must get each event once
- * and in order.  So must a subscription, until it is closed.  The raft worker
+ * The readers add and remove watches, refuse events and fall behind the feed.
+ * Each watch must get each event once, in order and intact, until a compaction
+ * ends it.  A waiter must skip no change of its group of keys.  The raft worker
  * often waits until all have caught up, so that no later revision makes up for a
  * lost wake-up.
  *
@@ -18,225 +18,314 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
+#include "storage/ipc.h"
 #include "storage/latch.h"
 
+#include "history.h"
 #include "interleave.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
-#include "sql/notify/mailbox.h"
-#include "sql/notify/registry.h"
+#include "sql/notify/feed/feed.h"
+#include "sql/notify/feed/fill.h"
+#include "sql/notify/feed/reader.h"
+#include "storage/open.h"
+#include "util/fault.h"
 
-#define STREAMS					1
-#define MAILBOXES				2
-#define SESSIONS				4
-#define NOTIFIER				SESSIONS
-#define REVISIONS				20
+#define READERS					3
 
-static WatchRegistry registry = {.notifier_procno = NOTIFIER};
-WatchRegistry *watch_registry = &registry;
+/* A reader adds or removes a watch at most so often */
+#define MAX_TOGGLES				10
 
-static KeyGroups changed[REVISIONS + 1];
-static int64 reached[SESSIONS];
+/* The key of the waiter is the first one, and each key is a group */
+#define WAITER_GROUP			1
+
+typedef struct KeyWatch
+{
+	Watch		watch;			/* must be first; shared is NULL while it is
+								 * off */
+	int			key;
+	StorePosition due;			/* it has been told of all before this */
+} KeyWatch;
+
+static struct
+{
+	Reader		reader;
+	KeyWatch	watches[KEYS];
+	int			toggles;
+}			sessions[READERS];
+
+static int64 waiter_revision;
 static bool has_moved;
-
-static KeyGroups
-groups_of(int session)
-{
-	return session < MAILBOXES ? ALL_KEY_GROUPS : (KeyGroups) 1 << session % 3;
-}
-
-static void
-reach(int64 revision)
-{
-	reached[me] = revision;
-	has_moved = true;
-}
+static bool is_over;
 
 static bool
 goes_on(void)
 {
-	return reached[me] < REVISIONS && !(crashed && one_in(5));
+	return !is_over && !(crashed && one_in(5));
+}
+
+/* ---------- the readers ---------- */
+
+static void
+check_none_skipped(const KeyWatch *watch, StorePosition until)
+{
+	StorePosition next = history_next(watch->key, watch->due);
+
+	check(next.revision > history_revision || !position_precedes(next, until));
+}
+
+/* ReaderListener.event */
+static bool
+tell_event(Watch *of, const Change *change)
+{
+	KeyWatch   *watch = (KeyWatch *) of;
+	StorePosition next = history_next(watch->key, watch->due);
+	ProtobufCBinaryData value;
+
+	check(position_compare(&change->position, &next) == 0);
+	value = history_value(next);
+	check(change->kv.value.len == value.len);
+	if (change_lacks_value(change, false))
+		check(!sessions[me].reader.listener->needs_values &&
+			  value.len > LONG_VALUE);
+	else
+		check(bytes_same(change->kv.value, value));
+	if (one_in(10))
+		return false;
+	watch->due = position_after(next);
+	has_moved = true;
+	return true;
+}
+
+static void
+remove_watch(KeyWatch *watch)
+{
+	reader_remove(&sessions[me].reader, &watch->watch);
+	has_moved = true;
+}
+
+/* ReaderListener.alert */
+static void
+tell_alert(Watch *of, CursorStatus why, int64 compacted)
+{
+	KeyWatch   *watch = (KeyWatch *) of;
+
+	check(why == CURSOR_COMPACTED && watch->due.revision < history_compacted);
+	remove_watch(watch);
+}
+
+/* It begins now, in the past or in the future. */
+static void
+add_watch(KeyWatch *watch, int key)
+{
+	int64		told = history_revision + (one_in(2) ? 0 : 2 - random_below(8));
+	WatchSpec	spec = {.range = {&KEY_NAMES[key], 1}, .kinds = WATCH_ALL,
+	.told_revision = Max(told, 0), .history = {1, 0}};
+
+	*watch = (KeyWatch) {.key = key, .due = {spec.told_revision + 1, 0}};
+	check(reader_add(&sessions[me].reader, &watch->watch, &spec,
+					 &(WatchOrder) {0}));
+}
+
+static void
+toggle_watch(void)
+{
+	int			key = random_below(KEYS);
+	KeyWatch   *watch = &sessions[me].watches[key];
+
+	sessions[me].toggles++;
+	if (watch->watch.shared != NULL)
+		remove_watch(watch);
+	else
+		add_watch(watch, key);
+}
+
+/* wait() and poll() give these positions to their clients. */
+static void
+check_positions(void)
+{
+	const KeyWatch *watch = &sessions[me].watches[random_below(KEYS)];
+
+	if (watch->watch.shared == NULL)
+		return;
+	check_none_skipped(watch,
+					   reader_position(&sessions[me].reader, &watch->watch));
+	check_none_skipped(watch, reader_skip_quiet(&watch->watch, watch->due));
+}
+
+/* Otherwise a reader of a busy store would never leave the history again. */
+static void
+check_back_in_feed(const Reader *reader)
+{
+	FeedHead	head = feed_head();
+	FollowerState state = follower_state(follower_of(reader->kind));
+
+	if (position_compare(&reader->next, &head.end.position) == 0)
+		check(state.unread_end == 0 || state.unread.offset >= head.end.offset);
+}
+
+static void
+reader_exit(int code, Datum arg)
+{
+	reader_remove_all(&sessions[me].reader);
+	has_moved = true;
+}
+
+/* The loop of sql/notify/follow.c */
+static void
+reader_main(void)
+{
+	static const ReaderListener listeners[] = {
+		{tell_event, tell_alert, false},
+		{tell_event, tell_alert, true}
+	};
+	Reader	   *reader = &sessions[me].reader;
+
+	*reader = (Reader) {FOLLOWER_CALL, &listeners[random_below(2)]};
+	before_shmem_exit(reader_exit, (Datum) 0);
+	while (goes_on())
+	{
+		bool		had_records;
+		long		wait_ms;
+
+		CHECK_FOR_INTERRUPTS();
+		if (sessions[me].toggles < MAX_TOGGLES &&
+			(reader_is_empty(reader) || one_in(8)))
+			toggle_watch();
+		had_records = reader_has_records(reader);
+		wait_ms = reader_read(reader, true);
+		if (had_records && !reader_has_records(reader) &&
+			!reader_is_empty(reader))
+			check_back_in_feed(reader);
+		if (one_in(4))
+			check_positions();
+		if (wait_ms == READ_AGAIN || is_over)
+			continue;
+		check(wait_ms == READ_WHEN_WOKEN);
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT, 1000, 0);
+		ResetLatch(MyLatch);
+	}
+}
+
+/* ---------- the others ---------- */
+
+static bool
+waiter_key_has_changed(int64 until)
+{
+	StorePosition from = {waiter_revision + 1, 0};
+
+	return history_next(0, from).revision <= until;
 }
 
 static void
 waiter_main(void)
 {
-	while (goes_on())
+	while (waiter_revision <= REVISIONS && goes_on())
 	{
-		int64		seen = reached[me];
+		int64		seen = waiter_revision;
 		int			rest_ms = 0;
 
-		member_wait_change(&seen, groups_of(me), 1000, &rest_ms);
-		for (int64 skipped = reached[me] + 1; skipped <= seen; skipped++)
-			check((changed[skipped] & groups_of(me)) == 0);
-		reach(member_published_revision());
-		check(reached[me] >= seen);
+		member_wait_change(&seen, WAITER_GROUP, 1000, &rest_ms);
+		check(!waiter_key_has_changed(Min(seen, history_revision)));
+		waiter_revision = member_published_revision();
+		has_moved = true;
+		check(waiter_revision >= seen);
 	}
 }
 
 static void
-stream_main(void)
+notifier_exit(int code, Datum arg)
 {
-	WatchCursor cursor = {.range = {.key = "k", .key_len = 1}, .next = {1, 0}};
-	bool		is_open = false;
-
-	while (goes_on())
-	{
-		char		payloads[REVISIONS];
-		Size		len;
-
-		if (!is_open && !mailbox_open(&cursor))
-			continue;
-		(void) mailbox_wait();
-		if (one_in(10))
-			mailbox_close();
-		is_open = mailbox_take(payloads, &len, &cursor);
-		for (Size i = 0; i < len; i++)
-		{
-			check(payloads[i] == reached[me] + 1);
-			reach(reached[me] + 1);
-		}
-		check(cursor.next.revision == reached[me] + 1);
-	}
+	registry_set_notifier(false);
 }
 
-/* Its subscription is the last revision that it has */
+/* The loop of sql/notify/feed/notifier.c, without its look once a second */
 static void
-subscriber_main(void)
+notifier_main(void)
 {
-	bool		is_open = false;
+	Relation	tree = storage_open(STORAGE_TREE, AccessShareLock, true);
 
-	while (goes_on())
-	{
-		char		payloads[REVISIONS];
-		Size		len;
-
-		if (!is_open)
-			mailbox_subscribe(&reached[me], sizeof(int64), NULL);
-		check(mailbox_taken_until() <= reached[me]);
-		ResetLatch(MyLatch);
-		if (one_in(10))
-			mailbox_close();
-		is_open = mailbox_take(payloads, &len, NULL);
-		for (Size i = 0; i < len; i++)
-		{
-			check(payloads[i] == reached[me] + 1);
-			reach(reached[me] + 1);
-		}
-		if (is_open && len == 0)
-			(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT, 1000, 0);
-	}
-}
-
-/* Returns whether the mailbox is open */
-static bool
-take_order(MailboxRef *ref, MailboxOrder *order)
-{
-	if (!mailbox_renew(ref, order))
-		return false;
-	if (order->subscription != NULL)
-		order->cursor.next.revision = *(int64 *) order->subscription + 1;
-	return true;
-}
-
-/* Returns whether the mailbox is still open */
-static bool
-deliver(const MailboxRef *ref, MailboxOrder *order, int64 published)
-{
-	WatchCursor *cursor = &order->cursor;
-
-	while (cursor->next.revision <= published)
-	{
-		char		payload = (char) cursor->next.revision;
-		HubEvent	event = {cursor->next, &payload, 1, NULL};
-		HubEvent   *items = &event;
-
-		if (one_in(20))
-			mailbox_give_up(ref);
-		if (one_in(20))
-			event.len = MAILBOX_BYTES;
-		cursor->next.revision++;
-		if (order->subscription != NULL ?
-			!mailbox_append(ref, event.data, event.len) :
-			!mailbox_put(ref, &(HubEvents) {.items = &items, .n = 1}, cursor))
-			return false;
-	}
-	return true;
-}
-
-/* The steps of sql/notify/dispatch.c */
-static void
-notifier_loop(void)
-{
-	MailboxRef	refs[MAILBOXES] = {{.procno = 0}, {.procno = 1}};
-	MailboxOrder orders[MAILBOXES] = {0};
-	bool		is_open[MAILBOXES] = {0};
-	uint64		known = 0;
-
+	fill_begin();
+	before_shmem_exit(notifier_exit, (Datum) 0);
+	registry_set_notifier(true);
 	for (;;)
 	{
-		uint64		generation = mailbox_generation();
-		int64		published = member_published_revision();
+		RegistryCounts counts;
 
-		for (int i = 0; i < MAILBOXES; i++)
+		FAULT_POINT("notifier_turn");
+		counts = registry_counts();
+		if (counts.watches > 0)
 		{
-			if (generation != known && mailbox_has_changed(&refs[i]))
-				is_open[i] = take_order(&refs[i], &orders[i]);
-			if (is_open[i])
-				is_open[i] = deliver(&refs[i], &orders[i], published);
+			member_listen(LISTENER_NOTIFIER);
+			if (fill_from_store(tree, counts.next_id))
+				continue;
 		}
-		known = generation;
-		mailbox_note_progress(published);
-		mailbox_note_complete(generation, published);
-		if (one_in(20))
-		{
-			/* a new notifier */
-			for (int i = 0; i < MAILBOXES; i++)
-				refs[i].serial = 0;
-			known = 0;
-			continue;
-		}
-		member_listen(LISTENER_NOTIFIER);
-		if (member_published_revision() == published)
-			(void) WaitLatch(MyLatch, WL_LATCH_SET, 0, 0);
+		(void) WaitLatch(MyLatch, WL_LATCH_SET, 0, 0);
 		ResetLatch(MyLatch);
 	}
 }
 
-static void
-publisher_main(void)
+static bool
+all_have_caught_up(void)
 {
-	for (int64 revision = 1; revision <= REVISIONS; revision++)
+	for (int i = 0; i < READERS; i++)
+		for (int key = 0; key < KEYS; key++)
+		{
+			const KeyWatch *watch = &sessions[i].watches[key];
+
+			if (watch->watch.shared != NULL &&
+				history_next(key, watch->due).revision <= history_revision)
+				return false;
+		}
+	return !waiter_key_has_changed(history_revision);
+}
+
+static void
+await_all(void)
+{
+	while (!all_have_caught_up())
 	{
-		changed[revision] = revision == REVISIONS ? ALL_KEY_GROUPS :
-			(KeyGroups) 1 << random_below(3);
-		publish_revision(revision, changed[revision]);
-		(void) revision_is_awaited();
-		if (one_in(2))
-			continue;
-		for (int i = 0; i < SESSIONS; i++)
-			while ((changed[revision] & groups_of(i)) && reached[i] < revision)
-			{
-				has_moved = false;
-				wait_until(&has_moved);
-			}
+		has_moved = false;
+		wait_until(&has_moved);
 	}
 }
 
-void
-registry_wake_notifier(void)
+static void
+raft_main(void)
 {
-	wake_procno(NOTIFIER);
+	int			rush = 1 << random_below(4);
+
+	while (history_revision < REVISIONS)
+	{
+		KeyGroups	changed = history_write();
+
+		publish_revision(history_revision, changed);
+		(void) revision_is_awaited();
+		if (one_in(12))
+			history_compacted = history_revision;
+		if (one_in(rush))
+			await_all();
+	}
+	await_all();
+
+	/* this wakes all, so that they end */
+	is_over = true;
+	publish_revision(REVISIONS + 1, ALL_KEY_GROUPS);
+	for (int i = 0; i < READERS; i++)
+		wake_procno(i);
 }
 
 void
 scenario_begin(void)
 {
-	MaxBackends = MAILBOXES;
-	mailbox_shmem_init();
-	for (int i = 0; i < SESSIONS; i++)
-		start_client(i < STREAMS ? stream_main :
-					 i < MAILBOXES ? subscriber_main : waiter_main);
-	start_worker(notifier_loop);
-	start_client(publisher_main);
+	MaxBackends = READERS;
+	registry_shmem_init();
+	follower_shmem_init();
+	feed_shmem_init();
+	for (int i = 0; i < READERS; i++)
+		start_client(reader_main);
+	start_client(waiter_main);
+	start_worker(notifier_main);
+	start_client(raft_main);
 }
