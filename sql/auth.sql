@@ -227,9 +227,14 @@ SELECT tried($$SELECT quorum.unwatch(channel) FROM quorum.watch('app/', prefix =
 CALL quorum.watch_stream('secret');
 SELECT tried($$SELECT quorum.create_watch('regress_auth', 'app/')$$);
 RESET ROLE;
-SELECT tried($$SELECT quorum.create_watch('regress_auth', 'app/')$$);
-SELECT tried($$SELECT quorum.create_watch('regress_auth', 'app/', payload => 'revision') > 0$$);
-SELECT quorum.drop_watch('regress_auth');
+SELECT tried($$SELECT quorum.create_watch('regress_auth', 'secret') > 0$$);
+SELECT tried($$SELECT quorum.create_watch('regress_auth_revisions', 'secret', payload => 'revision') > 0$$);
+SET ROLE regress_auth_alice;
+LISTEN regress_auth;
+LISTEN regress_auth_revisions;
+UNLISTEN *;
+RESET ROLE;
+SELECT quorum.drop_watch('regress_auth'), quorum.drop_watch('regress_auth_revisions');
 SET ROLE regress_auth_alice;
 
 -- permission_views and permission_mvcc: only what may be read

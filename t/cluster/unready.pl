@@ -107,9 +107,10 @@ $full->append_conf('postgresql.conf',
 $full->start;
 $full->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 is($full->safe_psql('postgres', "SET pg_quorum.request_timeout = '60s'; SELECT quorum.put('a', '1')"), 2, 'without a notifier the store works');
-for my $call ("quorum.watch('a')", "quorum.create_watch('c', 'a')")
+$full->safe_psql('postgres', "SELECT quorum.create_watch('c', 'a')");
+for my $call ("SELECT quorum.watch('a')", 'LISTEN c')
 {
-	$full->psql('postgres', "SELECT $call", stderr => \$stderr, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
+	$full->psql('postgres', $call, stderr => \$stderr, extra_params => [ '-v', 'VERBOSITY=verbose' ]);
 	like($stderr, qr/ERROR:\s+57P03.*notifier.*max_worker_processes/s, "but $call says why it cannot");
 }
 $full->stop;

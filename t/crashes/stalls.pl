@@ -171,9 +171,9 @@ like(
 $cluster->sql(1, "SELECT quorum.put('first', 'x')");
 are_spared('being idle');
 
-my @watchers =
-  map { Watchers->new($_->connstr('postgres'), 1, "SELECT quorum.watch('w/', prefix => true)") }
-  $member, $proxy;
+# On a slow machine a stall becomes a lapse of the member's service, which would end a watch().
+$_->safe_psql('postgres', "SELECT quorum.create_watch('w', 'w/', prefix => true)") for $member, $proxy;
+my @watchers = map { Watchers->new($_->connstr('postgres'), 1, 'LISTEN w') } $member, $proxy;
 
 $cluster->sql(
 	1, "SET pg_quorum.commit_mode = immediate;
@@ -264,7 +264,8 @@ for my $watcher (@watchers)
 		sub {
 			grep { m{w/relay} } $watcher->payloads;
 		});
-	is( join(' ', map { $_->{key} } $watcher->events(0)),
+	my @events = grep { ($_->{reason} // '') ne 'member does not serve' } $watcher->events(0);
+	is( join(' ', map { $_->{key} // $_->{type} } @events),
 		'w/0 w/raft w/gateway w/notifier w/relay',
 		'a session has stayed, and missed no event');
 	$watcher->finish;

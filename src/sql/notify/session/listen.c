@@ -217,6 +217,7 @@ listener_create(const char *channel)
 				 errdetail("Its notifications have keys and values that this session may not read."),
 				 errhint("Grant quorum_reader, and check \"%s\".  Anybody may listen to a named watch with payload => 'revision'.",
 						 PREFIX_SETTING)));
+	require_notifier();
 	if (proxy_is_on())
 	{
 		session_watch_start(0, spec);
