@@ -18,6 +18,7 @@ use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumNode;
 use Test::More;
+use Timeout qw(wait_until);
 use Watchers;
 
 Psql::keep_all_sessions();
@@ -71,6 +72,26 @@ sub replace_cluster
 	$next->safe_psql('postgres', $sql);
 	$member->stop;
 	$member = $next;
+	return;
+}
+
+# The same, and the sessions look for news before the relay has published the new revision.
+sub replace_cluster_slowly
+{
+	my ($listener) = @_;
+	return replace_cluster('', 'SELECT') unless $ENV{FAULT_POINTS};
+	my $next = start_server(shift @clusters, '');
+	my $relay = px("SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum relay'");
+	my $log_end = -s $proxy->logfile;
+	$_->stop for $next, $member;
+	$proxy->wait_for_log(qr/could not connect to any member/, $log_end);
+	append_to_file($proxy->data_dir . '/fault.notifier_publish', 'stop');
+	$member = $next;
+	$member->start;
+	wait_until('the stop of the relay', sub { slurp_file("/proc/$relay/stat") =~ /\) T / });
+	$proxy->reload;
+	$listener->settles_at(1);
+	kill('CONT', $relay);
 	return;
 }
 
@@ -137,7 +158,7 @@ px("SELECT quorum.create_watch('pulse', 'k', payload => 'revision')");
 $watch = listener("SELECT quorum.watch('k')");
 $named = listener('LISTEN busy');
 my $pulse = listener('LISTEN pulse');
-replace_cluster('', 'SELECT');
+replace_cluster_slowly($named);
 is(heard($watch, 1), 'COMPACTED', 'a cluster with a lower revision ends a watch');
 $named->settles_at(1);
 $revision = put('k');

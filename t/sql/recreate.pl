@@ -12,11 +12,14 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use IdleSession;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use QuorumCluster;
 use Test::More;
 use Time::HiRes qw(sleep time);
+
+local $ENV{PGQ_FAULTS} = 1;
 
 # A call fails if the member waits for an election timeout.
 my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '45s'\npg_quorum.election_timeout = '50s'");
@@ -72,6 +75,26 @@ like(($cluster->sql_error(1, "SELECT quorum.get('waiting', serializable => true)
 	qr/55000: the store does not exist yet/, 'a read finds that there is no store yet');
 kill('CONT', $pid);
 is($cluster->sql(1, "SELECT quorum.put('after', 'that')"), 2, 'and then there is one');
+
+# A session looks for events while the notifier takes up the first watch of a new store.
+SKIP:
+{
+	skip 'needs a build with FAULT_POINTS=1', 1 unless $ENV{FAULT_POINTS};
+	my $notifier = $cluster->worker_pid(1, 'pg_quorum notifier');
+	my $watcher = IdleSession->new($cluster, 1);
+	$watcher->sql("SELECT quorum.watch('key')");
+	$cluster->sql(1, "SELECT quorum.put('key', 'old')") for 1 .. 2;
+	$watcher->hear for 1 .. 2;
+	$watcher->sql('UNLISTEN *');
+	$cluster->sql(1, 'BEGIN; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum; COMMIT');
+	append_to_file($node->data_dir . '/fault.notifier_publish', 'stop');
+	$watcher->sql("SELECT quorum.watch('key')");
+	$cluster->wait_until('the stop of the notifier', sub { slurp_file("/proc/$notifier/stat") =~ /\) T / });
+	$watcher->sql('SELECT');
+	kill('CONT', $notifier);
+	$cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT quorum.put('key', i::text) FROM generate_series(1, 5) i");
+	like($watcher->hear, qr/"value": "1"/, 'it misses no revision that the old store had too');
+}
 
 # While it is gone the member says so, and it takes no restart to come back.
 $cluster->sql(1, 'DROP EXTENSION pg_quorum');

@@ -195,6 +195,15 @@ feed_publish(StorePosition position, const WatchSource *source, int encoding)
 }
 
 void
+feed_note_source(const WatchSource *source)
+{
+	SpinLockAcquire(&feed->mutex);
+	feed->head.revision = source->revision;
+	feed->head.compacted = source->compacted;
+	SpinLockRelease(&feed->mutex);
+}
+
+void
 feed_discard(void)
 {
 	for (int i = 0; i < follower_count(); i++)

@@ -58,6 +58,9 @@ extern Size feed_unpublished_bytes(void);
 extern void feed_publish(StorePosition position, const WatchSource *source,
 						 int encoding);
 
+/* Call this before watches end at a gap: the head tells readers where it ends. */
+extern void feed_note_source(const WatchSource *source);
+
 /* The history is another one: no follower may read what the feed has so far. */
 extern void feed_discard(void);
 

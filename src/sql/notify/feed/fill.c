@@ -30,6 +30,7 @@
 #include "sql/notify/named/named.h"
 #include "sql/notify/permit.h"
 #include "store/read/meta.h"
+#include "util/fault.h"
 
 /* A turn reads the store for at most about this long */
 #define SLICE_MS				20
@@ -92,6 +93,7 @@ fill_begin(void)
 static void
 publish(void)
 {
+	FAULT_POINT("notifier_publish");
 	feed_publish(filler.position, &filler.source, filler.encoding);
 }
 
@@ -136,6 +138,7 @@ follow_history(void)
 
 	if (history_is_same(filler.history, source->history))
 		return false;
+	feed_note_source(source);
 	(void) registry_visit(check_history, NULL);
 	if (cursor_check_history(&filler.history, &filler.position,
 							 source) != CURSOR_OK)
@@ -143,6 +146,9 @@ follow_history(void)
 		filler.history = source->history;
 		feed_discard();
 		skip_to(source->revision + 1);
+
+		/* now, or the reader of a new watch would skip to the old head */
+		publish();
 	}
 	return true;
 }
@@ -304,7 +310,7 @@ fill_from_store(Relation tree, uint64 new_id)
 	if (error == STORE_COMPACTED)
 	{
 		store_read_revisions(tree, &revision, &source->compacted);
-		publish();				/* the readers tell the head's "compacted" */
+		feed_note_source(source);
 		(void) registry_visit(end_if_compacted, NULL);
 		skip_to(source->compacted);
 	}
@@ -362,7 +368,7 @@ take_page(const Quorum__PullResponse *page)
 static void
 skip_compacted(const protobuf_c_boolean *is_intact)
 {
-	publish();					/* the readers tell the head's "compacted" */
+	feed_note_source(&filler.source);
 	if (registry_visit_version(filler.sent_version, end_if_compacted,
 							   is_intact != NULL ? &is_intact : NULL))
 		skip_to(filler.source.compacted);

@@ -616,6 +616,10 @@ read_part(Reader *reader, bool may_ask)
 
 	if (reader_has_records(reader))
 		return tell_records(reader);
+
+	/* a watch of a new history may have been taken up between the two looks */
+	if (!history_is_same(head.history, feed_head().history))
+		return READ_AGAIN;
 	wait_ms = fill(reader, &state, &head, may_ask);
 	reader->is_current = wait_ms == READ_WHEN_WOKEN &&
 		!position_precedes(reader->next, state.since);
