@@ -132,7 +132,7 @@ my $keyless = join(
 	  get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
 	  op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
 	  apply_logins login_\w+ logins retention set_retention
-	  alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch watch_progress));
+	  alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch));
 
 # Behind a view or a table, or tested further down
 my $elsewhere =
@@ -265,7 +265,7 @@ $cluster->wait_until('the event',
 like($listener->{out}, qr/"key": "really last"/, 'a named watch has its prefix after a restart');
 $cluster->close_session($listener);
 
-my $outposts = q{FROM pg_stat_activity WHERE backend_type = 'pg_quorum outpost'};
+my $notifier = q{FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum (notifier|relay)$'};
 for my $place (@places)
 {
 	my ($node, $database, $prefix) = @$place;
@@ -286,16 +286,20 @@ for my $place (@places)
 	}
 	if ($database ne 'postgres')
 	{
-		is(on($node, 'postgres', "SELECT pg_terminate_backend(pid) $outposts"),
-			't', "$prefix: one worker serves both");
+		is( on( $node,
+				$database,
+				"SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND backend_type ^@ 'pg_quorum'"
+			),
+			0,
+			"$prefix: no worker is connected to the database");
+		is(on($node, 'postgres', "SELECT pg_terminate_backend(pid) $notifier"),
+			't', "$prefix: one worker serves the server");
 		store("SELECT quorum.put('${prefix}w', 'again')");
 		$watches->heard_until(sub { $watches->payloads >= 6 });
 		is(join(' ', map { $_->{value} } splice(@{ [ $watches->events ] }, 5)),
 			'again', "$prefix: the next one goes on where that has ended");
 	}
 	$_->finish for $stream, $watches;
-	ok($node->poll_query_until('postgres', "SELECT count(*) = 0 $outposts"),
-		"$prefix: no worker stays for the database");
 }
 
 # ---------------------------------------------------------------------------
@@ -349,10 +353,27 @@ like(
 	on($member, 'test/app', "SELECT quorum.watch('a')"),
 	qr/does not serve this database/,
 	'also for a watch');
+my $create_watch = "SET quorum.prefix = 'a/'; SELECT quorum.create_watch('own', 'own') > 0";
 like(
-	on($_, 'test/app', "SET quorum.prefix = 'a/'; SELECT quorum.create_watch('a', 'a')"),
+	on($member, 'test/app', $create_watch),
 	qr/only in the database "postgres"/,
-	'it has no named watches') for $member, $proxy;
+	'it has no named watches');
+is(on($proxy, 'test/app', $create_watch), 't', 'but any database of a proxy has');
+my @listeners = map {
+	Watchers->new($proxy->connstr($_), 1,
+		"SET quorum.prefix = 'a/'; LISTEN own; SELECT quorum.watch('then')")
+} 'test/app', 'postgres';
+store("SELECT quorum.put('a/own', ''); SELECT quorum.put('a/then', '')");
+for my $case ([ 'own then', 'its sessions hear them' ], [ 'then', 'those of others do not' ])
+{
+	my $session = shift @listeners;
+	$session->heard_until(
+		sub {
+			grep { /"then"/ } $session->payloads;
+		});
+	is(join(' ', map { $_->{key} } $session->events), $case->[0], $case->[1]);
+	$session->finish;
+}
 
 store(
 	q{SELECT quorum.user_add('root', 'secret'), quorum.role_add('root'), quorum.user_grant_role('root', 'root'),
