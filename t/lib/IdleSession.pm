@@ -145,7 +145,7 @@ sub hear
 	return shift @{ $self->{heard} };
 }
 
-# All that the mailbox has now.  The backend sends them after a statement at the latest.
+# All notifications that are due now.  The backend sends them after a statement at the latest.
 sub heard
 {
 	my ($self) = @_;
