@@ -140,12 +140,12 @@ $one = start(
 	qw(-c fsync=off -c config_file=/etc/own.conf),
 	qw(-c shared_preload_libraries=pg_stat_statements));
 await_ready($one);
+like(psql("SELECT quorum.put('a', 'b')", PGDATABASE => 'app'),
+	qr/^0 2$/m, 'it serves without fsync');
 like(
-	psql(
-		"SELECT quorum.put('a', 'b'), current_setting('shared_preload_libraries')",
-		PGDATABASE => 'app'),
-	qr/^0 2\|pg_stat_statements,pg_quorum$/m,
-	'it serves without fsync, and with other libraries and settings');
+	psql('SHOW shared_preload_libraries', PGDATABASE => 'app'),
+	qr/^0 pg_stat_statements,pg_quorum$/m,
+	'and with other libraries and settings');
 docker(qw(kill one));
 docker(qw(start one));
 await_ready($one);
