@@ -10,7 +10,7 @@ PUT = "SELECT quorum.put('calls/python', 'x')"
 
 if sys.argv[1] == "SQLAlchemy":
     engine = importlib.import_module("manual.with_sqlalchemy").engine
-    size, borrow, method = engine.pool.size(), engine.connect, "exec_driver_sql"
+    size, borrow, method = engine.pool.size(), engine.begin, "exec_driver_sql"
 else:
     pool = importlib.import_module("manual.with_psycopg_pool").pool
     size, borrow, method = pool.max_size, pool.connection, "execute"
