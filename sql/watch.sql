@@ -121,6 +121,7 @@ SELECT count(*) FROM quorum.watches;
 SELECT quorum.create_watch('Config', 'cfg/', prefix => true);
 SELECT quorum.create_watch('all_bytes', ''::bytea, prefix => true, events => 'DELETE', payload => 'revision');
 SELECT quorum.create_watch('Config', 'other');
+SELECT quorum.create_watch('Config', 'cfg/', prefix => true);
 BEGIN;
 SELECT quorum.create_watch('rolled back', 'x');
 ROLLBACK;

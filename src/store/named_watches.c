@@ -176,6 +176,7 @@ apply_watch_change(Store *store, const Quorum__WatchChange *change)
 	for (size_t i = 0; i < change->n_records; i++)
 		record_watch(store, change->records[i]->channel, change->records[i]);
 	store->meta->watches_index = store->meta->applied_index;
+	store->meta->watches_revision = store->meta->revision;
 	return STORE_OK;
 }
 

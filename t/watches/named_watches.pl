@@ -97,7 +97,9 @@ subtest 'each member' => sub {
 	sql("SELECT quorum.create_watch('failover', 'g')");
 	put('f');
 	hears($listener, [ put('g') ], 'a listener follows a new definition');
-	sql("SELECT quorum.drop_watch('failover')");
+	$listener = on_member(3, 'failover');
+	sql("SELECT quorum.put('g', 'last'); SELECT quorum.drop_watch('failover'); SELECT quorum.put('g', 'late')");
+	hears($listener, ['last'], 'and hears the events up to a drop on another member');
 };
 
 subtest 'a channel that is taken' => sub {

@@ -54,7 +54,8 @@ typedef struct Filler
 	StorePosition position;		/* of the next change */
 	int64		appended;		/* revision of the last event in the feed */
 	uint64		rights;			/* with which the watches were checked */
-	uint64		definitions;	/* see note_definitions() */
+	uint64		named_version;	/* see note_definitions() */
+	uint64		role_changes;
 	int			encoding;		/* of the store's text */
 	ClockTime	deadline;		/* of the turn */
 	uint64		sent_version;	/* of the ranges that the member has */
@@ -194,16 +195,23 @@ check_watches(uint64 new_id)
 
 /*
  * Listeners must learn of other named watches, and of other privileges, before
- * they get later events.  Needs a transaction.
+ * they get later events.  Needs a transaction.  On a proxy, tree is NULL.
+ *
+ * A change of named watches wakes nobody, so the next write may have been
+ * applied by now.  The listeners of a dropped watch must not hear that write.
  */
 static void
-note_definitions(uint64 named)
+note_definitions(Relation tree)
 {
-	uint64		definitions = named + permit_role_changes();
+	uint64		named = tree != NULL ? named_version(tree) : 0;
+	uint64		roles = permit_role_changes();
 
-	if (definitions != filler.definitions)
+	if (tree != NULL && named != filler.named_version)
+		registry_note_definitions_at(named_changed_at(tree));
+	else if (roles != filler.role_changes)
 		registry_note_definitions();
-	filler.definitions = definitions;
+	filler.named_version = named;
+	filler.role_changes = roles;
 }
 
 /* WatchVisit; arg, if any, says for each watch in turn that it missed nothing */
@@ -298,7 +306,7 @@ fill_from_store(Relation tree, uint64 new_id)
 	int64		revision;
 
 	permit_look(source, tree);
-	note_definitions(named_version(tree));
+	note_definitions(tree);
 	check_watches(new_id);
 
 	position = filler.position;
@@ -389,7 +397,7 @@ fill_from_member(uint64 new_id)
 
 	page = pull_page();
 	StartTransactionCommand();
-	note_definitions(0);
+	note_definitions(NULL);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(context);
 	if (page == NULL)

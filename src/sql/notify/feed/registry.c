@@ -582,7 +582,12 @@ registry_note_definitions(void)
 	/* a proxy has no store */
 	if (revision == 0)
 		revision = Max(feed_head().revision, open_commits_last_revision());
+	registry_note_definitions_at(revision);
+}
 
+void
+registry_note_definitions_at(int64 revision)
+{
 	lock_registry(LW_EXCLUSIVE);
 	registry->definitions_revision = revision;
 	gauge_add(&registry->definitions, 1);

@@ -148,6 +148,9 @@ extern void registry_set_listening(bool listens);
 /* What a channel stands for may have changed, or who may listen to it */
 extern void registry_note_definitions(void);
 
+/* The same for a change that was made when the store had this revision */
+extern void registry_note_definitions_at(int64 revision);
+
 /* Counts these changes; *revision is about that of the store at the last one */
 extern uint64 registry_definitions(int64 *revision);
 

@@ -22,6 +22,7 @@
 #include "sql/notify/named/table.h"
 #include "sql/sql.h"
 #include "storage/open.h"
+#include "store/read/meta.h"
 
 typedef struct StoreReading
 {
@@ -131,4 +132,10 @@ uint64
 named_version(Relation tree)
 {
 	return named_watches_version(tree);
+}
+
+int64
+named_changed_at(Relation tree)
+{
+	return store_read_meta(tree)->watches_revision;
 }

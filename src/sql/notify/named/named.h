@@ -38,4 +38,7 @@ extern List *named_all(void);
 /* Changes whenever the definitions in this store may have */
 extern uint64 named_version(Relation tree);
 
+/* The store's revision at their last change */
+extern int64 named_changed_at(Relation tree);
+
 #endif							/* PGQ_NOTIFY_NAMED_H */
