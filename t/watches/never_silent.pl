@@ -1,5 +1,5 @@
 # No watcher is left in silence: not by a server that cannot serve, nor by an application's NOTIFY that
-# waits in its COMMIT.
+# waits in its COMMIT, nor after a message of its own that no ReadyForQuery answers.
 #
 # Tier: default
 # Needs: nothing
@@ -109,6 +109,16 @@ sub listener_goes_on
 		"$case: the listener goes on afterwards");
 	is(join('', $sessions->{'a watch in postgres'}->heard), '', "$case: the watch does not");
 	return;
+}
+
+my %MESSAGES = (Flush => pack('aN', 'H', 4), Close => pack('aNZ*', 'C', 6, 'S'));
+for my $names ('Flush', 'Close', 'Close Flush')
+{
+	my $session = IdleSession->new($cluster, $healthy);
+	$session->sql("SELECT quorum.watch('k')");
+	$session->{raw}->send(join('', @MESSAGES{ split(' ', $names) }));
+	put();
+	like(news_of($session), qr/"PUT"/, "an event comes after $names without Sync");
 }
 
 for my $case ([ 'on a member', $member ], [ 'on a proxy', $proxy ])

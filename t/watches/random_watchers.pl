@@ -416,6 +416,7 @@ sub flood
 	for (1 .. FLOOD_MB)
 	{
 		begin_writes(bulk_statement('p/k/f/', $count, $size));
+		end_notifier() if $dice->chance(0.03);
 		read_arrived();
 	}
 	settle();
@@ -443,11 +444,9 @@ sub after_flood
 sub end_notifier
 {
 	my $server = $dice->one_of(@servers, $proxy);
-	put_some();
 	return sql_on(
 		$server, "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
-		WHERE backend_type IN ('pg_quorum notifier', 'pg_quorum relay')"
-	) || die "$server->{name} has no notifier\n";
+		WHERE backend_type IN ('pg_quorum notifier', 'pg_quorum relay')");
 }
 
 sub move_leader
@@ -497,7 +496,7 @@ my %TROUBLES = (
 	'a flood that is compacted' => sub { my @added = flood(); compact(); after_flood(@added) },
 	'a compaction' => \&compact,
 	'a hasty compaction' => \&compact_in_haste,
-	'the end of a notifier' => \&end_notifier,
+	'the end of a notifier' => sub { put_steadily(); wait_until('a notifier', \&end_notifier) },
 	'another leader' => \&move_leader,
 	'a leader that is cut off' => sub { cut_off($cluster->leader) },
 	'a follower that is cut off' => sub { cut_off($dice->one_of($cluster->followers)) });

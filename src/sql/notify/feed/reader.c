@@ -162,7 +162,7 @@ reader_add(Reader *reader, Watch *watch, const WatchSpec *spec,
 
 	if (reader_is_empty(reader))
 		follower_advance(follower(reader), reader->next, &head.end);
-	else
+	else if (history_is_same(head.history, feed_head().history))
 		skip_quiet(reader, &state, &head);
 
 	watch->shared = registry_add(reader->kind, spec, order, watch);
