@@ -30,8 +30,8 @@ $(BUILD)/watches: UNREACHED = AbortCurrentTransaction CommitTransactionCommand G
 	queue_position_advance queue_position_excess relay_check relay_range relay_read
 $(BUILD)/watches: IGNORED = GetDatabaseEncoding GetSessionUserId InvalidateCatalogSnapshot \
 	$(addprefix dsa_,attach_in_place create_in_place create_in_place_ext detach free pin pin_mapping \
-	set_size_limit) list_free list_free_deep member_store_went_back named_version open_commits \
-	permit_role_changes progress_note relation_close store_auth_enabled
+	set_size_limit) list_free list_free_deep member_store_went_back named_changed_at named_version \
+	open_commits permit_role_changes progress_note relation_close store_auth_enabled
 
 PROGRAMS = $(addprefix $(BUILD)/,requests watches sessions)
 RUNTIME = $(addprefix $(BUILD)/,kernel.o memory.o scheduler.o server.o)

@@ -21,6 +21,9 @@
 
 #define SHARED_BYTES			(512 * 1024)
 
+/* Ends a loop that touches no shared memory, and so takes no step */
+#define MAX_ACCESSES			100000000
+
 typedef struct Clock
 {
 	uint32		of[MAX_PROCESSES];
@@ -54,6 +57,7 @@ typedef struct Byte
 static char shared[SHARED_BYTES] pg_attribute_aligned(128);
 static Byte bytes[SHARED_BYTES];
 static Size allocated;
+static int	accesses;
 static View views[MAX_PROCESSES];
 static Clock last_barrier;
 
@@ -108,6 +112,8 @@ touch(const void *address, Size len, bool writes, const void *code)
 	Byte	   *first = byte_at(address);
 	uint32		now;
 
+	if (++accesses > MAX_ACCESSES)
+		fail("the run does not end");
 	if (first == NULL || me < 0)
 		return;
 	step();

@@ -36,7 +36,7 @@
 #define SLICE_MS				20
 
 /* Whole revisions are published when they have this much, or the turn ends */
-#define PUBLISH_BYTES			((Size) 1024 * 1024)
+#define PUBLISH_BYTES			(FEED_BYTES / 16)
 
 /* A larger revision is published in parts, before it overwrites itself */
 #define WHOLE_BYTES				(FEED_BYTES / 2)
