@@ -73,6 +73,16 @@ staleness_clock(void)
 	return (uint64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
+/* The processor time that this thread has used, in microseconds */
+static inline int64
+clock_used_us(void)
+{
+	struct timespec used;
+
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+	return (int64) used.tv_sec * 1000000 + used.tv_nsec / 1000;
+}
+
 /* clock_now() in ms.  This is not a ClockTime */
 static inline int64
 clock_now_ms(void)

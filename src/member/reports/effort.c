@@ -30,19 +30,10 @@ typedef struct EffortMeter
 
 	/* since the last sample */
 	ClockTime	sampled_at;
-	int64		processor_usec; /* processor_time() at that sample */
+	int64		processor_usec; /* clock_used_us() at that sample */
 	int64		turns_usec;
 	double		unflushed_usec; /* bytes times their wait */
 } EffortMeter;
-
-static int64
-processor_time(void)
-{
-	struct timespec used;
-
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-	return (int64) used.tv_sec * 1000000 + used.tv_nsec / 1000;
-}
 
 static uint64
 unflushed_bytes(void)
@@ -67,7 +58,7 @@ take_sample(EffortMeter *meter, ClockTime now)
 {
 	Effort	   *shown = &meter->shown;
 	int64		elapsed = now - meter->sampled_at;
-	int64		computed = processor_time() - meter->processor_usec;
+	int64		computed = clock_used_us() - meter->processor_usec;
 
 	shown->working = percent(computed, elapsed);
 
@@ -89,7 +80,7 @@ create_meter(ClockTime now)
 
 	meter->shown.known = true;
 	meter->turn_ended_at = meter->sampled_at = now;
-	meter->processor_usec = processor_time();
+	meter->processor_usec = clock_used_us();
 	return meter;
 }
 

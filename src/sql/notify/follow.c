@@ -21,6 +21,7 @@
 #include "utils/wait_event.h"
 
 #include "member/member.h"
+#include "sql/notify/feed/turns.h"
 #include "sql/notify/follow.h"
 #include "sql/notify/start.h"
 
@@ -118,7 +119,9 @@ follow_until_done(Follow *follow)
 		long		left;
 
 		CHECK_FOR_INTERRUPTS();
-		wait_ms = reader_read(&reader, true);
+		wait_ms = turns_await(&reader);
+		if (wait_ms == 0)
+			wait_ms = reader_read(&reader, true);
 		if (follow->flush != NULL)
 			follow->flush(follow);
 		MemoryContextReset(context);

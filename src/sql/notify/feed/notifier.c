@@ -36,13 +36,14 @@
 #include "member/member.h"
 #include "member/shmem/shutdown.h"
 #include "member/upkeep/watchdog.h"
+#include "migration/watches/offer.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "sql/notify/feed/feed.h"
 #include "sql/notify/feed/fill.h"
 #include "sql/notify/feed/registry.h"
 #include "sql/notify/feed/relay.h"
-#include "migration/watches/offer.h"
+#include "sql/notify/feed/turns.h"
 #include "sql/notify/notify.h"
 #include "storage/open.h"
 #include "storage/storage.h"
@@ -78,7 +79,8 @@ notify_shmem_size(void)
 {
 	Size		size = add_size(registry_shmem_size(), follower_shmem_size());
 
-	return add_size(size, feed_shmem_size() + relay_shmem_size());
+	return add_size(size, feed_shmem_size() + relay_shmem_size() +
+					turns_shmem_size());
 }
 
 void
@@ -88,6 +90,7 @@ notify_shmem_init(void)
 	follower_shmem_init();
 	feed_shmem_init();
 	relay_shmem_init();
+	turns_shmem_init();
 }
 
 void

@@ -28,6 +28,7 @@
 #include "member/process/client_output.h"
 #include "settings/settings.h"
 #include "sql/notify/feed/feed.h"
+#include "sql/notify/feed/turns.h"
 #include "sql/notify/idle.h"
 #include "sql/notify/payload.h"
 #include "sql/notify/session/send.h"
@@ -222,6 +223,9 @@ take_step(bool may_ask)
 	sender.pid = head.notifier_pid;
 	follower_await(follower_of(FOLLOWER_SESSION));
 	sender.hooks->prepare();
+	wait_ms = turns_await(&reader);
+	if (wait_ms > 0)
+		return wait_ms;
 	if (!reader_has_records(&reader) || !payload_set_encoding(head.encoding))
 		return reader_read(&reader, may_ask);
 	StartTransactionCommand();
