@@ -515,6 +515,7 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 		request.sql = proxy_with_read_set(function->sql, ++request.nparams);
 		request.prepared = &function->with_reads;
 	}
+	proxy_stream_function = fcinfo->flinfo->fn_oid;
 	client_watch_wait(function->awaited != NULL &&
 					  !(function->traits & FN_MAKES_LEASE));
 	if (function->traits & FN_EVENTS)

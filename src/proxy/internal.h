@@ -343,6 +343,9 @@ extern ProxyLimit proxy_limit(bool brief);
  */
 extern void proxy_begin_waits(const char *awaited);
 
+/* The procedure whose events are being passed on; a REVOKE must end that */
+extern Oid	proxy_stream_function;
+
 /* Until the next call, waits go on although the client has gone */
 extern void proxy_ignore_client(void);
 

@@ -15,12 +15,17 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_proc.h"
 #include "commands/async.h"
 #include "libpq/libpq.h"
 #include "miscadmin.h"
 #include "postmaster/interrupt.h"
 #include "storage/latch.h"
+#include "utils/acl.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 #include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
@@ -46,6 +51,8 @@
 
 /* Time for which a worker still waits for members at shutdown, in ms */
 #define SHUTDOWN_MS				3000
+
+Oid			proxy_stream_function = InvalidOid;
 
 static WaitEventSet *input_set = NULL;	/* see wait_for_input() */
 static const char *awaited = NULL;	/* see proxy_begin_waits() */
@@ -216,6 +223,16 @@ proxy_await_connection(Dial *dial, char **problem)
  * ----------------------------------------------------------------
  */
 
+static void
+require_stream_privilege(void)
+{
+	AcceptInvalidationMessages();
+	if (!pgq_may_execute(proxy_stream_function, GetUserId()))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_PROCEDURE,
+					   get_func_name(proxy_stream_function));
+	InvalidateCatalogSnapshot();
+}
+
 /*
  * Pass notifications on to the client of this session.  They come from
  * watch_stream(); nothing else makes the member's session listen.
@@ -235,6 +252,7 @@ pass_notifications(void)
 	/* a stream that is being cancelled must not wait, so it ends earlier */
 	if (came != NIL && InterruptHoldoffCount == 0)
 	{
+		require_stream_privilege();
 		local_commit_await();
 		for (int i = 0; i < list_length(came); i += 2)
 			NotifyMyFrontEnd(list_nth(came, i), list_nth(came, i + 1),

@@ -100,6 +100,11 @@ subtest 'each member' => sub {
 	$listener = on_member(3, 'failover');
 	sql("SELECT quorum.put('g', 'last'); SELECT quorum.drop_watch('failover'); SELECT quorum.put('g', 'late')");
 	hears($listener, ['last'], 'and hears the events up to a drop on another member');
+
+	$listener = on_member(3, 'brief');
+	sql("SELECT quorum.create_watch('brief', 'b'); SELECT quorum.put('b', 'between'); SELECT pg_sleep(0.5);
+		SELECT quorum.drop_watch('brief')");
+	hears($listener, ['between'], 'also of a watch that lasts less than a second');
 };
 
 subtest 'a channel that is taken' => sub {

@@ -194,7 +194,7 @@ reader_main(void)
 			(reader_is_empty(reader) || one_in(8)))
 			toggle_watch();
 		had_records = reader_has_records(reader);
-		wait_ms = reader_read(reader, true);
+		wait_ms = reader_read(reader);
 		if (had_records && !reader_has_records(reader) &&
 			!reader_is_empty(reader))
 			check_back_in_feed(reader);

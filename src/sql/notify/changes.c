@@ -168,7 +168,8 @@ note_event(Follow *follow, const Change *change)
 static void
 await_event(WatchCursor *cursor, ClockTime deadline)
 {
-	Follow		follow = {.event = note_event, .deadline = deadline};
+	Follow		follow = {.event = note_event, .function = "wait",
+	.deadline = deadline};
 	WatchSpec	spec = {
 		.range = cursor->range,
 		.kinds = cursor->kinds,
@@ -177,6 +178,8 @@ await_event(WatchCursor *cursor, ClockTime deadline)
 	};
 
 	follow_watch(&follow, &spec);
+	if (follow.status == CURSOR_DENIED)
+		sql_raise(STORE_PERMISSION_DENIED, 0, 0);
 	if (follow.status == CURSOR_OK)
 		cursor->next.revision = follow.next.revision;
 }

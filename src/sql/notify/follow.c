@@ -23,6 +23,7 @@
 #include "member/member.h"
 #include "sql/notify/feed/turns.h"
 #include "sql/notify/follow.h"
+#include "sql/notify/permit.h"
 #include "sql/notify/start.h"
 
 #include "util/compat.h"
@@ -93,6 +94,25 @@ tell_alert(Watch *watch, CursorStatus why, int64 compacted)
 	current->is_done = true;
 }
 
+/* A call can last for days, so a REVOKE must reach it. */
+static void
+check_privilege(const Follow *follow)
+{
+	static uint64 checked = 0;
+	uint64		definitions = registry_definitions(NULL);
+
+	if (checked == definitions)
+		return;
+	checked = definitions;
+	(void) permit_role_changes();
+	if (!permit_function(follow->function, GetUserId()))
+	{
+		relation_close(member_open_store(), AccessShareLock);
+		tell_alert(&followed, CURSOR_DENIED, 0);
+	}
+	InvalidateCatalogSnapshot();
+}
+
 static void
 sleep_for(long timeout_ms)
 {
@@ -119,9 +139,12 @@ follow_until_done(Follow *follow)
 		long		left;
 
 		CHECK_FOR_INTERRUPTS();
+		check_privilege(follow);
+		if (follow->is_done)
+			break;
 		wait_ms = turns_await(&reader);
 		if (wait_ms == 0)
-			wait_ms = reader_read(&reader, true);
+			wait_ms = reader_read(&reader);
 		if (follow->flush != NULL)
 			follow->flush(follow);
 		MemoryContextReset(context);

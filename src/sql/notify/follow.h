@@ -20,10 +20,13 @@ typedef struct Follow Follow;
 /* As ReaderListener.event; it may set is_done */
 typedef bool (*FollowEvent) (Follow *follow, const Change *change);
 
-/* Users embed it in a struct of their own, and set the first three fields. */
+/* Users embed it in a struct of their own, and set the first four fields. */
 struct Follow
 {
 	FollowEvent event;
+
+	/* The function that the role must go on being allowed to execute */
+	const char *function;
 
 	/* Called after each part of the events, and so before each sleep; or NULL */
 	void		(*flush) (Follow *follow);

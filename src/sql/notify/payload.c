@@ -42,6 +42,9 @@
 
 #include "util/compat.h"
 
+/* The bytes that plain_blocks() looks at together */
+#define BLOCK_BYTES				16
+
 /* Longest truncated payload without the key */
 #define PAYLOAD_FRAME_BYTES		256
 
@@ -150,6 +153,28 @@ json_length(const char *bytes, Size len)
 	return length;
 }
 
+/* The length of the first blocks, which need no escape.  Compilers vectorize it. */
+static Size
+plain_blocks(const char *bytes, Size len)
+{
+	Size		done = 0;
+
+	for (; len - done >= BLOCK_BYTES; done += BLOCK_BYTES)
+	{
+		uint8		is_special = 0;
+
+		for (int i = 0; i < BLOCK_BYTES; i++)
+		{
+			uint8		c = (uint8) bytes[done + i];
+
+			is_special |= (c < ' ') | (c == '"') | (c == '\\');
+		}
+		if (is_special)
+			break;
+	}
+	return done;
+}
+
 static void
 append_json_string(StringInfo buf, const char *bytes, Size len)
 {
@@ -157,7 +182,7 @@ append_json_string(StringInfo buf, const char *bytes, Size len)
 	Size		i;
 
 	appendStringInfoChar(buf, '"');
-	for (i = 0; i < len; i++)
+	for (i = plain_blocks(bytes, len); i < len; i++)
 	{
 		unsigned char c = (unsigned char) bytes[i];
 

@@ -12,6 +12,10 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
+#include "catalog/pg_proc.h"
+#include "utils/acl.h"
+#include "utils/catcache.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -20,7 +24,9 @@
 #include "sql/sql.h"
 #include "store/auth/access.h"
 
-/* How often this process has heard of a change of PostgreSQL's roles */
+#include "util/compat.h"
+
+/* How often this process has heard of a change of roles or functions */
 static uint64 role_changes = 0;
 
 void
@@ -43,6 +49,25 @@ permit_role(Relation tree, Oid role, const WatchRange *range)
 							  range->end_len) == STORE_OK;
 }
 
+bool
+permit_function(const char *name, Oid role)
+{
+	Oid			schema = get_namespace_oid("quorum", true);
+	CatCList   *all = SearchSysCacheList1(PROCNAMEARGSNSP,
+										  CStringGetDatum(name));
+	bool		result = false;
+
+	for (int i = 0; i < all->n_members && !result; i++)
+	{
+		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&all->members[i]->tuple);
+
+		result = form->pronamespace == schema &&
+			pgq_may_execute(form->oid, role);
+	}
+	ReleaseSysCacheList(all);
+	return result;
+}
+
 static void
 count_role_change(Datum arg, int cache, uint32 hash)
 {
@@ -59,6 +84,7 @@ permit_role_changes(void)
 		CacheRegisterSyscacheCallback(AUTHOID, count_role_change, (Datum) 0);
 		CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, count_role_change,
 									  (Datum) 0);
+		CacheRegisterSyscacheCallback(PROCOID, count_role_change, (Datum) 0);
 		registered = true;
 	}
 	AcceptInvalidationMessages();

@@ -97,8 +97,8 @@ SQL_FUNCTION(quorum_watch_stream)
 	MemoryContext context;
 	MemoryContext old;
 	Stream		stream = {
-		.follow = {.event = send_event, .flush = flush_events,
-		.deadline = CLOCK_NEVER}
+		.follow = {.event = send_event, .function = "watch_stream",
+		.flush = flush_events, .deadline = CLOCK_NEVER}
 	};
 	WatchRange *range = &stream.spec.range;
 	int64		start_revision;

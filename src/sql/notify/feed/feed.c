@@ -169,7 +169,8 @@ feed_publish(StorePosition position, const WatchSource *source, int encoding)
 		.revision = source->revision,
 		.compacted = source->compacted,
 		.encoding = encoding,
-		.notifier_pid = MyProcPid
+		.notifier_pid = MyProcPid,
+		.published_at = clock_now()
 	};
 
 	/* first, since a reader without unread events skips to the head */

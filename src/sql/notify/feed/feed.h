@@ -14,6 +14,7 @@
 #define PGQ_FEED_FEED_H
 
 #include "sql/notify/feed/follower.h"
+#include "util/clock.h"
 
 #define FEED_BYTES				((Size) 16 * 1024 * 1024)
 
@@ -26,6 +27,7 @@ typedef struct FeedHead
 	int64		compacted;
 	int			encoding;		/* of the store's text */
 	int			notifier_pid;
+	ClockTime	published_at;
 } FeedHead;
 
 extern Size feed_shmem_size(void);

@@ -205,8 +205,7 @@ member_turn(const RegistryCounts *counts)
 	}
 
 	/* before the look at the store, so that no later revision goes unnoticed */
-	if (counts->watches > 0)
-		member_listen(LISTENER_NOTIFIER);
+	member_listen(LISTENER_NOTIFIER);
 	StartTransactionCommand();
 	PG_TRY();
 	{

@@ -42,6 +42,9 @@
 #define FAILED_MS				1000
 #define PAUSE_MS				100
 
+/* A notifier that gets answers publishes more often, also without news */
+#define RELAY_SILENT_MS			(2 * WATCH_LOOK_MS)
+
 /* After so long without the history, the watches that need it end */
 #define PATIENCE_MS				20000
 
@@ -496,8 +499,7 @@ fill_from_feed(Reader *reader, const FollowerState *state, const FeedHead *head)
 
 /* Reads the next part, if there is one. */
 static long
-fill(Reader *reader, const FollowerState *state, const FeedHead *head,
-	 bool may_ask)
+fill(Reader *reader, const FollowerState *state, const FeedHead *head)
 {
 	StorePosition limit = head->end.position;
 
@@ -509,8 +511,11 @@ fill(Reader *reader, const FollowerState *state, const FeedHead *head,
 		limit = position_min(limit, state->since);
 	else if (fill_from_feed(reader, state, head))
 		return READ_AGAIN;
-	if (proxy_is_on() && !may_ask)
-		return 1;
+
+	/* while the relay reaches no member, a try would only delay statements */
+	if (proxy_is_on() &&
+		clock_exceeds(head->published_at, reader->read_at, RELAY_SILENT_MS))
+		return PAUSE_MS;
 	return fill_from_history(reader, head, limit);
 }
 
@@ -597,7 +602,7 @@ tell_records(Reader *reader)
 }
 
 static long
-read_part(Reader *reader, bool may_ask)
+read_part(Reader *reader)
 {
 	FeedHead	head;
 	FollowerState state;
@@ -620,19 +625,19 @@ read_part(Reader *reader, bool may_ask)
 	/* a watch of a new history may have been taken up between the two looks */
 	if (!history_is_same(head.history, feed_head().history))
 		return READ_AGAIN;
-	wait_ms = fill(reader, &state, &head, may_ask);
+	wait_ms = fill(reader, &state, &head);
 	reader->is_current = wait_ms == READ_WHEN_WOKEN &&
 		!position_precedes(reader->next, state.since);
 	return wait_ms;
 }
 
 long
-reader_read(Reader *reader, bool may_ask)
+reader_read(Reader *reader)
 {
 	long		wait_ms;
 
 	reader->is_current = false;
-	wait_ms = read_part(reader, may_ask);
+	wait_ms = read_part(reader);
 	InvalidateCatalogSnapshot();
 	return wait_ms;
 }

@@ -33,8 +33,8 @@ typedef struct Watch
 typedef struct ReaderListener
 {
 	/*
-	 * Takes an event, or returns false to get it again at the next read.
-	 * Must not add or remove a watch.
+	 * Takes an event, or returns false to get it again at the next read. Must
+	 * not add or remove a watch.
 	 */
 	bool		(*event) (Watch *watch, const Change *change);
 
@@ -81,10 +81,10 @@ reader_is_empty(const Reader *reader)
 
 /*
  * Takes one step, and returns when to call again.  A step either fetches some
- * events, or tells them to the listener, in the order of the history.  Asks a member only if may_ask.  Outside of a transaction it
+ * events, or tells them to the listener, in the order of the history.  Outside of a transaction it
  * raises no error of its own; within one, it leaves no lock and no snapshot.
  */
-extern long reader_read(Reader *reader, bool may_ask);
+extern long reader_read(Reader *reader);
 
 /* Will the next step tell events? */
 static inline bool

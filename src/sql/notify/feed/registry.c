@@ -602,13 +602,15 @@ registry_note_definitions_at(int64 revision)
 uint64
 registry_definitions(int64 *revision)
 {
-	if (revision != NULL)
-	{
-		lock_registry(LW_SHARED);
-		*revision = registry->definitions_revision;
-		unlock_registry();
-	}
-	return gauge_get(&registry->definitions);
+	uint64		definitions;
+
+	if (revision == NULL)
+		return gauge_get(&registry->definitions);
+	lock_registry(LW_SHARED);
+	definitions = gauge_get(&registry->definitions);
+	*revision = registry->definitions_revision;
+	unlock_registry();
+	return definitions;
 }
 
 bool

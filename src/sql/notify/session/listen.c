@@ -18,14 +18,8 @@
 #include "postgres.h"
 
 #include "access/relation.h"
-#include "access/xact.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_proc.h"
 #include "miscadmin.h"
-#include "utils/acl.h"
-#include "utils/catcache.h"
 #include "utils/memutils.h"
-#include "utils/syscache.h"
 
 #include "member/member.h"
 #include "proxy/proxy.h"
@@ -40,12 +34,10 @@
 #include "storage/open.h"
 #include "util/bytes.h"
 
-#include "util/compat.h"
 #include "util/reason.h"
 
 struct Listener
 {
-	dlist_node	link;
 	char		channel[NAMEDATALEN];
 	Oid			role;
 	char		prefix[MAX_PREFIX_BYTES + 1];
@@ -57,11 +49,6 @@ struct Listener
 	WatchSpec  *spec;			/* that it follows or is denied, or NULL */
 	SessionWatch *watch;		/* or NULL */
 };
-
-static dlist_head listeners = DLIST_STATIC_INIT(listeners);
-
-/* Of registry_definitions(), at the last look; 0 causes the next one */
-static uint64 definitions = 0;
 
 /* ----------------------------------------------------------------
  *	Definitions
@@ -130,25 +117,6 @@ set_definition(Listener *listener, const WatchSpec *spec)
  */
 
 static bool
-may_execute(const char *function, Oid role)
-{
-	Oid			schema = get_namespace_oid("quorum", true);
-	CatCList   *all = SearchSysCacheList1(PROCNAMEARGSNSP,
-										  CStringGetDatum(function));
-	bool		result = false;
-
-	for (int i = 0; i < all->n_members && !result; i++)
-	{
-		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&all->members[i]->tuple);
-
-		result = form->pronamespace == schema &&
-			pgq_may_execute(form->oid, role);
-	}
-	ReleaseSysCacheList(all);
-	return result;
-}
-
-static bool
 is_within_prefix(const WatchRange *range, const char *text)
 {
 	ProtobufCBinaryData prefix = bytes_of_string(text);
@@ -169,8 +137,8 @@ may_listen(const Listener *listener, const WatchSpec *spec)
 {
 	return spec->payload == WATCH_PAYLOAD_REVISION ||
 		(is_within_prefix(&spec->range, listener->prefix) &&
-		 (may_execute("changes", listener->role) ||
-		  may_execute("watch", listener->role)));
+		 (permit_function("changes", listener->role) ||
+		  permit_function("watch", listener->role)));
 }
 
 /* If the store cannot say it now, the notifier will. */
@@ -235,9 +203,6 @@ listener_begin(const Listener *created)
 											  sizeof(Listener));
 
 	*listener = *created;
-	dlist_push_tail(&listeners, &listener->link);
-	registry_set_listening(true);
-	definitions = 0;
 	return listener;
 }
 
@@ -248,10 +213,7 @@ listener_end(Listener *listener)
 		send_remove(listener->watch);
 	send_remove_faded(listener->channel);
 	set_definition(listener, NULL);
-	dlist_delete(&listener->link);
 	pfree(listener);
-	if (dlist_is_empty(&listeners))
-		registry_set_listening(false);
 }
 
 bool
@@ -278,8 +240,8 @@ begin_watch(Listener *listener, int64 told_revision)
 	listener->watch = send_add(listener->channel, &spec, &order);
 }
 
-static void
-look_again(Listener *listener, int64 changed_at)
+void
+listener_look_again(Listener *listener, int64 changed_at)
 {
 	WatchSpec  *spec = find_definition(listener->channel);
 	bool		is_same = is_same_definition(listener->spec, spec);
@@ -299,24 +261,6 @@ look_again(Listener *listener, int64 changed_at)
 		begin_watch(listener, spec->told_revision == listener->older ?
 					listener->since :
 					Max(listener->since, spec->told_revision));
-}
-
-void
-listeners_prepare(void)
-{
-	MemoryContext context = CurrentMemoryContext;
-	int64		changed_at;
-	dlist_iter	iter;
-
-	if (dlist_is_empty(&listeners) || definitions == registry_definitions(NULL))
-		return;
-	definitions = registry_definitions(NULL);
-	(void) registry_definitions(&changed_at);
-	StartTransactionCommand();
-	dlist_foreach(iter, &listeners)
-		look_again(dlist_container(Listener, link, iter.cur), changed_at);
-	CommitTransactionCommand();
-	MemoryContextSwitchTo(context);
 }
 
 /* A listener that has been told of a gap goes on behind it. */

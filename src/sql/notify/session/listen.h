@@ -34,8 +34,13 @@ extern void listener_end(Listener *listener);
 /* Was it told that it may not read the keys?  Another LISTEN tries again. */
 extern bool listener_is_denied(const Listener *listener);
 
-/* For SendHooks */
-extern void listeners_prepare(void);
+/*
+ * In a transaction, after its beginning and after each change of the registry's
+ * definitions, which the store had at this revision
+ */
+extern void listener_look_again(Listener *listener, int64 changed_at);
+
+/* As SendHooks.ended */
 extern void listener_watch_ended(Listener *listener, CursorStatus why,
 								 int64 compacted);
 

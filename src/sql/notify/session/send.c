@@ -36,8 +36,8 @@
 /* What is put into the output before it is flushed */
 #define PART_BYTES				(64 * 1024)
 
-/* So much can precede a ReadyForQuery; the rest follows it */
-#define BEFORE_READY_BYTES		((int64) 8 * 1024 * 1024)
+/* For so long they can hold up a ReadyForQuery; the rest follows it */
+#define BEFORE_READY_MS			100
 
 typedef struct Sender
 {
@@ -213,7 +213,7 @@ send_revisions(int interval_ms)
  * that fetches events begins its own, since it must be able to fail.
  */
 static long
-take_step(bool may_ask)
+take_step(void)
 {
 	FeedHead	head = feed_head();
 	long		wait_ms;
@@ -227,10 +227,10 @@ take_step(bool may_ask)
 	if (wait_ms > 0)
 		return wait_ms;
 	if (!reader_has_records(&reader) || !payload_set_encoding(head.encoding))
-		return reader_read(&reader, may_ask);
+		return reader_read(&reader);
 	StartTransactionCommand();
 	MemoryContextSwitchTo(sender.context);
-	wait_ms = reader_read(&reader, may_ask);
+	wait_ms = reader_read(&reader);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(sender.context);
 	return wait_ms;
@@ -242,7 +242,7 @@ take_step(bool may_ask)
  * client would otherwise miss notifications.
  */
 static long
-send_part(bool may_ask)
+send_part(void)
 {
 	MemoryContext old = MemoryContextSwitchTo(sender.context);
 	bool		exit_on_error = ExitOnAnyError;
@@ -251,9 +251,9 @@ send_part(bool may_ask)
 	ExitOnAnyError = true;
 	HOLD_CANCEL_INTERRUPTS();
 	sender.part_end = sender.sent + PART_BYTES;
-	wait_ms = take_step(may_ask);
+	wait_ms = take_step();
 	if (wait_ms == READ_AGAIN && sender.sent < sender.part_end)
-		wait_ms = take_step(may_ask);
+		wait_ms = take_step();
 	wait_ms = idle_sooner(wait_ms,
 						  send_revisions(idle_is_possible() ?
 										 setting_notify_interval : 0));
@@ -270,22 +270,12 @@ send_part(bool may_ask)
  * ----------------------------------------------------------------
  */
 
-/* IdleWork */
-static long
-send_while_idle(void)
-{
-	return send_part(true);
-}
-
-/*
- * OutputCallback: the client waits for the output, so this may block.  It does
- * not wait for a member, unless the session has no other moment for that.
- */
+/* OutputCallback: the client waits for the output, so this may block. */
 static void
 send_before_output(void)
 {
 	bool		can_idle = idle_is_possible();
-	int64		end = sender.sent + BEFORE_READY_BYTES;
+	ClockTime	end = clock_plus_ms(clock_now(), BEFORE_READY_MS);
 
 	if (sender.hooks == NULL || sender.is_sending || proc_exit_inprogress ||
 		IsTransactionOrTransactionBlock())
@@ -293,10 +283,10 @@ send_before_output(void)
 	sender.is_sending = true;
 	while (sender.hooks != NULL)
 	{
-		long		wait_ms = send_part(!can_idle);
+		long		wait_ms = send_part();
 
 		if (wait_ms == READ_WHEN_WOKEN ||
-			(can_idle && (wait_ms > 0 || sender.sent >= end)))
+			(can_idle && (wait_ms > 0 || clock_now() >= end)))
 			break;
 		if (sender.sent >= sender.part_end || wait_ms > 0)
 		{
@@ -328,7 +318,7 @@ send_set_hooks(const SendHooks *hooks)
 											   ALLOCSET_DEFAULT_SIZES);
 	client_output_call_at(OUTPUT_BEFORE_READY, send_before_output);
 	if (idle_is_possible())
-		idle_set_work(IDLE_WATCHES, hooks != NULL ? send_while_idle : NULL);
+		idle_set_work(IDLE_WATCHES, hooks != NULL ? send_part : NULL);
 	else
 	{
 		/* after the signal of NOTIFY, a session that listens flushes */

@@ -22,6 +22,7 @@
 
 #include "access/xact.h"
 #include "commands/async.h"
+#include "commands/extension.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
@@ -33,6 +34,8 @@
 #include "member/volume/notify_queue.h"
 #include "sql/notify/arguments.h"
 #include "sql/notify/notify.h"
+#include "sql/notify/payload.h"
+#include "sql/notify/permit.h"
 #include "sql/notify/session/listen.h"
 #include "sql/notify/session/session.h"
 #include "sql/notify/start.h"
@@ -77,6 +80,9 @@ static HTAB *channels = NULL;
 /* Of this transaction, in TopTransactionContext */
 static List *actions = NIL;
 
+/* Of registry_definitions(), at the last look; 0 causes the next one */
+static uint64 definitions = 0;
+
 /* ----------------------------------------------------------------
  *	Channels
  * ----------------------------------------------------------------
@@ -89,18 +95,20 @@ find_channel(const char *name)
 		hash_search(channels, name, HASH_FIND, NULL) : NULL;
 }
 
+static void look_again(void);
 static void watch_ended(SessionWatch *watch, CursorStatus why, int64 compacted);
 
 static Channel *
 add_channel(const char *name)
 {
-	static const SendHooks hooks = {listeners_prepare, watch_ended};
+	static const SendHooks hooks = {look_again, watch_ended};
 	Channel    *channel = hash_search(channels, name, HASH_ENTER, NULL);
 
 	channel->watch = NULL;
 	channel->listener = NULL;
 	channel->is_unwatched = false;
 	send_set_hooks(&hooks);
+	registry_set_listening(true);
 	return channel;
 }
 
@@ -114,8 +122,10 @@ remove_channel(Channel *channel)
 	if (channel->listener != NULL)
 		listener_end(channel->listener);
 	(void) hash_search(channels, channel->name, HASH_REMOVE, NULL);
-	if (hash_get_num_entries(channels) == 0)
-		send_set_hooks(NULL);
+	if (hash_get_num_entries(channels) > 0)
+		return;
+	send_set_hooks(NULL);
+	registry_set_listening(false);
 }
 
 static void
@@ -127,6 +137,45 @@ remove_all_channels(void)
 	hash_seq_init(&scan, channels);
 	while ((channel = hash_seq_search(&scan)) != NULL)
 		remove_channel(channel);
+}
+
+/* A REVOKE ends a watch, as does the loss of a permission of the store. */
+static void
+check_privilege(Channel *channel)
+{
+	bool		is_dropped;
+
+	if (permit_function("watch", channel->watch->watch.shared->role))
+		return;
+	is_dropped = !OidIsValid(get_extension_oid("pg_quorum", true));
+	send_notice(channel->name,
+				payload_end(is_dropped ? CURSOR_DROPPED : CURSOR_DENIED, 0));
+	remove_channel(channel);
+}
+
+/* SendHooks.prepare */
+static void
+look_again(void)
+{
+	MemoryContext context = CurrentMemoryContext;
+	HASH_SEQ_STATUS scan;
+	Channel    *channel;
+	int64		changed_at;
+
+	if (definitions == registry_definitions(NULL))
+		return;
+	definitions = registry_definitions(&changed_at);
+	StartTransactionCommand();
+	hash_seq_init(&scan, channels);
+	while ((channel = hash_seq_search(&scan)) != NULL)
+	{
+		if (channel->listener != NULL)
+			listener_look_again(channel->listener, changed_at);
+		else
+			check_privilege(channel);
+	}
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(context);
 }
 
 /* SendHooks.ended */
@@ -182,6 +231,7 @@ commit_action(const Action *action)
 			if (channel == NULL)
 				add_channel(action->channel)->listener =
 					listener_begin(action->listener);
+			definitions = 0;
 			break;
 		case ACTION_UNWATCH:
 		case ACTION_UNLISTEN:

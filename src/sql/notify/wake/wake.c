@@ -15,8 +15,7 @@
  */
 #include "postgres.h"
 
-#include "libpq/libpq.h"
-#include "libpq/pqformat.h"
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
@@ -30,6 +29,7 @@
 #include "sql/notify/feed/reader.h"
 #include "sql/notify/idle.h"
 #include "sql/notify/payload.h"
+#include "sql/notify/permit.h"
 #include "sql/notify/wake/wake.h"
 #include "transaction/open_commits.h"
 
@@ -74,6 +74,7 @@ typedef struct Subscription
 	int			nitems;
 	Item	   *items;
 
+	uint64		definitions;	/* of the registry, when the role was checked */
 	int			bytes_since_poll;
 	bool		must_poll;
 	List	   *changed;		/* the watches with events */
@@ -145,6 +146,22 @@ tell_alert(Watch *watch, CursorStatus why, int64 compacted)
 	MemoryContextSwitchTo(old);
 }
 
+/* A client that never polls again must not outlast a REVOKE. */
+static void
+check_privilege(void)
+{
+	MemoryContext context = CurrentMemoryContext;
+	uint64		definitions = registry_definitions(NULL);
+
+	if (current->definitions == definitions)
+		return;
+	current->definitions = definitions;
+	StartTransactionCommand();
+	current->must_poll |= !permit_function("poll", current->role);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(context);
+}
+
 /*
  * Reads all that is published.  The wait for a commit is short, because the
  * client's next statement may be a renewal.
@@ -156,8 +173,9 @@ read_news(void)
 
 	while (!current->must_poll)
 	{
-		long		wait_ms = reader_read(&reader, true);
+		long		wait_ms = reader_read(&reader);
 
+		check_privilege();
 		if (wait_ms == READ_WHEN_WOKEN)
 			break;
 		if (wait_ms == READ_AGAIN)
@@ -382,6 +400,7 @@ begin_subscription(const WakeRequest *request)
 		.cluster = request->cluster,
 		.history = request->history,
 		.role = GetUserId(),
+		.definitions = registry_definitions(NULL),
 		.prefix_len = (int) prefix_current().len
 	};
 	current->items = MemoryContextAlloc(context, nitems * sizeof(Item));
