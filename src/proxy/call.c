@@ -515,7 +515,6 @@ call_function(FunctionCallInfo fcinfo, ProxyFunction *function,
 		request.sql = proxy_with_read_set(function->sql, ++request.nparams);
 		request.prepared = &function->with_reads;
 	}
-	proxy_stream_function = fcinfo->flinfo->fn_oid;
 	client_watch_wait(function->awaited != NULL &&
 					  !(function->traits & FN_MAKES_LEASE));
 	if (function->traits & FN_EVENTS)
@@ -557,6 +556,7 @@ call_procedure(FunctionCallInfo fcinfo, ProxyFunction *function,
 	SPI_connect_ext(SPI_OPT_NONATOMIC);
 	texts = argument_texts(fcinfo, function);
 	prefix = prefix_current();
+	proxy_stream_function = fcinfo->flinfo->fn_oid;
 	procedure_commit();
 	prefix_require_same(prefix);
 	proxy_execute(function->sql, fcinfo->nargs, texts, function->kind, add_rows,

@@ -125,7 +125,7 @@ sub stop_at_next_page
 sub commit_and_stop_halfway
 {
 	my ($place, $session) = @_;
-	stop_at_next_page($place, $session, sub { $session->sql('COMMIT') });
+	stop_at_next_page($place, $session, sub { $session->begin('COMMIT') });
 	stop_at_next_page($place, $session, sub { kill('CONT', $session->pid) });
 	return;
 }
@@ -213,7 +213,7 @@ for my $place (@places)
 # A session that needs the history whenever an event comes during its read would never return.
 for my $place (@places)
 {
-	stop_at_next_page($place, $place->{small}, sub { $place->{small}->sql('COMMIT') });
+	stop_at_next_page($place, $place->{small}, sub { $place->{small}->begin('COMMIT') });
 }
 my $meanwhile = put('small/last');
 await_feed();
@@ -277,11 +277,11 @@ my $quiet = put('quiet/last');
 is_deeply(heard($_->{compacted}), ["$quiet quiet/last"], "$_->{name}: but none that missed nothing")
   for @places;
 
-$cluster->stop('immediate');
-my $alone = $places[0]{alone};
 my $log_end = -s $proxy->logfile;
+$cluster->stop('immediate');
+$proxy->wait_for_log(qr/ERROR:/, $log_end);    # of the relay
+my $alone = $places[0]{alone};
 $alone->sql('COMMIT');
-$proxy->wait_for_log(qr/could not read the history for the watches/, $log_end);
 is($alone->sql('SELECT 1'), 1, 'without a member, the session executes statements');
 $cluster->advance_clock(21);
 is_deeply(heard($alone), ['CANCELED'], 'and its watch ends');

@@ -87,6 +87,9 @@ fill_begin(void)
 	filler.history = head.history;
 	filler.position = head.end.position;
 	filler.encoding = proxy_is_on() ? head.encoding : GetDatabaseEncoding();
+
+	/* they may have changed before this process hears of it */
+	filler.role_changes = PG_UINT64_MAX;
 	feed_begin();
 	(void) registry_visit(end_if_counted, NULL);
 }
