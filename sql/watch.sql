@@ -92,7 +92,7 @@ SELECT count(*) FROM quorum.watches;
 SELECT channel ~ '^quorum_[0-9a-f]{32}$' AS channel, revision
 FROM quorum.watch('c', prefix => true, events => 'put', prev_value => true);
 SELECT revision FROM quorum.watch('\x63ff'::bytea, start_revision => 100);
-SELECT revision FROM quorum.watch('c', range_end => 'd', events => 'DELETE', start_revision => 3);
+SELECT revision FROM quorum.watch('c', range_end => 'd', events => 'DELETE', start_revision => 7);
 SELECT revision FROM quorum.watch('', prefix => true, start_revision => 7);
 CALL pg_temp.settle();
 SELECT channel IS NOT NULL AS channel, named, pid = pg_backend_pid() AS own, role = current_user AS role,

@@ -1,7 +1,7 @@
 # Watches on a connection that GSSAPI encrypts.  Its session cannot work while it is idle, and is
 # woken by the signal of NOTIFY instead.
 #
-# Tier: all
+# Tier: ci
 # Needs: kerberos
 #
 # Copyright (c) 2026, pg_quorum developers

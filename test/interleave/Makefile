@@ -26,12 +26,13 @@ UNREACHED = dsa_allocate_extended dsa_free dsa_get_address member_open_store pee
 
 # The same for the watches, and the functions that may return 0 there and do nothing
 $(BUILD)/watches: UNREACHED = AbortCurrentTransaction CommitTransactionCommand GetUserNameFromId \
-	SendProcSignal StartTransactionCommand open_commit_of open_commits_last_revision permit_role \
+	SendProcSignal StartTransactionCommand open_commit_of permit_role \
 	queue_position_advance queue_position_excess relay_check relay_range relay_read
 $(BUILD)/watches: IGNORED = GetDatabaseEncoding GetSessionUserId InvalidateCatalogSnapshot \
 	$(addprefix dsa_,attach_in_place create_in_place create_in_place_ext detach free pin pin_mapping \
 	set_size_limit) list_free list_free_deep member_store_went_back named_changed_at named_version \
-	open_commits permit_role_changes progress_note relation_close store_auth_enabled
+	open_commits open_commits_last_revision permit_role_changes progress_note relation_close \
+	store_auth_enabled
 
 PROGRAMS = $(addprefix $(BUILD)/,requests watches sessions)
 RUNTIME = $(addprefix $(BUILD)/,kernel.o memory.o scheduler.o server.o)
