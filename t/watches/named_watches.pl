@@ -1,7 +1,7 @@
 # Named watches belong to the cluster: they work on each member, obey transactions and the rights
 # of their listeners, and come back from a backup.  On a proxy they are rows of a database.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

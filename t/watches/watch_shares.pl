@@ -1,6 +1,6 @@
 # Places for watches are shared: a role with many sessions cannot take all of them.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
