@@ -3,9 +3,9 @@
  * ring.c
  *	  A ring of bytes with one writer, who never waits for the readers.
  *
- * The writer announces how far it will write, and then writes.  A reader copies,
- * and then looks at that announcement.  So a reader that has copied a new byte
- * always learns of it.
+ * The writer announces how far it will write, and then writes.  A reader
+ * copies, and then looks at that announcement.  So a reader that has copied a
+ * new byte always learns of it.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

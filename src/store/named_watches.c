@@ -3,11 +3,11 @@
  * named_watches.c
  *	  The definitions of the cluster's named watches.
  *
- * They are items without versions, like members (members.c).  After a crash or a
- * snapshot the tree may have those of later entries, so the result of a command
- * must not depend on an item.  The sender decides instead whether a channel is
- * free and whether there is room.  The state machine only refuses a command
- * whose sender has missed a change, which the meta tells.
+ * They are items without versions, like members (members.c).  After a crash or
+ * a snapshot the tree may have those of later entries, so the result of a
+ * command must not depend on an item.  The sender decides instead whether a
+ * channel is free and whether there is room.  The state machine only refuses a
+ * command whose sender has missed a change, which the meta tells.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

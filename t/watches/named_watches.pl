@@ -26,15 +26,16 @@ my $conf = "pg_quorum.request_timeout = '120s'\n";
 my $cluster = QuorumCluster->new('named', members => 4, founders => 3, conf => $conf)->start;
 my $written = 0;
 
-sub sql { return $cluster->sql(1, $_[0]) }
-sub state_of { return ($cluster->sql_error(1, $_[0]))[0] }
-sub listener { return Watchers->new($_[0], 1, $_[1]) }
-sub on_member { return listener($cluster->conninfo($_[0]), "LISTEN $_[1]") }
-sub as_role { return $cluster->conninfo(1) =~ s/user=\S+/user=$_[0]/r }
+sub sql { my ($sql) = @_; return $cluster->sql(1, $sql) }
+sub state_of { my ($sql) = @_; return ($cluster->sql_error(1, $sql))[0] }
+sub listener { my ($conninfo, $sql) = @_; return Watchers->new($conninfo, 1, $sql) }
+sub on_member { my ($n, $channel) = @_; return listener($cluster->conninfo($n), "LISTEN $channel") }
+sub as_role { my ($role) = @_; return $cluster->conninfo(1) =~ s/user=\S+/user=$role/r }
 
 sub defined_on
 {
-	return $cluster->current_sql($_[0],
+	my ($n) = @_;
+	return $cluster->current_sql($n,
 		"SELECT string_agg(channel || '=' || key, ' ' ORDER BY channel) FROM quorum.watches WHERE named"
 	);
 }

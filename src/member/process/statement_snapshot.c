@@ -4,12 +4,13 @@
  *	  Lets a function wait without the snapshot of its statement.
  *
  * A snapshot keeps VACUUM from removing rows, and a standby from replaying
- * that.  Each SELECT has one, even if it reads no table.  Such a statement gives
- * up all references to its snapshot here, so that PostgreSQL resets the xmin of
- * the process, and gets a new snapshot after the wait.
+ * that.  Each SELECT has one, even if it reads no table.  Such a statement
+ * gives up all references to its snapshot here, so that PostgreSQL resets the
+ * xmin of the process, and gets a new snapshot after the wait.
  *
  * Only the references of the statement's own portal are touched.  Whoever else
- * has a snapshot, such as a calling function or a cursor, keeps it and the xmin.
+ * has a snapshot, such as a calling function or a cursor, keeps it and the
+ * xmin.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

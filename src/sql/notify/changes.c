@@ -3,8 +3,8 @@
  * changes.c
  *	  changes() and wait(): events after a revision.
  *
- * Both are stateless: the caller remembers the revision up to which it has
- * seen events.  A statement that also reads tables keeps its snapshot in wait(),
+ * Both are stateless: the caller remembers the revision up to which it has seen
+ * events.  A statement that also reads tables keeps its snapshot in wait(),
  * which holds back vacuum.  Therefore wait() lasts for at most 30 seconds.
  *
  * Copyright (c) 2026, pg_quorum developers

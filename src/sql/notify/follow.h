@@ -28,7 +28,9 @@ struct Follow
 	/* The function that the role must go on being allowed to execute */
 	const char *function;
 
-	/* Called after each part of the events, and so before each sleep; or NULL */
+	/*
+	 * Called after each part of the events, and so before each sleep; or NULL
+	 */
 	void		(*flush) (Follow *follow);
 	ClockTime	deadline;
 

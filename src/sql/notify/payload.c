@@ -153,7 +153,10 @@ json_length(const char *bytes, Size len)
 	return length;
 }
 
-/* The length of the first blocks, which need no escape.  Compilers vectorize it. */
+/*
+ * The length of the first blocks, which need no escape.  Compilers vectorize
+ * it.
+ */
 static Size
 plain_blocks(const char *bytes, Size len)
 {

@@ -136,15 +136,17 @@ add_row(ReturnSetInfo *rsinfo, const PlacedWatch *watch)
 	else
 		isnull[6] = true;
 	values[7] = BoolGetDatum(watch->spec.prev_value);
-	values[8] = CStringGetTextDatum(watch->spec.payload == WATCH_PAYLOAD_REVISION ?
-									"revision" : "event");
+	values[8] = CStringGetTextDatum(watch->spec.payload == WATCH_PAYLOAD_EVENT ?
+									"event" : "revision");
 	values[9] = Int64GetDatum(watch->spec.told_revision);
 	values[10] = CStringGetTextDatum(state_name(watch));
 	values[11] = Int64GetDatum((int64) watch->id);
 	tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, isnull);
 }
 
-/* A named watch has no position of its own; its listeners begin at the present */
+/*
+ * A named watch has no position of its own; its listeners begin at the present
+ */
 static PlacedWatch *
 show_named(const NamedWatch *named)
 {

@@ -3,9 +3,9 @@
  * feed.c
  *	  The feed: the latest events that any watch wants, in shared memory.
  *
- * The feed is a cache of the history.  The notifier overwrites its oldest events
- * without asking who has read them; a reader that comes too late finds them in
- * the history.
+ * The feed is a cache of the history.  The notifier overwrites its oldest
+ * events without asking who has read them; a reader that comes too late finds
+ * them in the history.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

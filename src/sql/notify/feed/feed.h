@@ -18,7 +18,9 @@
 
 #define FEED_BYTES				((Size) 16 * 1024 * 1024)
 
-/* How far the feed is published, and what the notifier saw of its source then */
+/*
+ * How far the feed is published, and what the notifier saw of its source then
+ */
 typedef struct FeedHead
 {
 	FeedPlace	end;
@@ -47,7 +49,9 @@ extern bool feed_read(uint64 offset, char *records, Size len);
 /* Go on at the head.  What an earlier notifier has not published is dropped. */
 extern void feed_begin(void);
 
-/* The next event to be appended, which is at this position, is for a follower */
+/*
+ * The next event to be appended, which is at this position, is for a follower
+ */
 extern void feed_address(int follower, StorePosition position);
 extern void feed_append(const Mvccpb__Event *event, int64 sub);
 
@@ -60,7 +64,9 @@ extern Size feed_unpublished_bytes(void);
 extern void feed_publish(StorePosition position, const WatchSource *source,
 						 int encoding);
 
-/* Call this before watches end at a gap: the head tells readers where it ends. */
+/*
+ * Call this before watches end at a gap: the head tells readers where it ends.
+ */
 extern void feed_note_source(const WatchSource *source);
 
 /* The history is another one: no follower may read what the feed has so far. */

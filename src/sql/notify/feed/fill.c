@@ -3,10 +3,10 @@
  * fill.c
  *	  The notifier's work: it puts the events of the watches into the feed.
  *
- * The notifier has one position, and reads each change once.  It never goes back
- * for a watch: the history before that position is the business of the readers.
- * A watch is checked before any later event is published, so the readers need
- * check neither permissions nor the identity of the history.
+ * The notifier has one position, and reads each change once.  It never goes
+ * back for a watch: the history before that position is the business of the
+ * readers.  A watch is checked before any later event is published, so the
+ * readers need check neither permissions nor the identity of the history.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -217,7 +217,9 @@ note_definitions(Relation tree)
 	filler.role_changes = roles;
 }
 
-/* WatchVisit; arg, if any, says for each watch in turn that it missed nothing */
+/*
+ * WatchVisit; arg, if any, says for each watch in turn that it missed nothing
+ */
 static void
 end_if_compacted(SharedWatch *watch, void *arg)
 {

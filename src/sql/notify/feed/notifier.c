@@ -3,12 +3,12 @@
  * notifier.c
  *	  The notifier: the worker that fills the feed.
  *
- * This file decides when fill.c has a turn, and tells the watches when no events
- * can come.  On a proxy the worker is called the relay, and is connected to no
- * database, so it keeps none from being dropped.
+ * This file decides when fill.c has a turn, and tells the watches when no
+ * events can come.  On a proxy the worker is called the relay, and is connected
+ * to no database, so it keeps none from being dropped.
  *
- * While the worker waits, it has no transaction, and so no snapshot and no lock.
- * While nobody watches or listens, it only waits for its latch.
+ * While the worker waits, it has no transaction, and so no snapshot and no
+ * lock.  While nobody watches or listens, it only waits for its latch.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -4,8 +4,8 @@
  *	  A reader: some watches of this process, and its position in the history.
  *
  * A reader takes its events from the feed, or from the history if the feed does
- * not have them.  It reads a bounded part at a time, and only when its user asks.
- * So a slow client costs the other processes nothing.
+ * not have them.  It reads a bounded part at a time, and only when its user
+ * asks.  So a slow client costs the other processes nothing.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -26,7 +26,7 @@ typedef struct Watch
 	WatchNode	node;			/* must be first */
 	dlist_node	link;
 	SharedWatch *shared;
-	StorePosition next;			/* its position, if that is after the reader's */
+	StorePosition next;			/* counts if it is after the reader's */
 	bool		is_counted;
 } Watch;
 
@@ -81,8 +81,9 @@ reader_is_empty(const Reader *reader)
 
 /*
  * Takes one step, and returns when to call again.  A step either fetches some
- * events, or tells them to the listener, in the order of the history.  Outside of a transaction it
- * raises no error of its own; within one, it leaves no lock and no snapshot.
+ * events, or tells them to the listener, in the order of the history.  Outside
+ * of a transaction it raises no error of its own; within one, it leaves no lock
+ * and no snapshot.
  */
 extern long reader_read(Reader *reader);
 

@@ -3,10 +3,10 @@
  * registry.c
  *	  The registry: all watches of this server, in shared memory.
  *
- * Sessions add and remove watches.  The notifier checks each new one, and puts it
- * into an index of ranges, in which it looks up each change.  All processes have
- * the memory at one address, and it never grows.  So the lists and the index use
- * plain pointers, and a full /dev/shm causes no error.
+ * Sessions add and remove watches.  The notifier checks each new one, and puts
+ * it into an index of ranges, in which it looks up each change.  All processes
+ * have the memory at one address, and it never grows.  So the lists and the
+ * index use plain pointers, and a full /dev/shm causes no error.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -142,7 +142,10 @@ extern List *registry_placed(void);
 /* That of a channel, or NULL.  Its end will be a change of the definitions. */
 extern PlacedWatch *registry_share(const char *channel);
 
-/* This session has channels, or no longer has; if so, the next function wakes it */
+/*
+ * This session has channels, or no longer has; if so, the next function wakes
+ * it
+ */
 extern void registry_set_listening(bool listens);
 
 /* What a channel stands for may have changed, or who may listen to it */

@@ -3,8 +3,8 @@
  * relay.h
  *	  Asks a member for events: the history, where there is no store.
  *
- * For the notifier of a proxy, which is called the relay, and for sessions.  All
- * functions raise the errors of the member and of the connection.
+ * For the notifier of a proxy, which is called the relay, and for sessions.
+ * All functions raise the errors of the member and of the connection.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -3,11 +3,12 @@
  * turns.c
  *	  Readers with a backlog take turns.
  *
- * One large change can give a thousand sessions work at the same moment.  If all
- * were runnable, every other process would queue behind them at each wake-up, and
- * a single put would take seconds.  So each part of a backlog books processor time
- * in one calendar, which has half of the processors.  A reader that is alone never
- * waits, and one whose client does not read books nothing.
+ * One large change can give a thousand sessions work at the same moment.  If
+ * all were runnable, every other process would queue behind them at each
+ * wake-up, and a single put would take seconds.  So each part of a backlog
+ * books processor time in one calendar, which has half of the processors.  A
+ * reader that is alone never waits, and one whose client does not read books
+ * nothing.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -18,7 +18,10 @@
 extern Size turns_shmem_size(void);
 extern void turns_shmem_init(void);
 
-/* Call this before reader_read().  Returns 0, or the ms until the reader's turn. */
+/*
+ * Call this before reader_read().  Returns 0, or the ms until the reader's
+ * turn.
+ */
 extern long turns_await(const Reader *reader);
 
 #endif							/* PGQ_FEED_TURNS_H */

@@ -4,8 +4,8 @@
  *	  What this transaction does to named watches.
  *
  * Its changes of the cluster's watches are kept in a list, so a rollback undoes
- * them.  They go to the cluster as one command just before the commit, after the
- * writes of keys, which are refused far more often.
+ * them.  They go to the cluster as one command just before the commit, after
+ * the writes of keys, which are refused far more often.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -3,9 +3,9 @@
  * table.c
  *	  The named watches that are rows of quorum.named_watch.
  *
- * The table belongs to the owner of the extension.  Users change it only through
- * this file, which acts as that owner, as foreign key checks do.  Row-level
- * security without a policy keeps out the role pg_write_all_data.
+ * The table belongs to the owner of the extension.  Users change it only
+ * through this file, which acts as that owner, as foreign key checks do.
+ * Row-level security without a policy keeps out the role pg_write_all_data.
  *
  * It is read like a catalog.  A query would fix the snapshot of a transaction
  * that has only run LISTEN, and would not see later rows.

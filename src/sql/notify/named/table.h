@@ -26,7 +26,9 @@ extern Quorum__NamedWatch *named_table_decode(Relation table, HeapTuple row);
 /* The row of a channel, or for NULL all: a list of Quorum__NamedWatch * */
 extern List *named_table_read(const char *channel);
 
-/* Both wait for a transaction that changes this row; false if nothing is done */
+/*
+ * Both wait for a transaction that changes this row; false if nothing is done
+ */
 extern bool named_table_insert(const Quorum__NamedWatch *watch);
 extern bool named_table_delete(const char *channel);
 

@@ -3,10 +3,11 @@
  * listen.c
  *	  A session that listens to a named watch, or to another session's.
  *
- * Such a session gets a watch of its own with the same definition, if it may read
- * the keys.  So a named watch has no position and no process, and works wherever
- * its definition is known.  A channel can get a definition at any time, so every
- * LISTEN has a listener, which looks again whenever the registry says so.
+ * Such a session gets a watch of its own with the same definition, if it may
+ * read the keys.  So a named watch has no position and no process, and works
+ * wherever its definition is known.  A channel can get a definition at any
+ * time, so every LISTEN has a listener, which looks again whenever the registry
+ * says so.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -75,7 +76,9 @@ find_definition(const char *channel)
 	other = registry_share(channel);
 	if (other == NULL || other->database != MyDatabaseId)
 		return NULL;
-	other->spec.told_revision = 0;	/* nobody knew the channel before it began */
+
+	/* nobody knew the channel before it began */
+	other->spec.told_revision = 0;
 	return &other->spec;
 }
 

@@ -4,9 +4,9 @@
  *	  The channels of this session, and their changes in a transaction.
  *
  * A channel is that of a watch(), or one that the session LISTENs to.  As with
- * LISTEN, a change takes effect at commit, and a rollback undoes it.  Only a new
- * watch is made at once, so that a lack of room fails its call; nothing is sent
- * within a transaction anyway.
+ * LISTEN, a change takes effect at commit, and a rollback undoes it.  Only a
+ * new watch is made at once, so that a lack of room fails its call; nothing is
+ * sent within a transaction anyway.
  *
  * The watches end with the session, and when it stops listening, by UNLISTEN or
  * DISCARD ALL.  Connection poolers use these to clean up a session.

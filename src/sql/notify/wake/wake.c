@@ -3,8 +3,8 @@
  * wake.c
  *	  A session's subscription, and the notifications that it sends.
  *
- * Each item of the subscription is a watch of a reader.  Whatever a notification
- * cannot express ends the subscription, and makes the client poll.
+ * Each item of the subscription is a watch of a reader.  Whatever a
+ * notification cannot express ends the subscription, and makes the client poll.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -50,7 +50,7 @@ typedef enum ItemKind
 } ItemKind;
 
 /* An item of a poll */
-typedef struct Item
+typedef struct Subscribed
 {
 	Watch		watch;			/* must be first; not in the reader once
 								 * admitted */
@@ -62,7 +62,7 @@ typedef struct Item
 	/* While notifications are made: the JSON of its events, and their end */
 	StringInfo	events;
 	int64		revision;
-} Item;
+} Subscribed;
 
 typedef struct Subscription
 {
@@ -72,7 +72,7 @@ typedef struct Subscription
 	Oid			role;			/* whose permissions count */
 	int			prefix_len;		/* bytes that the client's keys lack */
 	int			nitems;
-	Item	   *items;
+	Subscribed *items;
 
 	uint64		definitions;	/* of the registry, when the role was checked */
 	int			bytes_since_poll;
@@ -113,7 +113,7 @@ append_event(StringInfo json, const Change *change, bool prev_kv)
 static bool
 tell_event(Watch *watch, const Change *change)
 {
-	Item	   *item = (Item *) watch;
+	Subscribed *item = (Subscribed *) watch;
 	int			before;
 
 	current->must_poll |= current->bytes_since_poll >= WINDOW_BYTES ||
@@ -139,7 +139,7 @@ tell_alert(Watch *watch, CursorStatus why, int64 compacted)
 {
 	MemoryContext old = MemoryContextSwitchTo(current->context);
 
-	if (why == CURSOR_OK && ((Item *) watch)->kind == ITEM_WAITER)
+	if (why == CURSOR_OK && ((Subscribed *) watch)->kind == ITEM_WAITER)
 		current->candidates = lappend(current->candidates, watch);
 	else
 		current->must_poll = true;
@@ -193,7 +193,7 @@ read_news(void)
  */
 
 static void
-send_events(Item *item)
+send_events(Subscribed *item)
 {
 	unsigned long long cluster = current->cluster;
 	StringInfoData buf;
@@ -218,7 +218,7 @@ send_events(Item *item)
  * one.  The rest may delete the waiter's own key.
  */
 static void
-send_admission(Item *waiter)
+send_admission(Subscribed *waiter)
 {
 	SharedWatch counted = registry_copy(waiter->watch.shared);
 	FeedHead	head = feed_head();
@@ -245,7 +245,7 @@ send_news(void)
 	/* a notification cannot end in the middle of a revision */
 	foreach(lc, current->changed)
 	{
-		Item	   *item = lfirst(lc);
+		Subscribed *item = lfirst(lc);
 
 		if (item->revision < reader.next.revision)
 			send_events(item);
@@ -257,7 +257,7 @@ send_news(void)
 		return;
 	foreach(lc, current->candidates)
 	{
-		Item	   *waiter = lfirst(lc);
+		Subscribed *waiter = lfirst(lc);
 
 		if (waiter->watch.shared != NULL && !current->must_poll)
 			send_admission(waiter);
@@ -292,13 +292,13 @@ send_notifications(void)
  * ----------------------------------------------------------------
  */
 
-static Item
+static Subscribed
 watch_item(const WakeWatch *watch)
 {
 	const WatchCursor *cursor = &watch->cursor;
 
 	Assert(cursor->next.sub == 0);
-	return (Item) {
+	return (Subscribed) {
 		.id = watch->id,
 		.kind = ITEM_WATCH,
 		.spec = {.range = cursor->range, .kinds = cursor->kinds,
@@ -307,14 +307,15 @@ watch_item(const WakeWatch *watch)
 	};
 }
 
-static Item
+static Subscribed
 queue_item(const WakeQueue *queue, int64 revision)
 {
-	Item		item = {
+	WatchRange	range = watch_range_of(queue->prefix, queue_end(queue->prefix));
+	Subscribed	item = {
 		.id = queue->id,
 		.kind = queue->is_waiter ? ITEM_WAITER : ITEM_OBSERVER,
-		.spec = {.range = watch_range_of(queue->prefix, queue_end(queue->prefix)),
-		.kinds = WATCH_ALL, .prev_value = true, .told_revision = revision},
+		.spec = {.range = range, .kinds = WATCH_ALL, .prev_value = true,
+		.told_revision = revision},
 		.position = queue->position
 	};
 
@@ -325,7 +326,7 @@ queue_item(const WakeQueue *queue, int64 revision)
 }
 
 /* The watches of a request come first, and then its queues. */
-static Item
+static Subscribed
 item_of(const WakeRequest *request, int i)
 {
 	return i < request->nwatches ? watch_item(&request->watches[i]) :
@@ -334,7 +335,7 @@ item_of(const WakeRequest *request, int i)
 
 /* Is an item the same as before, at the same or at a later revision? */
 static bool
-continues_item(const Item *old, const Item *new)
+continues_item(const Subscribed *old, const Subscribed *new)
 {
 	return old->watch.shared != NULL && old->id == new->id &&
 		old->kind == new->kind && old->spec.kinds == new->spec.kinds &&
@@ -357,8 +358,8 @@ continue_subscription(const WakeRequest *request)
 		return false;
 	for (int i = 0; i < current->nitems; i++)
 	{
-		Item	   *item = &current->items[i];
-		Item		wanted = item_of(request, i);
+		Subscribed *item = &current->items[i];
+		Subscribed	wanted = item_of(request, i);
 
 		if (!continues_item(item, &wanted))
 			return false;
@@ -366,7 +367,7 @@ continue_subscription(const WakeRequest *request)
 
 		/* the poll has returned the events up to there */
 		if (item->kind == ITEM_WATCH)
-			item->watch.next = (StorePosition) {item->spec.told_revision + 1, 0};
+			item->watch.next = request->watches[i].cursor.next;
 	}
 	current->cluster = request->cluster;
 	current->bytes_since_poll = 0;
@@ -403,10 +404,10 @@ begin_subscription(const WakeRequest *request)
 		.definitions = registry_definitions(NULL),
 		.prefix_len = (int) prefix_current().len
 	};
-	current->items = MemoryContextAlloc(context, nitems * sizeof(Item));
+	current->items = MemoryContextAlloc(context, nitems * sizeof(Subscribed));
 	for (; current->nitems < nitems; current->nitems++)
 	{
-		Item	   *item = &current->items[current->nitems];
+		Subscribed *item = &current->items[current->nitems];
 		WatchOrder	order = {.role = current->role};
 
 		*item = item_of(request, current->nitems);
@@ -460,19 +461,19 @@ wake_skip_unchanged(uint32 id, WatchRange range, int64 after)
 {
 	/* polls tend to name their watches in the same order, so search from here */
 	static int	last_index = 0;
+	StorePosition from = {after + 1, 0};
 
 	if (current == NULL)
 		return after;
 	for (int tries = 0; tries < current->nitems; tries++)
 	{
-		const Item *item;
+		const Subscribed *item;
 
 		last_index = (last_index + 1) % current->nitems;
 		item = &current->items[last_index];
 		if (item->id == id && item->kind == ITEM_WATCH &&
 			watch_range_is_same(&range, &item->spec.range))
-			return reader_skip_quiet(&item->watch,
-									 (StorePosition) {after + 1, 0}).revision - 1;
+			return reader_skip_quiet(&item->watch, from).revision - 1;
 	}
 	return after;
 }
