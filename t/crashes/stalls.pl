@@ -172,7 +172,8 @@ $cluster->sql(1, "SELECT quorum.put('first', 'x')");
 are_spared('being idle');
 
 # On a slow machine a stall becomes a lapse of the member's service, which would end a watch().
-$_->safe_psql('postgres', "SELECT quorum.create_watch('w', 'w/', prefix => true)") for $member, $proxy;
+$_->safe_psql('postgres', "SELECT quorum.create_watch('w', 'w/', prefix => true)")
+  for $member, $proxy;
 my @watchers = map { Watchers->new($_->connstr('postgres'), 1, 'LISTEN w') } $member, $proxy;
 
 $cluster->sql(

@@ -28,8 +28,7 @@ Psql::keep_all_sessions();
 local $ENV{PGQ_FAULTS} = 1;
 
 my $cluster =
-  QuorumCluster->new('feed', members => 1, conf => "pg_quorum.request_timeout = '120s'")
-  ->start;
+  QuorumCluster->new('feed', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $conninfo = $cluster->conninfo(1);
 my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL quorum.watch_stream%'";
 
