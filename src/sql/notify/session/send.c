@@ -22,7 +22,9 @@
 #include "libpq/libpq.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "postmaster/interrupt.h"
 #include "storage/ipc.h"
+#include "utils/guc.h"
 #include "utils/memutils.h"
 
 #include "member/process/client_output.h"
@@ -182,9 +184,22 @@ tell_alert(Watch *of, CursorStatus why, int64 compacted)
 		sender.hooks->ended(watch, why, compacted);
 }
 
+/* The least time between two revisions of a watch, in ms */
+static int
+revision_interval(void)
+{
+	/* PostgreSQL reloads at the next statement, which may never come */
+	if (ConfigReloadPending)
+	{
+		ConfigReloadPending = false;
+		ProcessConfigFile(PGC_SIGHUP);
+	}
+	return idle_is_possible() ? setting_notify_interval : 0;
+}
+
 /* Returns when the next of them is due, in ms, or READ_WHEN_WOKEN. */
 static long
-send_revisions(int interval_ms)
+send_revisions(void)
 {
 	long		wait_ms = READ_WHEN_WOKEN;
 	ListCell   *lc;
@@ -193,7 +208,7 @@ send_revisions(int interval_ms)
 	{
 		SessionWatch *watch = lfirst(lc);
 		ClockTime	now = clock_now();
-		ClockTime	due = clock_plus_ms(watch->sent_at, interval_ms);
+		ClockTime	due = clock_plus_ms(watch->sent_at, revision_interval());
 
 		if (watch->sent_at != 0 && now < due)
 		{
@@ -254,9 +269,7 @@ send_part(void)
 	wait_ms = take_step();
 	if (wait_ms == READ_AGAIN && sender.sent < sender.part_end)
 		wait_ms = take_step();
-	wait_ms = idle_sooner(wait_ms,
-						  send_revisions(idle_is_possible() ?
-										 setting_notify_interval : 0));
+	wait_ms = idle_sooner(wait_ms, send_revisions());
 	send_remove_faded(NULL);
 	RESUME_CANCEL_INTERRUPTS();
 	ExitOnAnyError = exit_on_error;
