@@ -131,7 +131,10 @@ my %is_known = map { ($_ => 1) } subjects(@catalog), map { $_->{name} } @catalog
 is(join(' ', grep { !$is_known{$_} } map { @$_ } values %$covers),
 	'', 'test/covers.txt names tests');
 is(join(' ', grep { !(() = glob("$_*")) } keys %$covers), '', 'for paths that exist');
-is(join(' ', grep { !$covers->{$_} } glob('src/*/')), '', 'and for each folder of src');
+
+# A folder that was removed leaves its objects in the build tree.
+my @sources = grep { () = glob("$_*.c $_*/*.c") } glob('src/*/');
+is(join(' ', grep { !$covers->{$_} } @sources), '', 'and for each folder of src');
 is( names(covering(['console/index.html'], [], @rest)),
 	't/clients/console_browser.pl',
 	'a folder brings its tests');
