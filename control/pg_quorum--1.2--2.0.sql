@@ -145,3 +145,15 @@ COMMENT ON TABLE quorum.named_watch IS 'named watches of this database alone; us
 COMMENT ON VIEW quorum.watches IS 'named watches, and the watches of this server''s sessions';
 COMMENT ON COLUMN quorum.watches.state IS 'pending (its transaction is open), catching up, or active';
 COMMENT ON COLUMN quorum.watches.told_revision IS 'all changes up to this revision have been reported; for a named watch, the present revision';
+
+-- An import gives out no revision or fencing token again, unless it is told to.
+DO $$
+DECLARE
+	form oid;
+BEGIN
+	FOR form IN SELECT oid FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace AND proname IN ('import', 'import_from_etcd')
+	LOOP
+		EXECUTE replace(pg_get_functiondef(form), 'revision text DEFAULT ''keep''', 'revision text DEFAULT ''bump''');
+	END LOOP;
+END
+$$;

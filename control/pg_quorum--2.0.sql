@@ -3255,7 +3255,7 @@ GRANT EXECUTE ON FUNCTION quorum.export TO quorum_admin;
 
 CREATE FUNCTION quorum.import(
 	query text,
-	revision text DEFAULT 'keep',
+	revision text DEFAULT 'bump',
 	replace boolean DEFAULT false
 )
 RETURNS bigint
@@ -3269,7 +3269,7 @@ CREATE FUNCTION quorum.import_from_etcd(
 	endpoint text,
 	username text DEFAULT NULL,
 	password text DEFAULT NULL,
-	revision text DEFAULT 'keep',
+	revision text DEFAULT 'bump',
 	replace boolean DEFAULT false,
 	ca_file text DEFAULT NULL,
 	cert_file text DEFAULT NULL,

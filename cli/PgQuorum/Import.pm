@@ -48,8 +48,9 @@ my $UNCERTAIN_SQLSTATE = qr/^(?:08|57(?!P03))/;
 my %HINT_FOR = (
 	import_not_empty =>
 	  'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
-	import_revision =>
-	  'Add "--revision bump", or a greater revision, to restore them as later ones.',
+	import_revision => 'Omit --revision, or give a greater one, to restore them as later ones.',
+	clock_behind =>
+	  'Correct the clock, or give --revision a number above all that clients have seen.',
 	import_damaged => 'Take another backup.');
 
 # The last chunk brings all leases, users and writes of etcd's WAL into the store at once, which can

@@ -52,10 +52,7 @@ sub wanted_revision
 {
 	my ($option) = @_;
 	my $revision = $option->{revision};
-	if (!defined $revision)
-	{
-		return $option->{bump} || $option->{replace} ? 'bump' : 'keep';
-	}
+	return 'bump' if !defined $revision;
 	fail('--bump and --revision do not go together') if $option->{bump};
 	fail('--revision is "keep", "bump" or a number')
 	  if $revision !~ /\A(?:keep|bump|[1-9]\d{0,17})\z/a;
@@ -90,19 +87,6 @@ sub load
 	PgQuorum::Import::load($file, $revision, $option->{replace}, @psql);
 	my $size = PgQuorum::Backup::size_in_words($file->{size});
 	PgQuorum::Backup::summary_at_terminal("Restored $size.");
-	return;
-}
-
-# After a restore.  Only the operator knows whether clients have seen later revisions than those of
-# the backup, and says so with an option.
-sub warn_of_reused_revisions
-{
-	my ($option) = @_;
-	return if defined $option->{revision} || wanted_revision($option) ne 'keep';
-	warning('revisions and fencing tokens that were given out after the backup '
-		  . "will be given out again\n"
-		  . 'Hint: If clients may have seen any, run "pg_quorum restore --replace" with this backup '
-		  . 'before they connect. --bump prevents this, and --revision keep accepts it.');
 	return;
 }
 
@@ -286,7 +270,6 @@ sub restore
 	# The announcement goes to the standard error.
 	keep_stdout_for_data($announce);
 	load($member, $option, $file);
-	warn_of_reused_revisions($option);
 	PgQuorum::Access::verify_restore($member);
 	return;
 }
@@ -322,9 +305,11 @@ sub load_into_new_member
 	}
 	return if !$has_backup;
 
-	# The file "restored" tells a repeated command which backup the member has loaded.
+	# The file "restored" tells a repeated command which backup the member has loaded, and how.
 	my $file = open_and_check($option->{restore});
+	my $revision = wanted_revision($option);
 	my $description = $file->{contents}->in_words;
+	$description .= ", with --revision $revision" if $revision ne 'bump';
 	my $description_file = $member->file('restored');
 
 	# The member refuses reads until it has loaded a backup.
@@ -337,14 +322,6 @@ sub load_into_new_member
 		}
 		write_file($description_file, $description, oct(600));
 		load($member, $option, $file);
-		warn_of_reused_revisions($option);
-	}
-	elsif (wanted_revision($option) ne 'keep')
-	{
-		my $name = $option->{bump} ? 'bump' : 'revision';
-		warning("--$name is not used: an earlier attempt has loaded the backup, "
-			  . 'and the store is at revision '
-			  . $member->sql('SELECT quorum.revision()'));
 	}
 
 	my $loaded = -e $description_file ? read_file($description_file) : $description;

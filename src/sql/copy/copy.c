@@ -519,7 +519,7 @@ arg_revision(FunctionCallInfo fcinfo, int argno)
 	long long	number;
 
 	if (PG_ARGISNULL(argno))
-		return IMPORT_KEEP;
+		return IMPORT_BUMP;
 	word = text_to_cstring(PG_GETARG_TEXT_PP(argno));
 	if (strcmp(word, "keep") == 0)
 		return IMPORT_KEEP;
