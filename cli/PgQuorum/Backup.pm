@@ -4,6 +4,9 @@
 # be worth more, for example because the cluster has lost its keys since, that is kept as
 # NAME.kept, NAME.kept2 and so on.  This is no error, so that a nightly script does not fail.
 #
+# A $write function gets the name of the target for messages, and an open handle.  It writes the
+# snapshot, and returns the number of bytes.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -93,28 +96,21 @@ sub keep_earlier_backup
 	return;
 }
 
-# Write the snapshot to an open handle, which messages call $target.  Returns the number of bytes.
-sub write_snapshot
-{
-	my ($member, $target, $out) = @_;
-	return PgQuorum::Export::stream($member, $target, $out, errors => \&relay);
-}
-
 sub save_to_stdout
 {
-	my ($member) = @_;
+	my ($write) = @_;
 	if (isatty(STDOUT_FILENO))
 	{
 		fail('the standard output is a terminal', 'Name a file, or use a pipe.');
 	}
 	keep_stdout_for_data();
-	return write_snapshot($member, 'to the standard output', \*STDOUT);
+	return $write->('to the standard output', \*STDOUT);
 }
 
 # Write into a pipe or a device, which must not be replaced.
 sub save_to_special_file
 {
-	my ($member, $path) = @_;
+	my ($write, $path) = @_;
 
 	# Anybody may have put a pipe into a folder such as /tmp, to get the backup.
 	my $owner = (lstat($path))[4] // -1;
@@ -129,7 +125,7 @@ sub save_to_special_file
 	}
 
 	sysopen(my $out, $path, O_WRONLY) or fail("could not open \"$path\": $!");
-	my $bytes = write_snapshot($member, "\"$path\"", $out);
+	my $bytes = $write->("\"$path\"", $out);
 	close($out) or fail("could not write \"$path\": $!");
 	return $bytes;
 }
@@ -146,7 +142,7 @@ sub hint_for_write
 # Only the owner may read a first backup: it has all values, and the hashes of the passwords.
 sub save_to_regular_file
 {
-	my ($member, $path) = @_;
+	my ($write, $path) = @_;
 	my $lock_path = dirname($path) . '/.' . basename($path) . '.lock';
 	PgQuorum::Lock::take($lock_path, "another backup to \"$path\"");
 
@@ -154,7 +150,7 @@ sub save_to_regular_file
 	my $write_content = sub {
 		my ($out, $draft) = @_;
 		PgQuorum::Ownership::inherit($out, $path) if -s $path;
-		$bytes = write_snapshot($member, "\"$path\"", $out);
+		$bytes = $write->("\"$path\"", $out);
 		keep_earlier_backup($path, $draft);
 		return 1;
 	};
@@ -164,29 +160,34 @@ sub save_to_regular_file
 	return $bytes;
 }
 
-# Save the store of a running member in a file, a pipe, a device, or for "-" the standard output.
+# Save the store in a file, a pipe, a device, or for "-" the standard output.
 # Returns the number of bytes.  Ends the command if the backup is not complete.
 sub save
 {
-	my ($member, $path) = @_;
-	return save_to_stdout($member) if $path eq '-' || $path eq '/dev/stdout';
+	my ($write, $path) = @_;
+	return save_to_stdout($write) if $path eq '-' || $path eq '/dev/stdout';
 	fail("\"$path\" is a folder", 'Name a file in it.') if -d $path;
 	my $is_special = (-e $path && !-f $path) || $path =~ m{\A/dev/fd/};
-	return save_to_special_file($member, $path) if $is_special;
-	return save_to_regular_file($member, $path);
+	return save_to_special_file($write, $path) if $is_special;
+	return save_to_regular_file($write, $path);
 }
 
 # The command "backup"
 sub backup
 {
-	my ($member, undef, $path) = @_;
+	my ($member, $option, $path) = @_;
 	$member->must_run;
 	PgQuorum::Inspect::look_in($member->{bin});
 
 	# Unlike death by a signal, fail() removes the incomplete file.
 	my $on_signal = sub { fail('the backup was interrupted') };
 	local @SIG{qw(INT TERM HUP)} = ($on_signal) x 3;
-	my $bytes = save($member, $path);
+	my $write = sub {
+		my ($target, $out) = @_;
+		my %how = (stale => $option->{stale}, errors => \&relay);
+		return PgQuorum::Export::stream($member, $target, $out, %how);
+	};
+	my $bytes = save($write, $path);
 	summary_at_terminal('Saved ' . size_in_words($bytes) . '.');
 	return;
 }

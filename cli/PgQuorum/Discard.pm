@@ -30,7 +30,7 @@ use PgQuorum::Room;
 # How many copies are kept for each name of a member, and each series
 use constant COPIES => 5;
 
-# The folder for the copies.  It belongs to this user, and "destroy" leaves it alone.
+# The folder for the copies.  It belongs to this user, and outlasts the member.
 sub folder_for_copies
 {
 	my ($member) = @_;
@@ -85,6 +85,15 @@ sub tidy_and_list_copies
 	return @sorted;
 }
 
+# The paths of the member's copies of all series, also of incomplete ones
+sub all_copies
+{
+	my ($member) = @_;
+	my $folder = folder_for_copies($member);
+	my @names = grep { /\A\Q$member->{name}\E(?:\+[\w-]+)?@\d+-/ } files_in($folder);
+	return map { "$folder/$_" } sort @names;
+}
+
 # Save the store at a path in a folder.  Ends the process if that fails, or the room is too little.
 sub write_copy
 {
@@ -108,6 +117,7 @@ sub write_copy
 		return PgQuorum::Export::stream(
 			$member, "\"$path\"", $out,
 			offline => $store->{offline},
+			stale => 1,
 			serializable => !$has_leader,
 			room => $room);
 	};

@@ -22,8 +22,8 @@ use PgQuorum::Files;
 # A snapshot file ends with the SHA-256 of all that comes before.
 use constant DIGEST_BYTES => 32;
 
-# A backup is wanted most when the majority is lost.  This tries a read that needs one.  If there
-# is none, it warns, and switches on backup.serializable, a variable of the session.
+# This tries a read that needs a majority, and fails if there is none.  With backup.stale, it
+# switches on backup.serializable instead.  Both are variables of the session.
 my $CHOOSE_STATE = <<'SQL';
 SET pg_quorum.request_timeout = '5s';
 SET backup.serializable = off;
@@ -42,6 +42,11 @@ BEGIN
     EXIT WHEN (SELECT leader IS NULL FROM quorum.status);
   END LOOP;
   own := quorum.revision(serializable => true);
+  IF NOT current_setting('backup.stale')::boolean THEN
+    RAISE 'this member reaches no majority, so its state may lack writes'
+      USING DETAIL = format('The cause: %s.', cause),
+        HINT = 'Make the backup on another member.  To save this state all the same, add --stale.';
+  END IF;
   SET backup.serializable = on;
   RAISE WARNING 'this member reaches no majority, so the backup has its own state, of revision %', own
     USING DETAIL = format('Other members may have later writes.  The cause: %s.', cause),
@@ -134,6 +139,7 @@ sub each_row
 # Write the store as a snapshot file of etcd to an open handle, which messages call $target.
 # Returns the number of bytes.  Ends the command unless all is written, and fits its digest.
 #
+#   stale             without a majority, take the member's own state
 #   serializable      do not try to reach a majority first
 #   room              end the command when more bytes than this have been written
 #   offline, errors   as for each_row()
@@ -157,11 +163,12 @@ sub stream
 		progress('saving, megabytes', $bytes >> 20);
 		return;
 	};
+	my $choose_state = 'SET backup.stale = ' . ($how{stale} ? 'on' : 'off') . "; $CHOOSE_STATE";
 	my $cause = each_row(
 		$member, $write_piece,
 		arguments =>
 		  q{serializable => current_setting('backup.serializable')::boolean, format => 'etcd'},
-		before => $how{serializable} ? 'SET backup.serializable = on' : $CHOOSE_STATE,
+		before => $how{serializable} ? 'SET backup.serializable = on' : $choose_state,
 		offline => $how{offline},
 		errors => $how{errors});
 	if (defined $cause)

@@ -22,6 +22,7 @@ use List::Util qw(any first);
 use PgQuorum::Actions;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
+use PgQuorum::Departure;
 use PgQuorum::Error;
 use PgQuorum::Judge;
 use PgQuorum::Lost;
@@ -135,7 +136,7 @@ sub remove
 	if (!$member->is_launched)
 	{
 		$report .= ' Its machine still has data and keys of the cluster, '
-		  . 'which "pg_quorum destroy" removes there.';
+		  . 'which "pg_quorum leave" and then "pg_quorum destroy" remove there.';
 	}
 	say_line($report);
 	PgQuorum::Lost::advise_revoke($member, $option, $target->{name} || $name);
@@ -276,7 +277,7 @@ sub leave
 
 	# A new authority replaces all keys with which this machine could log in to the others.
 	PgQuorum::Certificates::make($member, authority => 1);
-	write_file($member->file('left'), '', oct(644));
+	PgQuorum::Departure::note($member);
 	say_line("Member \"$member->{name}\" has left the cluster. "
 		  . 'Its data is still there; "pg_quorum destroy" removes it.');
 	return;

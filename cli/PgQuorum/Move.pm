@@ -29,6 +29,7 @@ use PgQuorum::Diagnosis;
 use PgQuorum::Error;
 use PgQuorum::Gateway;
 use PgQuorum::Judge;
+use PgQuorum::Listen;
 use PgQuorum::Member;
 use PgQuorum::Peers;
 use PgQuorum::Restart;
@@ -417,6 +418,18 @@ sub finish_move
 	return;
 }
 
+# A member that has arrived on the loopback restarts once more, to listen only there.
+sub stop_listening_at_former_host
+{
+	my ($member) = @_;
+	return if !PgQuorum::Listen::differs($member, $member->{address});
+	return if defined former_host($member);
+	$member->pause;
+	PgQuorum::Listen::at($member, $member->{address});
+	$member->start;
+	return;
+}
+
 # The work of renew(), for a running member that may restart now
 sub renew_and_restart
 {
@@ -456,6 +469,8 @@ sub renew_and_restart
 
 	# Unlike a reload, a restart ends the sessions that began with other certificates.
 	$member->pause;
+	my $may_change_listening = PgQuorum::Listen::follows_address($member);
+	PgQuorum::Listen::at($member, @hosts) if $may_change_listening;
 	if ($move->{is_needed})
 	{
 		move_settings($member, $address, @{ $move->{host_change} });
@@ -478,6 +493,7 @@ sub renew_and_restart
 	{
 		retry_record_update($member) if @refusals;
 		finish_move($member, $option, $move, $former_host);
+		stop_listening_at_former_host($member) if $may_change_listening;
 	}
 	PgQuorum::Serve::fail_after_restoring($member, @failure) if @failure;
 	return;

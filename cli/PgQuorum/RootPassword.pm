@@ -3,8 +3,9 @@
 # pg_quorum needs none, since a superuser of PostgreSQL acts as root.  But in an etcd that is
 # restored from a backup, only root can take a snapshot or disable authentication.
 #
-# The password is kept in a file that "destroy" leaves alone, because the way back to etcd begins
-# with that.  The file is never replaced, so it fits all backups that were made since.
+# The password is kept in a file that outlasts the member, because the way back to etcd begins with
+# "destroy".  The file is never replaced, so it fits all backups that were made since.  It goes only
+# with a member that has left its cluster (Departure.pm).
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -35,6 +36,13 @@ sub is_missing
 	return !PgQuorum::Contents->of_member($member)->{certified}{root};
 }
 
+sub path_of
+{
+	my ($member) = @_;
+	return dirname(PgQuorum::Discard::folder_for_copies($member))
+	  . "/$member->{name}.root-password";
+}
+
 # The password in the file, which is made if it is missing.  Undef if that fails.
 sub kept_password
 {
@@ -54,8 +62,7 @@ sub kept_password
 sub give
 {
 	my ($member) = @_;
-	my $folder = dirname(PgQuorum::Discard::folder_for_copies($member));
-	my $path = "$folder/$member->{name}.root-password";
+	my $path = path_of($member);
 	my $kept = kept_password($path);
 	my $password = $kept // PgQuorum::Trust::random_word();
 	my $secret = PgQuorum::Member::quote($password);
