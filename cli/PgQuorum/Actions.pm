@@ -16,7 +16,6 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Access;
 use PgQuorum::Common;
-use PgQuorum::DefaultCluster;
 use PgQuorum::Discard;
 use PgQuorum::Judge;
 use PgQuorum::Member;
@@ -96,8 +95,7 @@ sub invite
 			'Run this on the other machines within an hour, each with its own name and address:');
 	}
 	my $shown_name = $new_name // 'NAME';
-	my $layout = $member->{standalone} ? ' --standalone' : '';
-	say_line("  pg_quorum join$layout --name $shown_name --address ADDRESS $address");
+	say_line("  pg_quorum join --name $shown_name --address ADDRESS $address");
 	say_line('It asks for this token:');
 	say_line("  $token");
 	return;
@@ -132,7 +130,6 @@ sub start
 {
 	my ($member) = @_;
 	$member->start;
-	PgQuorum::DefaultCluster::keep($member);
 	if ($member->stage)
 	{
 		warning("member \"$member->{name}\" runs, "
@@ -198,9 +195,10 @@ sub stop
 	return;
 }
 
-# Restart a member whose server has this objection of Migration.pm.  It can neither take its turn
-# nor tell whether the others go on, and after the restart it may not be able to talk to them.
-sub restart_without_turn
+# For a member whose server has this objection of Migration.pm: end the command unless it may
+# restart.  It can neither take its turn nor tell whether the others go on, and after the restart it
+# may not be able to talk to them.
+sub require_no_turn
 {
 	my ($member, $option, $objection) = @_;
 	my $is_whole_cluster = $member->try_sql('SELECT true FROM quorum.members HAVING count(*) = 1');
@@ -208,14 +206,21 @@ sub restart_without_turn
 	{
 		fail("a restart could cost the majority: $objection->{problem}", $objection->{step});
 	}
+	return;
+}
+
+sub restart_without_turn
+{
+	my ($member, $option, $objection) = @_;
+	require_no_turn($member, $option, $objection);
 	PgQuorum::Restart::require_valid_configuration($member, $option);
 	PgQuorum::Unit::install($member);
 	$member->pause;
 	return start($member);
 }
 
-# The command "restart".  It also mends the member's unit, the rule for Debian's psql, the cluster's
-# roles, and the functions for peers.
+# The command "restart".  It also mends the member's unit, the cluster's roles, and the functions
+# for peers.
 sub restart
 {
 	my ($member, $option) = @_;
@@ -224,7 +229,6 @@ sub restart
 	return restart_without_turn($member, $option, $objection) if $objection;
 
 	PgQuorum::Unit::install($member);
-	PgQuorum::DefaultCluster::keep($member);
 	PgQuorum::Restart::restart($member, $option);
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
 	if ($status != 0)

@@ -126,6 +126,14 @@ sub usable_member
 	return $remains->{member} // PgQuorum::Member->find($remains->{name});
 }
 
+sub require_converted
+{
+	my ($member) = @_;
+	return if !$member->has_old_layout;
+	return fail("member \"$member->{name}\" does not have its files in one folder",
+		"Run \"pg_quorum convert --name $member->{name}\" first, which restarts it.");
+}
+
 # Returns the existing member that the options mean, without locking it.
 sub member
 {
@@ -133,15 +141,21 @@ sub member
 	return find_launched($option) // usable_member(remains($option), 'look');
 }
 
+sub lock_file
+{
+	my ($home, $name) = @_;
+	return "$home/.$name.lock";
+}
+
 # Take the lock for a member's name.  Its file is beside the member's folder, which may not exist.
 # The member's user may take it too.  While the description is away, only the file tells who that is.
 sub lock_name
 {
 	my ($home, $name, $user) = @_;
-	my $path = "$home/.$name.lock";
+	my $path = lock_file($home, $name);
 	make_folder($home, oct(755)) if !-d $home;
 	my $owner = -e $path ? PgQuorum::Traces::owner_of($path) : '';
-	$user = $owner if $owner eq 'postgres' || $owner eq PgQuorum::Standalone::USER;
+	$user = $owner if $owner eq PgQuorum::Standalone::USER;
 	PgQuorum::Lock::take(
 		$path, "another command for member \"$name\"",
 		user => $user,
@@ -192,7 +206,7 @@ sub describe_new_member
 		name => $option->{name},
 		address => $address,
 		port => $option->{port} // PgQuorum::Member::DEFAULT_PORT);
-	for my $name (qw(bin data standalone))
+	for my $name (qw(bin data))
 	{
 		$description{$name} = $option->{$name} if $option->{$name};
 	}
@@ -203,26 +217,14 @@ sub describe_new_member
 sub own_place
 {
 	my ($member) = @_;
-	return $member->{standalone} ? abs_path($member->file('.')) : $member->{data};
+	return $member->has_old_layout ? $member->{data} : abs_path($member->file('.'));
 }
 
 # The options of an earlier attempt, which this one may override
 sub earlier_options
 {
-	my ($member, $option) = @_;
-	my %earlier = map { ($_ => $member->{$_}) } qw(address port bin data standalone);
-	$earlier{data} = own_place($member) if $member->{standalone};
-
-	# The default of another layout is no choice of the operator.
-	delete $earlier{data} if $option->{standalone} && !$member->{standalone};
-
-	# Debian's default folder for the data has the version of PostgreSQL, which --bin may change.
-	if ($option->{bin} && $member->{cluster})
-	{
-		my $default_data = "/var/lib/postgresql/$member->{version}/$member->{cluster}";
-		delete $earlier{data} if $earlier{data} eq $default_data;
-	}
-	return %earlier;
+	my ($member) = @_;
+	return (%$member{qw(address port bin)}, data => own_place($member));
 }
 
 # End the command if the options contradict a member that exists, or is partly made.
@@ -254,11 +256,6 @@ sub require_same_options
 			"member \"$name\" exists already, with --$folder_option \"$actual\"",
 			"Repeat this command without --$folder_option.");
 	}
-	if ($option->{standalone} && !$member->{standalone})
-	{
-		warning("member \"$name\" exists already, and does not stand alone; "
-			  . 'it changes over by "leave", "destroy" and "join --standalone"');
-	}
 	return;
 }
 
@@ -282,7 +279,7 @@ sub remains_for_new
 	my ($option, $kind) = @_;
 	my $plan = sub {
 		my ($named) = @_;
-		return describe_new_member({ $named ? earlier_options($named, $option) : (), %$option });
+		return describe_new_member({ $named ? earlier_options($named) : (), %$option });
 	};
 	my %facts = (%$option, founds => $kind eq 'create');
 	return PgQuorum::Remains->gather(new_name($option), \%facts, $plan);
@@ -309,9 +306,9 @@ sub warn_of_foreign_address
 sub new_member
 {
 	my ($option, $kind) = @_;
-	my $user = $option->{standalone} ? PgQuorum::Standalone::USER : 'postgres';
-	lock_name(PgQuorum::Member::home(), new_name($option), $user);
+	lock_name(PgQuorum::Member::home(), new_name($option), PgQuorum::Standalone::USER);
 	my $remains = remains_for_new($option, $kind);
+	require_converted($remains->{member}) if $remains->{member};
 	if ($remains->verdict($kind) eq 'make' && $remains->{planned})
 	{
 		warn_of_foreign_address($remains->{planned});

@@ -48,9 +48,7 @@ our %OPTIONS = (
 		if_empty => 'it is not used',
 		help => "folder of PostgreSQL's programs (default: the newest version with pg_quorum)"
 	},
-	standalone => {
-		help => "keep all in one folder, with a user of its own, and apart from Debian's clusters"
-	},
+	standalone => { help => 'keep all in one folder, with a user of its own (the default)' },
 	foreground => { help => 'stay, run the member, and print its log, as supervisors expect' },
 	'token-file' => {
 		value => 'FILE',
@@ -123,7 +121,7 @@ our %OPTIONS = (
 # Texts that several commands share
 my %help_for_new_member = (
 	name => 'the name of the new member',
-	data => 'where to keep the data; with --standalone, the whole member');
+	data => "the member's folder (default for root: /var/lib/pg_quorum/NAME)");
 my $where_it_listens =
   "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
@@ -210,6 +208,7 @@ my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonym
 #   clears     it also goes on if parts of the member are missing (Remains.pm)
 #   any_server an upgrade needs it, so it is not refused for the running server's version
 #              (Migration.pm)
+#   any_layout it works before "convert" too, as all do that only look (OldLayout.pm)
 #   not_etcd   the command refuses a member of "pg_quorum etcd", with this hint.  Such a command
 #              changes the machine, so only root can run it for a member of root.
 #   raw        the command line after --name and --data is another program's
@@ -251,6 +250,7 @@ our @COMMANDS = (
 		summary => 'print a token with which other machines can join for an hour',
 		options => ['token-file'],
 		not_etcd => 'Add a member with "etcdctl member add".',
+		any_layout => 1,
 		run => 'Actions::token',
 	},
 	{
@@ -309,6 +309,7 @@ our @COMMANDS = (
 		ignores => [$foreground_has_no_end],
 		acts_here => 1,
 		any_server => 1,
+		any_layout => 1,
 		run => 'Actions::start',
 	},
 	{
@@ -319,6 +320,7 @@ our @COMMANDS = (
 		clears => 1,
 		acts_here => 1,
 		any_server => 1,
+		any_layout => 1,
 		run => 'Actions::stop',
 	},
 	{
@@ -334,6 +336,21 @@ our @COMMANDS = (
 		acts_here => 1,
 		any_server => 1,
 		run => 'Actions::restart',
+	},
+	{
+		name => 'convert',
+		summary => 'move the files of a member that has them in several places into one folder',
+		about => 'The member keeps its data, identity and settings. If it runs, it restarts as '
+		  . 'with "restart". Repeat the command if it was interrupted. It does nothing if the '
+		  . 'member has one folder.',
+		options => [qw(force if-needed)],
+		help => {
+			data => "the member's new folder",
+			force => 'do not wait for other restarts, and go on even if that costs the majority'
+		},
+		member => 'none',
+		acts_here => 1,
+		run => 'Convert::convert',
 	},
 	{
 		name => 'backup',
@@ -558,6 +575,7 @@ our @COMMANDS = (
 		not_etcd => 'Stop it, and remove its data directory.',
 		clears => 1,
 		acts_here => 1,
+		any_layout => 1,
 		run => 'Actions::destroy',
 	},
 	{

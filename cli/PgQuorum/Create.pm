@@ -115,22 +115,13 @@ sub warn_of_other_members
 	return;
 }
 
-# May Debian's defaults for new clusters let other machines do without TLS?
-sub defaults_allow_plain
-{
-	my ($member) = @_;
-	my @files = grep { -r } glob('/etc/postgresql-common/createcluster.{conf,d/*.conf}');
-	return $member->{cluster} && any { read_file($_) =~ /^[^#\n]*allow_plain_listen/m } @files;
-}
-
 # End the command if --client-url cannot be served.  An instance that exists may have the port.
 sub require_servable_urls
 {
 	my ($member, $option) = @_;
 	my @urls = PgQuorum::ClientUrl::of_setting($option->{'client-url'} // '');
 	return if !@urls || $member->exists;
-	my %rules =
-	  (allows_plain => $option->{anonymous} || defaults_allow_plain($member), is_option => 1);
+	my %rules = (allows_plain => $option->{anonymous}, is_option => 1);
 	return PgQuorum::Gateway::require_servable($member, \%rules, @urls);
 }
 

@@ -438,7 +438,7 @@ sub with_machine
 		push(@findings, check_certificate($member, $diagnosis));
 		push(@findings, check_other_authority($member, $diagnosis));
 		push(@findings, PgQuorum::Installation::check_unit($member));
-		push(@findings, PgQuorum::Installation::check_default_cluster($member));
+		push(@findings, PgQuorum::Installation::check_layout($member));
 		push(@findings, PgQuorum::Installation::check_configuration($member));
 
 		# Without a role, the server has not answered.

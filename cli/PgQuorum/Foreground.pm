@@ -33,7 +33,6 @@ use Fcntl qw(O_DIRECTORY O_RDONLY);
 use PgQuorum::Choose;
 use PgQuorum::Common;
 use PgQuorum::Control;
-use PgQuorum::DefaultCluster;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Procfs;
@@ -238,9 +237,6 @@ sub supervise
 	fail("member \"$self->{name}\" runs already", 'Run "pg_quorum stop" first.')
 	  if !$member->prepare_start;
 
-	# pg_ctlcluster would make this folder.
-	make_folder($member->socket_folder, oct(775), $member->{user}) if !-d $member->socket_folder;
-	PgQuorum::DefaultCluster::keep($member);
 	my $copy_to_file = sub {
 		my ($line) = @_;
 		PgQuorum::ServerLog::append($member, $line);

@@ -23,7 +23,7 @@ use PgQuorum::Client;
 use PgQuorum::ClientCertificate;
 use PgQuorum::Common;
 use PgQuorum::Console;
-use PgQuorum::DefaultCluster;
+use PgQuorum::Convert;
 use PgQuorum::Diagnosis;
 use PgQuorum::Gateway;
 use PgQuorum::History;
@@ -48,12 +48,6 @@ sub runs
 	return $member->is_made && !$member->stage && $member->is_running;
 }
 
-sub is_started
-{
-	my ($member) = @_;
-	return runs($member) && PgQuorum::DefaultCluster::is_kept($member);
-}
-
 sub is_stopped
 {
 	my ($member) = @_;
@@ -64,7 +58,7 @@ sub is_stopped
 sub is_up_to_date
 {
 	my ($member) = @_;
-	return !finds($member, qw(old-library restart unit default-cluster));
+	return !finds($member, qw(old-library restart unit));
 }
 
 sub has_console_mode
@@ -192,9 +186,10 @@ my %STATE_HOLDS = (
 	create => \&runs,
 	join => \&runs,
 	console => \&has_console_mode,
-	start => \&is_started,
+	start => \&runs,
 	stop => \&is_stopped,
 	restart => \&is_up_to_date,
+	convert => \&PgQuorum::Convert::is_done,
 	history => \&has_retention,
 	role => \&PgQuorum::Roles::is_as_asked,
 	serve => \&PgQuorum::Serve::is_served,

@@ -12,23 +12,22 @@ package PgQuorum::Installation;
 use strict;
 use warnings;
 use PgQuorum::Common;
-use PgQuorum::DefaultCluster;
 use PgQuorum::Finding 'finding';
 use PgQuorum::Remains;
 use PgQuorum::ServerLog;
 use PgQuorum::Unit;
 
-# Does the member start with the machine, whatever is done to postgresql.service?
+# Does the member start with the machine?
 sub check_unit
 {
 	my ($member) = @_;
+	return if $member->has_old_layout;
 	return if !PgQuorum::Unit::can_use_systemd() || PgQuorum::Unit::is_replaced($member);
 	my $unit = PgQuorum::Unit::unit_name($member);
 	my $file = PgQuorum::Unit::unit_file($member);
 	my $is_enabled = PgQuorum::Unit::is_enabled($unit);
 	return if $is_enabled && !PgQuorum::Unit::is_outdated($member);
 
-	my $severity = 'warning';
 	my $command = 'pg_quorum restart';
 	my $text = "This member may not start with the machine: its unit $unit is "
 	  . ($is_enabled ? 'outdated.' : 'not enabled.');
@@ -40,27 +39,16 @@ sub check_unit
 	{
 		$command = "systemctl enable $unit";
 	}
-	elsif ($member->{cluster} && !-e $file && PgQuorum::Unit::is_enabled('postgresql.service'))
-	{
-		$severity = 'advice';
-		$text = 'This member starts and stops with postgresql.service. Give it a unit of its own.';
-	}
-	return finding('unit', $severity, $text, $command, $member->{name});
+	return finding('unit', 'warning', $text, $command, $member->{name});
 }
 
-# Do Debian's client programs choose the server that they would without members?
-sub check_default_cluster
+sub check_layout
 {
 	my ($member) = @_;
-	return if PgQuorum::DefaultCluster::is_kept($member);
-	my $text =
-		'Because of this member, psql and pg_dump may choose another server or version than they '
-	  . 'should. Bring its rule in '
-	  . PgQuorum::DefaultCluster::RULES_FILE
-	  . ' up to date.';
-	my $has_any_rule = PgQuorum::DefaultCluster::read_rules() =~ /^\h*[^#\s]/m;
-	my $severity = $has_any_rule ? 'advice' : 'warning';
-	return finding('default-cluster', $severity, $text, 'pg_quorum start', $member->{name});
+	return if !$member->has_old_layout;
+	my $text = 'This member does not have its files in one folder, so most commands refuse it. '
+	  . 'Convert one member after the other.';
+	return finding('layout', 'warning', $text, 'pg_quorum convert', $member->{name});
 }
 
 # The member's user runs the programs, and may see one that this user does not, as on NFS.
@@ -98,7 +86,7 @@ sub check_configuration
 }
 
 # For a member that answers: does its server run other programs or settings than a new one would?
-# Nothing restarts a member that stands alone when apt has replaced PostgreSQL.
+# Nothing restarts a member when apt has replaced PostgreSQL.
 sub check_restart
 {
 	my ($member) = @_;

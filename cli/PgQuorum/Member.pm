@@ -1,9 +1,7 @@
 # PgQuorum::Member - a member on this machine: a PostgreSQL instance of its own.
 #
-# Its description and its certificates are in a folder that bears its name, below
-# /etc/pg_quorum, or below ~/.pg_quorum for a user who is not root.  Where Debian's
-# tools for clusters are installed, root uses them, so that the instance appears in
-# pg_lsclusters, unless the member stands alone (Standalone.pm).
+# Its description, its certificates and its data are in one folder (Standalone.pm).  Its name leads
+# there from /etc/pg_quorum, or from ~/.pg_quorum for a user who is not root.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -21,7 +19,6 @@ use PgQuorum::Address;
 use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Control;
-use PgQuorum::DefaultCluster;
 use PgQuorum::Files;
 use PgQuorum::Migration;
 use PgQuorum::Nameless;
@@ -32,10 +29,10 @@ use PgQuorum::Unit;
 
 use constant DEFAULT_PORT => 5440;
 use constant ROOTS_HOME   => '/etc/pg_quorum';
-use constant ROOTS_DATA   => '/var/lib/pg_quorum';
+use constant ROOTS_DATA   => $ENV{PG_QUORUM_VOLUME} // '/var/lib/pg_quorum';
 
-# The lines of the file "member"
-my @DESCRIPTION = qw(address port version bin user cluster standalone data);
+# The lines of the file "member".  "standalone" has the name, by which the folder is known without its link.
+my @DESCRIPTION = qw(address port version bin user standalone data);
 
 # Settings for an instance that does nothing else.
 my %settings = (
@@ -115,23 +112,20 @@ sub read_description
 		my $place = "\"$file\": line " . ++$number;
 		next if /\A\s*(?:#|\z)/a;
 		my ($key, $value) = /\A\s*(\w+)\s*=\s*(.*?)\s*\z/a;
-		fail("$place is not NAME = VALUE", 'The names are: ' . join(', ', @DESCRIPTION) . '.') if !defined $key || !grep { $_ eq $key } @DESCRIPTION;
+		fail("$place is not NAME = VALUE", 'The names are: ' . join(', ', @DESCRIPTION) . '.') if !defined $key || !grep { $_ eq $key } @DESCRIPTION, PgQuorum::Migration::FORMER_LINES;
 		utf8::decode(my $characters = $value);
 		fail("$place has the value \"$value\", but takes no quotes, no comment and no special space", $hint)
 		  if $characters =~ /\A[\s'"]|\s(?:#|\z)/u && !-e $value;
 		fail("\"$file\" has \"$key\" twice", 'Remove one of the lines.') if exists $line{$key};
 		$line{$key} = $value;
 	}
-	fail("\"$file\" has no line \"$_ = ...\"", $hint) for grep { ($line{$_} // '') eq '' } qw(port bin user data), $line{cluster} ? 'version' : ();
+	fail("\"$file\" has no line \"$_ = ...\"", $hint) for grep { ($line{$_} // '') eq '' } qw(port bin user data);
 	fail("\"$file\" has the port \"$line{port}\", which is no number", $hint) if $line{port} !~ /\A\d+\z/a;
 	fail("\"$file\" has the data \"$line{data}\", which is no absolute path", $hint) if $line{data} !~ m{\A/};
 	return %line;
 }
 
-# The name of a member as one of Debian's clusters.  The units of systemd do not accept a hyphen.
-sub cluster_name { my ($name) = @_; return 'quorum_' . $name =~ s/\W/_/gr }
-
-# Where the folder of a member that stands alone is, without --data
+# Where a member's folder is without --data
 sub default_place { my ($name) = @_; return (home() eq ROOTS_HOME ? ROOTS_DATA : home()) . "/$name" }
 
 # The description of a new member.  Nothing is written before save().
@@ -142,24 +136,9 @@ sub describe
 	$self->{bin} = File::Spec->rel2abs($self->{bin} // newest_postgres());
 	fail("folder \"$self->{bin}\" has no program postgres", 'For --bin, give what "pg_config --bindir" prints.') if !-x "$self->{bin}/postgres";
 	$self->{version} = version_of($self->{bin});
-	if ($self->{standalone})
-	{
-		# The line has the name, by which the folder is known without its link.
-		$self->{standalone} = $self->{name};
-		$self->{place} = File::Spec->rel2abs($self->{data} // default_place($self->{name}));
-		$self->{data} = $self->file('data');
-		$self->{user} = $> == 0 ? PgQuorum::Standalone::USER : user_name($>);
-	}
-	elsif ($> == 0)
-	{
-		$self->{user} = 'postgres';
-		fail('the user "postgres" does not exist', 'Install PostgreSQL first.') unless defined getpwnam('postgres');
-		$self->{cluster} = cluster_name($self->{name}) if -x '/usr/bin/pg_createcluster' && $self->{bin} =~ m{^/usr/lib/postgresql/};
-	}
-	else { $self->{user} = user_name($>) }
-	$self->{data} //= $self->{cluster} ? "/var/lib/postgresql/$self->{version}/$self->{cluster}" :
-	  $> == 0 ? ROOTS_DATA . "/$self->{name}" : $self->file('data');
-	$self->{data} = File::Spec->rel2abs($self->{data});
+	$self->{place} = File::Spec->rel2abs($self->{data} // default_place($self->{name}));
+	$self->{data} = $self->file('data');
+	$self->{user} = PgQuorum::Standalone::new_user();
 	return $self;
 }
 
@@ -192,16 +171,27 @@ sub has_extension { my ($bin) = @_; return -e library_folder($bin) . '/pg_quorum
 
 # Does "pg_quorum etcd" run it?  See Launcher/Instance.pm.
 sub is_launched { return 0 }
+
+# Does it wait for "pg_quorum convert"?  See OldLayout.pm.
+sub has_old_layout { return 0 }
+
 sub start_command { return 'pg_quorum start' }
 
 sub file { my ($self, $name) = @_; return $self->folder . "/$self->{name}/$name" }
+
+sub write_description
+{
+	my ($self, $place) = @_;
+	my %line = (%$self, standalone => $self->{name});
+	return write_file("$place/member", join('', map { "$_ = $line{$_}\n" } grep { defined $line{$_} } @DESCRIPTION), 0644);
+}
 
 sub save
 {
 	my ($self) = @_;
 	my $place = $self->{place} // home() . "/$self->{name}";
 	$self->{place} ? PgQuorum::Standalone::make_place($self) : make_folder($place, 0755);
-	write_file("$place/member", join('', map { "$_ = $self->{$_}\n" } grep { defined $self->{$_} } @DESCRIPTION), 0644);
+	$self->write_description($place);
 	PgQuorum::Standalone::link_to($self, $place) if $self->{place};
 	return;
 }
@@ -259,13 +249,12 @@ sub reserve
 		  or fail("port $self->{port} cannot be used: $!", (names() ? 'This machine has: ' . join(', ', names()) . '. For a further member, choose' : 'Choose') . ' another one with --port.');
 	}
 	fail("folder \"$self->{data}\" is not empty", 'Name a folder that does not exist yet with --data.') if files_in($self->{data});
-	fail("PostgreSQL has a cluster \"$self->{cluster}\" already", 'Choose another name.') if $self->{cluster} && files_in($self->config_folder);
 	$self->save;
 	return;
 }
 
-sub config_folder { my ($self) = @_; return $self->{cluster} ? "/etc/postgresql/$self->{version}/$self->{cluster}" : $self->{data} }
-sub socket_folder { my ($self) = @_; return $self->{cluster} ? '/var/run/postgresql' : $self->{data} }
+sub config_folder { my ($self) = @_; return $self->{data} }
+sub socket_folder { my ($self) = @_; return $self->{data} }
 
 # The address that the other members use
 sub conninfo { my ($self, $address) = @_; return 'host=' . ($address // $self->{address}) . " port=$self->{port}" }
@@ -299,24 +288,9 @@ sub initdb
 {
 	my ($self) = @_;
 	$self->set_stage('initdb');
-	if ($self->{cluster})
-	{
-		PgQuorum::DefaultCluster::keep($self);
-		# with --datadir, pg_createcluster would give this to root, and Patroni could make no folder in it
-		make_folder(dirname($self->{data}), 0755, $self->{user}) if dirname($self->{data}) eq "/var/lib/postgresql/$self->{version}";
-		my @start_conf = $self->is_supervised ? qw(--start-conf manual) : ();
-		run(undef, undef, 'pg_createcluster', @start_conf, '--port', $self->{port}, '--datadir', $self->{data}, $self->{version}, $self->{cluster}, '--',
-			'--locale=C.UTF-8', '--encoding=UTF8', '--data-checksums');
-		# initdb has synced the contents of the data folder, but pg_createcluster syncs nothing
-		my $config = $self->config_folder;
-		sync_paths((map { "$config/$_" } files_in($config)), map { ($_, dirname($_), dirname(dirname($_))) } $config, $self->{data});
-	}
-	else
-	{
-		make_folder($self->{data}, 0700, $self->{user});
-		local %ENV = (%ENV, PgQuorum::Nameless::initdb_environment($self));
-		run($self->{user}, undef, $self->initdb_command($self->{data}));
-	}
+	make_folder($self->{data}, 0700, $self->{user});
+	local %ENV = (%ENV, PgQuorum::Nameless::initdb_environment($self));
+	run($self->{user}, undef, $self->initdb_command($self->{data}));
 	return;
 }
 
@@ -433,17 +407,12 @@ sub is_running
 	return $status == 0 && !$self->has_stale_lock;
 }
 
-sub log_file
-{
-	my ($self) = @_;
-	return $self->{cluster} ? "/var/log/postgresql/postgresql-$self->{version}-$self->{cluster}.log" : "$self->{data}/server.log";
-}
+sub log_file { my ($self) = @_; return "$self->{data}/server.log" }
 
 # The user and the command that start or stop the server, for run() and capture()
 sub control
 {
 	my ($self, $action) = @_;
-	return (undef, undef, 'pg_ctlcluster', $self->{version}, $self->{cluster}, $action) if $self->{cluster};
 	return ($self->{user}, undef, "$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', $self->log_file, '-w', '-m', 'fast', $action);
 }
 
@@ -486,17 +455,21 @@ sub fail_to_start
 sub is_supervised { my ($self) = @_; return PgQuorum::Control::has_supervisor($self->folder, $self->{name}) }
 sub ask_supervisor { my ($self, $request) = @_; return PgQuorum::Control::ask($self->folder, $self->{name}, $request) }
 
+# The operator may have moved the member's folder.
+sub prepare_folders
+{
+	my ($self) = @_;
+	PgQuorum::Standalone::require_roots_folder($self->file(''));
+	PgQuorum::Standalone::take_files($self);
+	return;
+}
+
 # Mend what would keep the server from starting.  Returns false if it runs.
 sub prepare_start
 {
 	my ($self) = @_;
 	$self->must_be_made;
-	if ($self->{standalone})
-	{
-		# the operator may have moved the folder
-		PgQuorum::Standalone::require_roots_folder($self->file(''));
-		PgQuorum::Standalone::take_files($self);
-	}
+	$self->prepare_folders;
 	PgQuorum::Certificates::install($self);
 	PgQuorum::Migration::upgrade(settings => $self);
 	return 0 if $self->is_running;
@@ -511,7 +484,9 @@ sub request_start
 	my ($answer) = $self->ask_supervisor('start');
 	delete $self->{pause};
 	return ($answer eq 'ok' ? 0 : 1, $answer) if defined $answer;
-	return PgQuorum::Unit::must_use_systemd($self) ? PgQuorum::Unit::start($self) : capture($self->control('start'));
+	return capture($self->control('start')) if !PgQuorum::Unit::must_use_systemd($self);
+	PgQuorum::Unit::install($self) if !$self->has_old_layout && PgQuorum::Unit::is_outdated($self);
+	return PgQuorum::Unit::start($self);
 }
 
 sub start
@@ -520,9 +495,8 @@ sub start
 	return if !$self->prepare_start;
 	my $logged = -s $self->log_file || 0;
 	my ($status, $output) = $self->request_start;
-	# Debian's unit ignores the exit status of the program that starts the server
 	return $self->forget_start_failure if $status == 0 && $self->is_running;
-	my $cause = $self->note_start_failure($logged, PgQuorum::Unit::debians_refusal($self) // $output);
+	my $cause = $self->note_start_failure($logged, $output);
 	# systemd is not to show a member as active whose supervisor has no server
 	PgQuorum::Unit::stop($self) if $self->is_supervised && PgQuorum::Unit::must_use_systemd($self);
 	return $self->fail_to_start($cause);
@@ -564,30 +538,16 @@ sub remove_instance
 {
 	my ($self) = @_;
 	$self->pause;
-	capture(undef, undef, 'pg_dropcluster', $self->{version}, $self->{cluster}) if $self->{cluster};    # unchecked: it fails at the half of a cluster
 	empty_folder($self->{data});
-	$self->remove_settings;
 	return;
 }
 
-# pg_createcluster hands its folder to the user late, so this acts as the owner.
+# This acts as the folder's owner, who may have another number than the member's user.
 sub empty_folder
 {
 	my ($folder) = @_;
 	run(user_name((lstat($folder))[4]), undef, 'find', $folder, '-mindepth', 1, '-delete') if files_in($folder);
 	sync_paths(grep { -d } $folder, dirname($folder));
-	return;
-}
-
-# Remove Debian's folder with the settings, if the member has one.
-sub remove_settings
-{
-	my ($self) = @_;
-	return if !$self->{cluster};
-	my $folder = $self->config_folder;
-	empty_folder($folder);
-	rmdir($folder) or $!{ENOENT} or fail("could not remove \"$folder\": $!");
-	sync_paths(grep { -d } dirname($folder));
 	return;
 }
 
@@ -604,19 +564,14 @@ sub remove
 		$self->set_stage('destroy');
 		$self->remove_instance;
 	}
-	elsif (!$self->is_only_named || !-e $self->file('member'))
-	{
-		$self->remove_settings if -e $self->config_folder . '/pg_quorum.conf';
-	}
 	sync_paths(dirname($self->{data})) if rmdir($self->{data});
 	PgQuorum::Unit::remove($self);
-	PgQuorum::DefaultCluster::release($self);
 
 	# A link without a description may lead to a folder that is not the member's.
 	my $is_link = -l PgQuorum::Standalone::link_of($self);
 	if (!$is_link || -e $self->file('member'))
 	{
-		remove_folder($self->file($_)) for grep { !/^(?:member|lost\+found)\z/ } files_in($self->file(''));
+		remove_folder($self->file($_)) for grep { !/^(?:member|lost\+found|\.discarded)\z/ } files_in($self->file(''));
 		sync_paths(grep { -d } $self->file(''));
 	}
 	$is_link ? PgQuorum::Standalone::remove_place($self) : remove_folder($self->file(''));

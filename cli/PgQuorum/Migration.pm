@@ -3,6 +3,7 @@
 # What any release has stored must open.  No release has stored a version in a member's folder, its
 # unit or the launcher's data directory, so the table @FORMS recognises each old form by a mark.
 # The other modules pass what they read through upgrade(), and then know only today's form.
+# OldLayout.pm has the members whose files are not in one folder, which an operator must convert.
 #
 # A running server of an earlier release is another matter: the command talks to none before
 # OLDEST_RELEASE.  The second half of this file finds such a server, and names the upgrade step.
@@ -23,6 +24,9 @@ use PgQuorum::Error;
 # ---------------------------------------------------------------------------
 # Stored data
 
+# Lines of the file "member" that only OldLayout.pm reads
+use constant FORMER_LINES => qw(cluster);
+
 # The old forms.  Each step can be repeated, and OLDEST_RELEASE can read what it writes, so that an
 # operator can go back.
 #
@@ -32,7 +36,6 @@ use PgQuorum::Error;
 #             settings      the member, before its server starts
 #             catalog       the member, whose server runs
 #             unit          the text of the member's unit
-#             drop_ins      the path of the folder with the unit's drop-ins
 #             fingerprint   a stored fingerprint of etcd's database
 #             action        the action of Launcher/Decision.pm; the path of the instance's folder
 #   until   the last release that has stored this form
@@ -80,14 +83,6 @@ my @FORMS = (
 		until => '1.2.0',
 		mark => sub { my ($text) = @_; return !defined $text },
 		step => sub { my (undef, $member) = @_; return $member->stage ? '' : "*\n" },
-	},
-
-	# One of Debian's clusters had Debian's template, and this drop-in.
-	{
-		part => 'drop_ins',
-		until => '1.2.0',
-		mark => sub { my ($folder) = @_; return -e "$folder/pg_quorum.conf" },
-		step => \&remove_drop_in,
 	},
 
 	# Nothing is kept of a unit that runs "pg_quorum start" itself: Unit.pm writes a new one.
@@ -156,14 +151,6 @@ sub misses_marker_without_id
 {
 	my ($action, $folder) = @_;
 	return $action =~ /\Ago_on_(?:without_member|or_join)\z/ && !-e "$folder/member.id";
-}
-
-sub remove_drop_in
-{
-	my ($folder) = @_;
-	remove_file("$folder/pg_quorum.conf");
-	rmdir($folder);    # unchecked: it may have the operator's files
-	return $folder;
 }
 
 sub is_unit_without_supervisor

@@ -29,7 +29,7 @@ sub own_hosts
 sub means_this_member
 {
 	my ($word, $member) = @_;
-	return 1 if any { $_ eq $word } $member->{name}, $member->{cluster} // ();
+	return 1 if $word eq $member->{name};
 
 	my ($host, $port) = PgQuorum::Address::parse($word);
 	return 0 if !defined $host || defined $port && $port != $member->{port};

@@ -1,16 +1,16 @@
 # PgQuorum::Remains - what there is of a member, and what a command may do with that.
 #
-# A member's files can be on several volumes, and each can be away.  So missing data never means
-# that the member is not made yet: only the absence of every trace does.  gather() collects the
+# A member's folder can be on a volume that is away.  So missing data never means that
+# the member is not made yet: only the absence of every trace does.  gather() collects the
 # facts once, and finds one of these states:
 #
 #   new           there is no trace, or only a description with which nothing was made
 #   begun         "create", "join" or "destroy" has not finished
-#   whole         it has its description, its settings and its data
-#   unlinked      the folder of a member that stands alone is there, but nothing leads to it
+#   whole         it has its description and its data
+#   unlinked      its folder is there, but nothing leads to it
 #   unmounted     there is no trace, but a volume that would have one is not mounted
 #   no_data       it has a description, and may have served, but its data is missing
-#   no_settings   it has its data, but Debian's folder with its settings is missing
+#   converting    "convert" has not finished
 #   no_folder     its description is missing, while its link, its keys or its instance is there
 #   stray         there are only traces that are not in the way of a new member, such as its unit
 #   admitted      a cluster has admitted it, and "join" has not finished
@@ -30,6 +30,7 @@ use List::Util qw(first uniq);
 use PgQuorum::Common;
 use PgQuorum::Control;
 use PgQuorum::Member;
+use PgQuorum::OldLayout;
 use PgQuorum::Others;
 use PgQuorum::Standalone;
 use PgQuorum::Traces;
@@ -53,7 +54,7 @@ my %VERDICTS = (
 	unlinked    => [ qw(link   link   refuse link   link)   ],
 	unmounted   => [ qw(refuse refuse refuse refuse refuse) ],
 	no_data     => [ qw(refuse make   refuse use    refuse) ],
-	no_settings => [ qw(refuse refuse use    use    refuse) ],
+	converting  => [ qw(refuse refuse refuse refuse refuse) ],
 	no_folder   => [ qw(refuse refuse refuse use    refuse) ],
 	stray       => [ qw(refuse make   refuse use    refuse) ],
 	admitted    => [ qw(refuse use    use    use    use)    ],
@@ -78,6 +79,7 @@ sub undescribed_names
 		push(@names, grep { defined unlinked_place($_, {}) } @folders);
 	}
 	push(@names, PgQuorum::Control::supervised_names($home));
+	push(@names, PgQuorum::OldLayout::converting_names($home));
 	return grep { !-e "$home/$_/member" } uniq(sort @names);
 }
 
@@ -94,24 +96,17 @@ sub of_member
 {
 	my ($class, $member) = @_;
 	my $self = bless { name => $member->{name}, member => $member }, $class;
+	return $self->in_conversion if PgQuorum::OldLayout::is_converting($member->folder, $self->{name});
+	PgQuorum::OldLayout->recognise($member);
 	my $stage = $member->stage;
 	return $self->in_state('new') if $member->is_only_named;
 	return $self->in_state('begun') if $stage && $stage ne 'start';
 	if (!$member->exists)
 	{
-		my $moved = 'If the folder has moved, correct "data" in "' . $member->file('member') . '".';
 		return $self->in_state(
 			'no_data',
 			"there is no instance in \"$member->{data}\"",
-			'Mount its disk, if it has one.' . ($member->{standalone} ? '' : " $moved"));
-	}
-	my $settings = $member->config_folder;
-	if ($member->{cluster} && !-e "$settings/postgresql.conf")
-	{
-		return $self->in_state(
-			'no_settings',
-			"there are no settings in \"$settings\"",
-			'Mount their disk, if they have one, or restore that folder.');
+			'Mount its disk, if it has one.');
 	}
 	return $self->in_state($stage ? 'begun' : 'whole');
 }
@@ -123,7 +118,16 @@ sub in_state
 	return $self;
 }
 
-# The folder of a member that stands alone, if it has this member's description and no link.  A link
+sub in_conversion
+{
+	my ($self) = @_;
+	return $self->in_state(
+		'converting',
+		'its conversion has not finished',
+		"Run \"pg_quorum convert --name $self->{name}\" again.");
+}
+
+# The member's folder, if it has this member's description and no link.  A link
 # that leads nowhere is replaced only if --data asks for that: the usual place may have an old copy.
 sub unlinked_place
 {
@@ -137,11 +141,10 @@ sub unlinked_place
 	return ($description{standalone} // '') eq $name ? $place : undef;
 }
 
-# Set the state of a member without a description from its traces.  $planned is the member that a
-# command would make, or undef.
+# Set the state of a member without a description from its traces.
 sub judge_traces
 {
-	my ($self, $planned, @traces) = @_;
+	my ($self, @traces) = @_;
 	my $folder = PgQuorum::Member::home() . "/$self->{name}";
 	$self->{member} //= PgQuorum::Traces::member_from($self->{name}, $traces[0]);
 	if (-l $folder && !-e "$folder/member")
@@ -153,12 +156,7 @@ sub judge_traces
 		);
 	}
 
-	my @places = $planned ? ($planned->{data}, $planned->{place} // ()) : ();
-	my $obstacle = first
-	{
-		my $trace = $_;
-		index($trace->{path}, "$folder/") == 0 || grep { $_ eq ($trace->{data} // '') } @places;
-	} @traces;
+	my $obstacle = first { index($_->{path}, "$folder/") == 0 } @traces;
 	my $path = ($obstacle // $traces[0])->{path};
 	return $self->in_state(
 		$obstacle ? 'no_folder' : 'stray',
@@ -191,10 +189,7 @@ sub judge_others
 sub absent_volumes
 {
 	my ($name, $planned) = @_;
-	my $place =
-		$planned
-	  ? $planned->{place} // $planned->{data}
-	  : PgQuorum::Member::default_place($name);
+	my $place = $planned ? $planned->{place} : PgQuorum::Member::default_place($name);
 	return map { PgQuorum::Volume::absent_above($_) } PgQuorum::Member::home(), $place;
 }
 
@@ -204,6 +199,7 @@ sub gather
 {
 	my ($class, $name, $option, $plan) = @_;
 	my $self = bless { name => $name, state => 'new' }, $class;
+	return $self->in_conversion if PgQuorum::OldLayout::is_converting(PgQuorum::Member::home(), $name);
 	if (-e PgQuorum::Member::home() . "/$name/member")
 	{
 		$self = $class->of_member(PgQuorum::Member->find($name));
@@ -220,7 +216,7 @@ sub gather
 
 	my $planned = $self->{planned} = $plan && $plan->($self->{member});
 	my @traces = PgQuorum::Traces::of_name($name);
-	return $self->judge_traces($planned, @traces) if @traces;
+	return $self->judge_traces(@traces) if @traces;
 
 	if (my ($mount_point) = absent_volumes($name, $planned))
 	{
@@ -272,7 +268,7 @@ sub explanation
 			  . how_to_invite($name)
 			  . ", and then \"pg_quorum join\" here. $remedy");
 	}
-	$remedy .= ' ' . way_out($name) if $state ne 'unlinked';
+	$remedy .= ' ' . way_out($name) if $state ne 'unlinked' && $state ne 'converting';
 	return ("member \"$name\" is not complete: $problem", $remedy);
 }
 

@@ -1,11 +1,11 @@
-# PgQuorum::Standalone - the folder and the user of a member that stands alone.
+# PgQuorum::Standalone - the folder and the user of a member.
 #
-# Such a member has all in one folder: its description, its certificates and, in "data", its
-# instance.  Where other members have their folder, it has a link to this one.  All stored paths
-# lead through that link, so the folder can move.  The link also shows that the machine has a
-# member while the volume is away.
+# A member stands alone, and has all in one folder: its description, its certificates and, in "data",
+# its instance.  If that folder is not in the home of the members, a link with its name is.  All
+# stored paths lead through that link, so the folder can move.  The link also shows that the machine
+# has a member while the volume is away.
 #
-# Nothing of Debian's tools for clusters knows the instance, and the user "postgres" cannot read it.
+# No package of PostgreSQL knows the instance, and the user "postgres" cannot read it.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -26,6 +26,12 @@ use constant USER => 'pg_quorum';
 
 # Places in the result of stat()
 use constant { STAT_MODE => 2, STAT_OWNER => 4 };
+
+# The user of a member that this process makes
+sub new_user
+{
+	return $> == 0 ? USER : user_name($>);
+}
 
 sub link_of
 {
@@ -69,7 +75,7 @@ sub make_place
 {
 	my ($member) = @_;
 	my $place = $member->{place};
-	my @strangers = grep { $_ ne 'lost+found' } files_in($place);
+	my @strangers = grep { $_ ne 'lost+found' && $_ ne '.discarded' } files_in($place);
 	if (@strangers && !is_same_file($place, link_of($member)) && !-e "$place/member")
 	{
 		fail("folder \"$place\" is not empty",

@@ -20,23 +20,14 @@ use Exporter 'import';
 
 our @EXPORT_OK = qw(allow_elections be_patient make_leader pg_ctl prevent_elections);
 
-# Start, stop or restart a server, for a fraction of what the command and Debian's tools cost.
+# Start, stop or restart a server, for a fraction of what the command costs.
 # Further arguments are its environment variables, as NAME=VALUE.
 sub pg_ctl
 {
 	my ($host, $action, @variables) = @_;
-	my $member = $host->member;
-	my $log =
-	  $member->{cluster}
-	  ? "/var/log/postgresql/postgresql-$member->{version}-$member->{cluster}.log"
-	  : "$member->{data}/server.log";
-	$host->must(
-		[
-			'env', @variables, qw(pg_ctl -t 240 -D),
-			$member->{data}, '-l', $log, '-o',
-			'-c config_file=' . $host->config_dir . '/postgresql.conf', $action
-		],
-		user => 'postgres');
+	my $data = $host->data_dir;
+	$host->must([ 'env', @variables, qw(pg_ctl -t 240 -D), $data, '-l', "$data/server.log", $action ],
+		user => $host->server_user);
 	return;
 }
 

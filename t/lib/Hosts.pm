@@ -43,6 +43,15 @@ use List::Util 'first';
 use Psql;
 use Timeout;
 
+# The bed of this process, as "hosts" and "pid"
+my %own;
+
+END
+{
+	local $? = 0;
+	$_->save_log for grep { $own{pid} == $$ && $_->is_on } @{ $own{hosts} // [] };
+}
+
 # Why no bed can be made here, or undef.
 sub obstacle
 {
@@ -107,6 +116,7 @@ sub new
 		hosts => [],
 		last_number => 0
 	}, $class;
+	%own = (hosts => $self->{hosts}, pid => $$);
 	make_path($self->{folder}, $self->{logs});
 	$self->start_network;
 	$self->start_name_server;

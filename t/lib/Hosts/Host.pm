@@ -109,6 +109,14 @@ sub is_running { my ($self) = @_; return $self->is_on && !$self->{frozen} }
 # Commands and files
 # ---------------------------------------------------------------------------
 
+# The ids and the home of a user.  That of the members exists only on their hosts.
+sub account
+{
+	my ($self, $user) = @_;
+	return (getpwnam($user))[ 2, 3, 7 ] if $user ne 'pg_quorum';
+	return $self->read_file('/etc/passwd') =~ /^$user:[^:]*:(\d+):(\d+):[^:]*:([^:]*)/m;
+}
+
 # The words that run a command on the host.  The command is a list, or a line
 # for bash.  Options: user (default root), and env, a hash of variables.
 sub command
@@ -116,7 +124,7 @@ sub command
 	my ($self, $command, %args) = @_;
 	croak "$self->{name} has no power" unless $self->is_on;
 	my $user = $args{user} // 'root';
-	my ($uid, $gid, $home) = (getpwnam($user))[ 2, 3, 7 ];
+	my ($uid, $gid, $home) = $self->account($user);
 	croak "there is no user \"$user\"" unless defined $uid;
 	my %env = (
 		PATH => join(':', Hosts::Member::folders(), Hosts::System::PATH),
@@ -180,7 +188,7 @@ sub path
 	croak "$self->{name} has no power" unless $self->is_on;
 	my $root = "/proc/$self->{init}/root";
 
-	# The link of a member that stands alone would lead to this machine's files.
+	# The link of a member would lead to this machine's files.
 	my ($link, $rest) = $path =~ m{\A(/etc/pg_quorum/[^/]+)(/.*)};
 	my $target = defined $link ? readlink("$root$link") : undef;
 	return defined $target ? "$root$target$rest" : "$root$path";
@@ -270,6 +278,7 @@ sub power_cut
 	my ($self, %how) = @_;
 	$self->link_down;
 	my @stopped = $self->stop_processes;
+	$self->save_log;
 	if (my $disk = $self->{volatile_disk})
 	{
 		my $outcome = $disk->lose_power($self->path('/srv'), %how);
@@ -290,6 +299,7 @@ sub switch_off
 	my ($self) = @_;
 	$self->link_down;
 	my @stopped = $self->stop_processes;
+	$self->save_log;
 	Hosts::System::must(qw(sync -f), $self->path('/srv'));
 	$self->end_machine(@stopped);
 	return;
@@ -361,7 +371,7 @@ sub continue_processes
 sub kill_processes_of
 {
 	my ($self, $user) = @_;
-	my $uid = getpwnam($user);
+	my ($uid) = $self->account($user);
 	my @all = $self->stop_processes;
 	my @doomed =
 	  grep { (Hosts::System::read_file("/proc/$_/status") // '') =~ /^Uid:\s+$uid\s/m } @all;

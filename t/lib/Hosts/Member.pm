@@ -113,7 +113,7 @@ sub make_proxy
 		],
 		user => 'postgres');
 	$self->must("umask 077; echo '*:*:*:tester:tester' >~/.pgpass", user => 'postgres');
-	$self->{proxy} = { data => $data, port => 5432 };
+	$self->{proxy} = { data => $data, port => 5432, user => 'postgres' };
 	$self->append_file("$data/pg_hba.conf", "host all all all scram-sha-256\n");
 	$self->append_conf(<<"CONF");
 listen_addresses = '*'
@@ -154,7 +154,10 @@ sub member { my ($self) = @_; return $self->{member} // $self->{proxy} // $self-
 sub port { my ($self) = @_; return $self->member->{port} }
 sub data_dir { my ($self) = @_; return $self->member->{data} }
 
-# The folder of postgresql.conf and pg_hba.conf.
+sub server_user { my ($self) = @_; return $self->member->{user} }
+
+# The folder of postgresql.conf and pg_hba.conf.  An earlier release may have made one of Debian's
+# clusters.
 sub config_dir
 {
 	my ($self) = @_;
@@ -177,9 +180,18 @@ sub server_log
 	my ($self) = @_;
 	my $member = $self->member;
 	return Hosts::System::read_file("$self->{logs}/postgresql/proxy.log") if $self->{proxy};
-	return $self->read_file("$member->{data}/server.log") unless $member->{cluster};
-	return Hosts::System::read_file(
-		"$self->{logs}/postgresql/postgresql-$member->{version}-$member->{cluster}.log");
+	return Hosts::System::read_file("$self->{logs}/server.log") if !$self->is_on;
+	return $self->read_file("$member->{data}/server.log");
+}
+
+# Copy that log from the host's disk, which may hang, to the logs that outlast the bed.
+sub save_log
+{
+	my ($self) = @_;
+	return if !$self->{member};
+	my $copy = 'timeout -s KILL 5 cp --no-preserve=mode "$0" "$1" 2>/dev/null';
+	system('sh', '-c', $copy, $self->path($self->data_dir . '/server.log'), "$self->{logs}/server.log");
+	return;
 }
 
 # How other hosts, and the test itself, reach the member.
@@ -204,8 +216,11 @@ sub psql_target
 	  . ($self->member->{cluster} ? '/run/postgresql' : $self->data_dir)
 	  . ' port='
 	  . $self->port
-	  . ' dbname=postgres';
+	  . ' dbname=postgres user=postgres';
 }
+
+# Only the server's user gets in through its socket.
+sub psql_user { my ($self, $on) = @_; return defined $on ? 'postgres' : $self->server_user }
 
 # The command and the options with which psql runs here.
 sub psql_command
@@ -213,7 +228,7 @@ sub psql_command
 	my ($self, %args) = @_;
 	return (
 		[ qw(psql -X -q -A -t -w), @{ $args{options} // [] }, '-d', $self->psql_target($args{on}) ],
-		user => 'postgres',
+		user => $self->psql_user($args{on}),
 		%args);
 }
 
@@ -228,7 +243,7 @@ sub psql
 	) if !Psql::takes($sql) || !$self->is_running || grep { !/^(?:on|timeout)$/ } keys %args;
 
 	my $psql =
-	  Psql->of($self->psql_target($args{on}), $self->command(['psql'], user => 'postgres'));
+	  Psql->of($self->psql_target($args{on}), $self->command(['psql'], user => $self->psql_user($args{on})));
 	my ($status, @texts) =
 	  $psql->run($sql, timeout => $args{timeout} // 300, VERBOSITY => 'verbose');
 	return ($status // 137, @texts);
