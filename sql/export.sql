@@ -30,7 +30,7 @@ COMMIT;
 
 -- not over keys that are there, not below the store's revisions
 SELECT quorum.import('SELECT chunk FROM copy ORDER BY n');
-SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', replace => true);
+SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'keep', replace => true);
 SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', revision => '500', replace => true);
 SELECT quorum.revision();
 
@@ -55,7 +55,7 @@ DROP EXTENSION pg_quorum;
 CREATE EXTENSION pg_quorum;
 RESET client_min_messages;
 SELECT quorum.revision();
-SELECT quorum.import('SELECT chunk FROM copy ORDER BY n') - (SELECT max(mod_revision) FROM before) AS beyond;
+SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'keep') - (SELECT max(mod_revision) FROM before) AS beyond;
 SELECT count(*) AS differ
 FROM quorum.range(''::bytea, prefix => true) AS r FULL JOIN before AS b USING (key)
 WHERE r IS DISTINCT FROM b;
@@ -63,7 +63,7 @@ SELECT keys, granted FROM quorum.lease_ttl(77);
 SELECT quorum.lease_revoke(77), quorum.get('leased') IS NULL AS revoked;
 SELECT * FROM quorum.check();
 -- and once more, far above
-SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'bump', true) > 1000000000 AS bumped;
+SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', replace => true) > 1000000000 AS bumped;
 SELECT count(*) FROM quorum.keys;
 SELECT quorum.compacted_revision() = quorum.revision() AS compacted;
 SELECT quorum.put('z', '1') - quorum.compacted_revision() AS one;

@@ -49,7 +49,7 @@ my %HINT_FOR = (
 	import_not_empty =>
 	  'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
 	import_revision => 'Omit --revision, or give a greater one, to restore them as later ones.',
-	clock_behind =>
+	wrong_clock =>
 	  'Correct the clock, or give --revision a number above all that clients have seen.',
 	import_damaged => 'Take another backup.');
 

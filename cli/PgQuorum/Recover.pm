@@ -38,12 +38,8 @@ use PgQuorum::Lineage
   qw(names lineage finding are_together descends former_members has_other_authority move_into_cluster LOST_ACCESS);
 use PgQuorum::Peers;
 
-# With this for the revisions to skip, a cluster begins at the microseconds since the year 2000
-# (src/sql/copy/revision_clock.c).  That year has this Unix time.
-use constant { SKIP_TO_CLOCK => -2, YEAR_2000 => 946_684_800 };
-
-# A revision that is further from this machine's clock gets a warning.
-use constant CLOCK_TOLERANCE_SECONDS => 600;
+# With this for the revisions to skip, a cluster takes its revision from the clock.
+use constant SKIP_TO_CLOCK => -2;
 
 # How long a leader may outlive its majority, and a follower may take to get its vote
 use constant WAIT_SECONDS => 30;
@@ -612,25 +608,6 @@ sub request_founding
 	return $founder->{problem};
 }
 
-# Only a revision from the clock exceeds the tokens of clusters that the founder does not know.
-sub warn_unless_revision_follows_clock
-{
-	my ($founder) = @_;
-
-	# The revision rises when the new leader applies its first entry.
-	my $last_index = reported_number($founder, 'last_log_index');
-	my $has_applied_it = sub { reported_number($founder, 'applied_index') >= $last_index };
-	return if !$founder->await(WAIT_SECONDS, $has_applied_it);
-
-	my $revision = reported_number($founder, 'revision');
-	my $error = $revision / 1_000_000 + YEAR_2000 - time();
-	return if abs($error) < CLOCK_TOLERANCE_SECONDS;
-	warning("the new revision, $revision, does not follow this machine's clock, so another "
-		  . "cluster that stems from the same data may have given out higher tokens\n"
-		  . 'Hint: A clock is wrong, or the revisions were ahead of it.');
-	return;
-}
-
 # Let the followers join the founder's cluster.  Returns a sentence for each that has not joined.
 sub add_followers
 {
@@ -746,7 +723,6 @@ sub recover
 		push(@problems, 'Not all members have their votes yet. See "pg_quorum doctor".');
 	}
 
-	warn_unless_revision_follows_clock($founder) if !$is_resumed;
 	report_result($founder, $plan, @problems);
 	remove_file($file);
 	exit 1 if @problems;

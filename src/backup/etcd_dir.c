@@ -60,6 +60,7 @@ typedef struct OpenDir
 	int			fd;				/* of the database; -1: not open */
 	Load	   *load;
 	uint64		import;
+	int64		planned;		/* the revision that the load gives the store */
 	CopyState	state;			/* of the load */
 	List	   *obstacles;		/* dir.unloadable is the first */
 	char	   *v2_keys;		/* what to say of them, or NULL */
@@ -329,6 +330,20 @@ describe_v2_keys(const char *example)
 }
 
 /*
+ * etcd keeps the label for ever, but its first election ends the first term.
+ * The label's index is always outdated here.
+ */
+static bool
+is_own_backup(OpenDir *self)
+{
+	Label		label;
+
+	(void) load_label(self->load, &label);
+	return label.cluster_id != 0 && label.revision == self->dir.revision &&
+		self->dir.last_term <= 1;
+}
+
+/*
  * Read the database, the snapshot and the WAL.  Returns NULL, or what is
  * wrong.
  */
@@ -358,6 +373,7 @@ read_directory(OpenDir *self, const char *path)
 	dir->term = wal->term;
 	dir->applied_index = wal->applied_index;
 	wal_last(wal, &dir->last_index, &dir->last_term);
+	dir->is_own_backup = is_own_backup(self);
 	self->obstacles = replay_wal(self->load, wal, &self->nospace);
 	dir->unloadable = self->obstacles != NIL ? linitial(self->obstacles) : NULL;
 	self->v2_keys = describe_v2_keys(v2_keys_find(snapshot, wal));
@@ -413,13 +429,14 @@ etcd_dir_open(const char *path, const char **wrong)
 }
 
 void
-etcd_dir_begin(EtcdDir *dir, uint64 import)
+etcd_dir_begin(EtcdDir *dir, uint64 import, int64 revision)
 {
 	OpenDir    *self = (OpenDir *) dir;
 
 	(void) load_start(self->load);
 	memset(&self->state, 0, sizeof(self->state));
 	self->import = import;
+	self->planned = revision;
 	dir->keys = 0;
 }
 
@@ -508,7 +525,7 @@ etcd_dir_next(EtcdDir *dir, const char **wrong)
 	request->items.len = len;
 	request->last = chunk.trailer != NULL;
 	if (chunk.header != NULL)
-		request->planned_revision = dir->revision;
+		request->planned_revision = self->planned;
 	quorum__command__init(command);
 	command->internal = true;
 	command->op_case = QUORUM__COMMAND__OP_IMPORT;
@@ -555,7 +572,7 @@ discard_commands(EtcdDir *dir)
 	const Quorum__Command *command;
 	const char *wrong;
 
-	etcd_dir_begin(dir, 1);
+	etcd_dir_begin(dir, 1, dir->revision);
 	do
 	{
 		MemoryContextReset(context);

@@ -45,6 +45,12 @@ typedef struct EtcdDir
 	uint64		size;			/* of the database, in bytes */
 
 	/*
+	 * It is a backup of pg_quorum as "etcdutl snapshot restore" has left it,
+	 * without --bump-revision.  So clients may have seen later revisions.
+	 */
+	bool		is_own_backup;
+
+	/*
 	 * Why the contents cannot be loaded, or NULL.  The fields above are valid
 	 * all the same, and another member's directory may be newer.
 	 */
@@ -63,13 +69,16 @@ typedef struct EtcdDir
  */
 extern EtcdDir *etcd_dir_open(const char *path, const char **wrong);
 
-/* Begin the load, or begin it again.  import is a random number other than 0. */
-extern void etcd_dir_begin(EtcdDir *dir, uint64 import);
+/*
+ * Begin the load, or begin it again.  import is a random number other than 0.
+ * All revisions are raised alike, so that dir->revision becomes revision.
+ */
+extern void etcd_dir_begin(EtcdDir *dir, uint64 import, int64 revision);
 
 /*
- * The next command of an import that keeps the revisions, in the current memory
- * context.  Returns NULL and sets *wrong if the contents are damaged or do not
- * fit.  The cluster version must be 2 or higher.
+ * The next command of the import, in the current memory context.  Returns NULL
+ * and sets *wrong if the contents are damaged or do not fit.  The cluster
+ * version must be 2 or higher.
  *
  * Nothing is visible until the command with import->last is applied, and then
  * everything is, with the writes in the WAL.

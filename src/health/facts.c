@@ -186,20 +186,6 @@ health_has_spare_voter(Relation store)
 	return d->working > roll_majority(&d->roll);
 }
 
-/*
- * Each majority of two members includes both.  But an entry that is not applied
- * may have added a third, and a member that takes no part may be an old copy.
- */
-bool
-health_has_all_writes(Relation store)
-{
-	Diagnosis  *d = palloc0(sizeof(Diagnosis));
-
-	facts_gather(d, store);
-	return d->takes_part && d->nmembers <= 2 && d->voters == d->nmembers &&
-		d->status.applied_index == d->status.last_index;
-}
-
 Ruling
 health_judge(Relation store, JudgeStep step, uint64 member)
 {

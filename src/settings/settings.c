@@ -49,6 +49,7 @@ int			setting_max_learners;
 int			setting_initial_cluster_state = CLUSTER_NEW;
 int			setting_founding_quorum = FOUNDING_ALL;
 bool		setting_force_new_cluster;
+bool		setting_keep_revisions;
 char	   *setting_etcd_data_dir;
 bool		setting_etcd_enable_v2;
 int			setting_queue_size;
@@ -599,6 +600,11 @@ settings_define(void)
 							 "Removes all other members when the server starts.",
 							 "The cluster and this member keep their ids.",
 							 &setting_force_new_cluster, false,
+							 fixed, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.keep_revisions",
+							 "Keeps the revisions and the history at a start from data that may be old.",
+							 "If it is old, fencing tokens are given out again.",
+							 &setting_keep_revisions, false,
 							 fixed, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.etcd_data_dir",
 							   "Sets the data directory of a stopped etcd that this member takes over.",

@@ -21,6 +21,7 @@ extern char *setting_initial_cluster_token;
 extern int	setting_initial_cluster_state;	/* InitialClusterState */
 extern int	setting_founding_quorum;	/* FoundingQuorum */
 extern bool setting_force_new_cluster;
+extern bool setting_keep_revisions;
 extern char *setting_etcd_data_dir;
 extern bool setting_etcd_enable_v2;
 extern int	setting_queue_size;	/* KB; for long requests and results */

@@ -146,7 +146,7 @@ my $expected = $source->sql($leader, $contents);
 my $target = QuorumCluster->new('target', conf => "pg_quorum.request_timeout = '2min'")->start;
 my ($t) = $target->followers;
 is(load_file($target, $t, $at_rest), '', 'the copy is loaded into a table');
-is($target->sql($t, "$import)"), $revision, 'imported, at the revision of the copy');
+is($target->sql($t, "$import, 'keep')"), $revision, 'imported, at the revision of the copy');
 is($target->differences, '', 'all members have the same');
 for my $i ($target->members)
 {

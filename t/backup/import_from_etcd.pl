@@ -111,7 +111,7 @@ my $lease  = call('/lease/grant', { TTL => 1000, ID => 777 })->{ID};
 my $unused = call('/lease/grant', { TTL => 2000, ID => 888 })->{ID};
 put_all(map { [ "leased/$_", 'x', $lease ] } 1 .. 10);
 
-my $revision = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source')");
+my $revision = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', revision => 'keep')");
 is($revision, call('/kv/range', { key => b64('empty') })->{header}{revision}, 'the revision is that of the etcd');
 ok(told_by_us(0) eq told_by_etcd($revision), 'all keys are there, with values, revisions, versions and leases');
 is($cluster->sql($leader, 'SELECT id, granted FROM quorum.leases ORDER BY id'), "777|00:16:40\n888|00:33:20", 'leases too, with their times');
@@ -124,9 +124,9 @@ is($cluster->sql($leader, q{SELECT quorum.count('leased/', prefix => true)}), '0
 # What is there is not overwritten by mistake, and revisions never go back.
 my ($state, $words) = import_it("'$source'");
 is($state, '55000', 'not over what is there');
-($state) = import_it("'$source', replace => true");
+($state) = import_it("'$source', revision => 'keep', replace => true");
 is($state, '55000', 'nor with revisions that this store has gone beyond');
-my $bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', revision => 'bump', replace => true)");
+my $bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', replace => true)");
 cmp_ok($bumped, '>', 1_000_000_000, 'but as later ones');
 ok(told_by_us($bumped - $revision) eq told_by_etcd($revision), 'with everything else as it was');
 

@@ -83,7 +83,7 @@ for my $version (@versions)
 		gateway => 1,
 		conf => "pg_quorum.request_timeout = '60s'")->start;
 	like(
-		output_of($restore, "$folder/newer$version", $importer->conninfo(1)),
+		output_of($restore, qw(--revision keep), "$folder/newer$version", $importer->conninfo(1)),
 		qr/the store is at revision @{[ $revision + 3 ]}$/,
 		'it is imported');
 	same_history(
@@ -109,7 +109,7 @@ my $target = QuorumCluster->new(
 	gateway => 1,
 	conf => "pg_quorum.request_timeout = '60s'")->start;
 like(
-	output_of($restore, "$folder/from_etcd", $target->conninfo(1)),
+	output_of($restore, qw(--revision keep), "$folder/from_etcd", $target->conninfo(1)),
 	qr/the store is at revision @{[ $revision + 22 ]}$/,
 	"a file of Debian's etcd is imported");
 etcdctl($target->endpoint(1), 'snapshot', 'save', "$folder/again");

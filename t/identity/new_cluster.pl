@@ -72,12 +72,12 @@ mkdir($obstacle) or die "could not create folder \"$obstacle\": $!";
 $cluster->wait_until('loss of the leader',
 	sub { ($cluster->try_sql($survivor, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
 my $session = $cluster->session($survivor);
-$cluster->send_to($session, 'SELECT quorum.new_cluster();');
+$cluster->send_to($session, 'SELECT quorum.new_cluster(0);');
 ok($cluster->wait_until('a failed start', sub { slurp_file($cluster->node($survivor)->logfile) =~ /could not create file "pg_quorum.identity.tmp"/ }),
 	'the worker fails while it founds the cluster');
 is($cluster->sql($survivor, "SELECT quorum.get('old/1', serializable => true)"), 'x', 'serializable reads work meanwhile');
 is($cluster->sql($survivor, 'SELECT count(*) > 2 FROM quorum.export(serializable => true)'), 't', 'and exports');
-($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SET statement_timeout = '50s'; SELECT quorum.new_cluster()");
+($state, $message) = $cluster->sql_error($survivor, "SET pg_quorum.request_timeout = '1s'; SET statement_timeout = '50s'; SELECT quorum.new_cluster(0)");
 like($state, qr/^(?:57P03|08007)$/, 'a call that waits fails') or diag($message);
 unlike($message, qr/statement timeout/, 'after pg_quorum.request_timeout');
 $cluster->node($survivor)->stop('immediate');
@@ -213,8 +213,8 @@ $restored->start;
 ok($restored->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"), 'a restored backup is quarantined');
 my (undef, $founded, $warning) = $restored->psql('postgres', 'SELECT quorum.new_cluster()');
 is($founded, 't', 'it founds a new cluster');
-like($warning, qr/WARNING: .*revisions and fencing tokens.*HINT: .*'bump'/s, 'with a warning, since later writes may be missing');
-is($restored->safe_psql('postgres', "SELECT quorum.get('k'), quorum.revision()"), "saved|$revision", 'with its data and revision');
-cmp_ok($restored->safe_psql('postgres', "SELECT quorum.put('k', 'new')"), '>', $revision, 'which takes writes');
+is($warning, '', 'without a warning');
+is($restored->safe_psql('postgres', "SELECT value, mod_revision FROM quorum.get_kv('k')"), "saved|$revision", 'with its data');
+cmp_ok($restored->safe_psql('postgres', "SELECT quorum.put('k', 'new')"), '>', $revision + 10**9, 'far beyond the writes that may be missing');
 $restored->stop;
 done_testing();

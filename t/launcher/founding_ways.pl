@@ -100,12 +100,18 @@ shows(1, 'SELECT count(*) FROM quorum.members WHERE NOT is_learner', qr/^3$/, 'a
 
 put(1, 'of three');
 my $before = $cluster->sql(1, $ids);
+my $seen = $cluster->sql(1, 'SELECT quorum.revision()');
 has($_, 'of three', "n$_ has caught up") for 2, 3;
 $cluster->node($_)->stop for 2, 3;
 restart(1, 'force_new_cluster = on');
 has(1, 'of three', 'one member goes on alone');
 is($cluster->sql(1, $ids), $before, 'with the same ids');
 is($cluster->sql(1, $names), 'n1', 'and without the others');
+cmp_ok(
+	$cluster->sql(1, 'SELECT quorum.compacted_revision()'),
+	'>',
+	$seen + 10**9,
+	'far beyond the revisions that those may have given out');
 
 put(1, 'of one');
 my $logged = -s $cluster->node(2)->logfile;
@@ -176,7 +182,7 @@ for my $call (
 $cluster->await_gateways;
 my $grpc = Grpc->new($cluster->endpoint(1));
 $grpc->send_call('KV/Range', key_of('k', serializable => \1));
-is($cluster->sql(1, "SELECT quorum.import('SELECT chunk FROM copy ORDER BY n')"),
+is($cluster->sql(1, "SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'keep')"),
 	$revision, 'the import keeps the revision');
 is(Grpc::unb64($grpc->answer->{responses}[0]{kvs}[0]{value}),
 	'last', 'a call of the gateway has waited for it');

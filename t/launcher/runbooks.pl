@@ -28,6 +28,7 @@ my @hosts = map { $bed->add("m$_") } 1 .. ($ENV{PGQ_SOAK} ? 3 : 2);
 my ($first, $final) = @hosts[ 0, -1 ];
 my @others = @hosts[ 1 .. $#hosts ];
 my ($is_etcd, %runs, $writes);
+my $highest = 0;
 
 sub url { my ($host) = @_; return 'http://' . $host->address . ':2380' }
 
@@ -44,7 +45,16 @@ sub id_of
 	my ($host) = @_;
 	return members() =~ /^(\w+), \w+, \Q${\ $host->name}\E,/m ? $1 : undef;
 }
-sub write_more { ctl($first, qw(put k), ++$writes); return $writes }
+
+# etcd gives revisions out again after a restore, unless it is told not to.
+sub write_more
+{
+	my ($revision) = ctl($first, qw(put k), ++$writes, qw(-w fields)) =~ /"Revision" : (\d+)/;
+	return $writes if $is_etcd;
+	cmp_ok($revision, '>', $highest, 'a write gets a revision that none has had');
+	$highest = $revision;
+	return $writes;
+}
 
 sub stop
 {
@@ -327,6 +337,7 @@ for my $subject ($ENV{PGQ_SUBJECT} // ($ENV{PGQ_SOAK} ? qw(etcd pg_quorum) : 'pg
 				  split(/\n/, members())),
 			list_of(@hosts),
 			'all are members');
+		write_more();
 	}
 	stop(@hosts);
 }

@@ -96,7 +96,7 @@ ok($single->wait_until('return', sub { ($from->psql('postgres', "SELECT quorum.g
 	'one can return to the old version');
 $from->stop('fast');
 $single->start_member(1);
-$single->sql(1, 'SELECT quorum.new_cluster()');
+$single->sql(1, 'SELECT quorum.new_cluster(0)');
 is($single->sql(1, $state), $before, 'a single member founds a cluster with the same data and revisions');
 cmp_ok($single->sql(1, "SELECT quorum.put('a', 'changed')"), '>', 0, 'and takes writes');
 

@@ -110,7 +110,7 @@ sub import_copy
 	return $target->sql(
 		1, "CREATE TEMP TABLE copy (n bigint GENERATED ALWAYS AS IDENTITY, chunk bytea);
 		COPY copy (chunk) FROM '$file' WITH (FORMAT binary);
-		SELECT quorum.import('SELECT chunk FROM copy ORDER BY n')");
+		SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'keep')");
 }
 
 sub export_restores
@@ -170,7 +170,7 @@ sub command_restores
 		'--port', PostgreSQL::Test::Cluster::get_free_port(),
 		'--bin', $ENV{PG_BIN});
 	like(
-		output_of($command, 'restore', $file),
+		output_of($command, qw(restore --revision keep), $file),
 		qr/the store is at revision/,
 		"$release->{number}: the command takes the snapshot");
 	is_deeply([ split(/\n/, output_of($command, qw(psql -XAtc), query_of('keys'))) ],
@@ -189,7 +189,7 @@ sub base_backup_restores
 	$node->safe_psql('postgres', 'ALTER EXTENSION pg_quorum UPDATE');
 	ok($node->poll_query_until('postgres', "SELECT role = 'quarantined' FROM quorum.status"),
 		"$name: it is quarantined");
-	$node->safe_psql('postgres', 'SELECT quorum.new_cluster()');
+	$node->safe_psql('postgres', 'SELECT quorum.new_cluster(0)');
 	ok($node->poll_query_until('postgres', "SELECT role = 'leader' FROM quorum.status"),
 		"$name: and becomes a new cluster");
 	has_contents($name, $node, $expected, parts_but($expected));

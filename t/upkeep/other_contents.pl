@@ -26,7 +26,7 @@ $cluster->sql(1, "SELECT quorum.put('key', 'old cluster')");
 # Member 3 founds a cluster of its own while the others are down.
 $cluster->node($_)->stop('fast') for 1, 2;
 $cluster->wait_until('loss of the leader', sub { ($cluster->try_sql(3, 'SELECT leader IS NULL FROM quorum.status') // '') eq 't' });
-$cluster->sql(3, 'SELECT quorum.new_cluster()');
+$cluster->sql(3, 'SELECT quorum.new_cluster(0)');
 $cluster->sql(3, "SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('key', 'new cluster')) FROM generate_series(1, 100)");
 

@@ -29,6 +29,7 @@ typedef struct OpenDir
 	MemoryContext context;
 	const SimEtcdDir *source;
 	uint64		import;
+	int64		planned;		/* the revision that the load gives the store */
 	CopyState	state;			/* of the load */
 } OpenDir;
 
@@ -178,12 +179,13 @@ etcd_dir_close(EtcdDir *dir)
 /* ---------- the load ---------- */
 
 void
-etcd_dir_begin(EtcdDir *dir, uint64 import)
+etcd_dir_begin(EtcdDir *dir, uint64 import, int64 revision)
 {
 	OpenDir    *self = (OpenDir *) dir;
 
 	memset(&self->state, 0, sizeof(self->state));
 	self->import = import;
+	self->planned = revision;
 	dir->keys = 0;
 	sim_count("takeovers: loads begun");
 }
@@ -245,7 +247,7 @@ make_command(const OpenDir *self, const Quorum__CopyChunk *chunk)
 	request->items.len = len;
 	request->last = chunk->trailer != NULL;
 	if (chunk->header != NULL)
-		request->planned_revision = self->dir.revision;
+		request->planned_revision = self->planned;
 	quorum__command__init(command);
 	command->internal = true;
 	command->op_case = QUORUM__COMMAND__OP_IMPORT;

@@ -193,9 +193,15 @@ original_may_exist(void)
  * and this member is another instance, so the old members count for nothing.
  */
 static void
-request_new_cluster(uint64 cluster_id, uint64 member_id)
+request_new_cluster(uint64 cluster_id, uint64 member_id, int64 skip_revisions)
 {
 	MemberMeta *meta = &worker->meta;
+
+	if (skip_revisions > 0)
+	{
+		meta->skip_revisions = skip_revisions;
+		meta->skip_index = 0;
+	}
 
 	/* a repeated request must not take its own ids for the old ones */
 	if (!meta->founding)
@@ -219,15 +225,15 @@ request_new_cluster(uint64 cluster_id, uint64 member_id)
 }
 
 void
-new_cluster_request_with_same_ids(void)
+new_cluster_request_with_same_ids(int64 skip_revisions)
 {
 	const MemberMeta *meta = &worker->meta;
 
 	/* an instance that asks to rejoin has a random number in place of its id */
 	if (meta->keeps_store)
-		request_new_cluster(meta->cluster_id, meta->replaces);
+		request_new_cluster(meta->cluster_id, meta->replaces, skip_revisions);
 	else
-		request_new_cluster(meta->cluster_id, meta->member_id);
+		request_new_cluster(meta->cluster_id, meta->member_id, skip_revisions);
 }
 
 int64
@@ -247,11 +253,6 @@ new_cluster_request(int64 skip_revisions)
 {
 	uint64		cluster_id = world_random_number();
 
-	if (skip_revisions > 0)
-	{
-		worker->meta.skip_revisions = skip_revisions;
-		worker->meta.skip_index = 0;
-	}
-	request_new_cluster(cluster_id, world_random_number());
+	request_new_cluster(cluster_id, world_random_number(), skip_revisions);
 	phase_enter_later(PHASE_STARTING_OVER);
 }

@@ -13,11 +13,13 @@
 #ifndef PGQ_MEMBER_NEW_CLUSTER_H
 #define PGQ_MEMBER_NEW_CLUSTER_H
 
+#include "member/membership/revision_clock.h"
+
 /*
  * A skip_revisions up to this is a count; thousands of them leave the revision
  * far from the greatest number.  A greater one is the revision to go to.
  */
-#define MAX_SKIP_REVISIONS		INT64CONST(1000000000000)
+#define MAX_SKIP_REVISIONS		REVISION_CLOCK_BASE
 
 /*
  * All functions are for the raft worker, in a turn.  A request is stored, and
@@ -34,7 +36,7 @@ extern void new_cluster_request(int64 skip_revisions);
 extern int64 new_cluster_revisions_to_skip(int64 revision);
 
 /* Request a cluster that keeps the ids of this member and its cluster */
-extern void new_cluster_request_with_same_ids(void);
+extern void new_cluster_request_with_same_ids(int64 skip_revisions);
 
 /* Make the requested cluster.  There must be no consensus core yet. */
 extern void new_cluster_finish(void);

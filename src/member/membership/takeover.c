@@ -24,6 +24,7 @@
 #include "address/address.h"
 #include "member/links/peers.h"
 #include "member/membership/identity.h"
+#include "member/membership/revision_clock.h"
 #include "member/membership/takeover.h"
 #include "member/reports/reach.h"
 #include "member/requests/requests.h"
@@ -469,6 +470,15 @@ explain_refusal(StoreError error)
 	}
 }
 
+/* A takeover of etcd loses no write, but a return to a backup does. */
+static int64
+revision_after_load(const EtcdDir *dir)
+{
+	if (!dir->is_own_backup || setting_keep_revisions)
+		return dir->revision;
+	return revision_clock_recover(dir->revision);
+}
+
 /*
  * Begin the load and return true, if this leader is the one to do it.  takeover
  * is NULL if it has no directory, and can only hand over.
@@ -509,7 +519,8 @@ begin_load(Takeover *takeover, uint64 term)
 	takeover->all_proposed = false;
 	takeover->error = STORE_OK;
 	takeover->logged_at = clock_now();
-	etcd_dir_begin(takeover->dir, takeover->import_id);
+	etcd_dir_begin(takeover->dir, takeover->import_id,
+				   revision_after_load(takeover->dir));
 	ereport(LOG,
 			(errmsg("loading the data directory of etcd, with a database of " UINT64_FORMAT " bytes",
 					takeover->dir->size)));

@@ -68,6 +68,16 @@ decide_recovery(const StartFacts *facts, Creation creation)
 	return RECOVER_NOTHING;
 }
 
+static bool
+decide_may_lack_writes(const StartFacts *facts, Creation creation)
+{
+	if (creation != CREATE_NOTHING)
+		return false;
+	return facts->role != STORED_SOLE_MEMBER ||
+		facts->files != FILES_ORIGINAL ||
+		facts->quarantine != QUARANTINE_NONE;
+}
+
 /* The outcome for an instance that keeps the identity that it has stored */
 static StartOutcome
 decide_for_old_identity(const StartFacts *facts)
@@ -113,6 +123,7 @@ start_decide(const StartFacts *facts)
 
 	decision.creation = decide_creation(facts);
 	decision.recovery = decide_recovery(facts, decision.creation);
+	decision.may_lack_writes = decide_may_lack_writes(facts, decision.creation);
 	if (decision.creation == CREATE_NOTHING &&
 		decision.recovery == RECOVER_NOTHING)
 		decision.outcome = decide_for_old_identity(facts);

@@ -123,6 +123,7 @@ typedef struct StartDecision
 {
 	Creation	creation;
 	Recovery	recovery;
+	bool		may_lack_writes;	/* that clients have seen; with a recovery */
 	StartOutcome outcome;
 } StartDecision;
 

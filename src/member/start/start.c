@@ -19,6 +19,7 @@
 #include "member/membership/founding.h"
 #include "member/membership/identity.h"
 #include "member/membership/new_cluster.h"
+#include "member/membership/revision_clock.h"
 #include "member/membership/takeover.h"
 #include "member/process/launcher.h"
 #include "member/start/start.h"
@@ -217,8 +218,28 @@ create(Creation creation, FirstStart first_start)
 	}
 }
 
+/*
+ * The revision to which a recovery jumps, or 0.  A store that awaits its
+ * contents has given out none.
+ */
+static int64
+jump_target(bool may_lack_writes)
+{
+	const Quorum__StoreMeta *store = store_read_meta(worker->tree_rel);
+	int64		revision;
+
+	if (!may_lack_writes || setting_keep_revisions || store->awaits_contents)
+		return 0;
+	revision = revision_clock_recover(store->revision);
+	ereport(LOG,
+			(errmsg("revision jumps from " INT64_FORMAT " to " INT64_FORMAT,
+					store->revision, revision),
+			 errdetail("Clients may have seen later revisions than this data has.  The history ends here.")));
+	return revision;
+}
+
 static void
-recover(Recovery recovery)
+recover(Recovery recovery, bool may_lack_writes)
 {
 	/*
 	 * pg_quorum.force_new_cluster acts at most once for each start by the
@@ -237,15 +258,15 @@ recover(Recovery recovery)
 			ereport(LOG,
 					(errmsg("removing all other members, because pg_quorum.force_new_cluster is on"),
 					 errhint("Turn it off before you add members.")));
-			new_cluster_request_with_same_ids();
 			break;
 		case RECOVER_MOVED:
 			ereport(LOG,
 					(errmsg("data directory of the only member was moved or copied"),
 					 errhint("Make sure that the original does not run.")));
-			new_cluster_request_with_same_ids();
 			break;
 	}
+	if (recovery != RECOVER_RESUME)
+		new_cluster_request_with_same_ids(jump_target(may_lack_writes));
 	new_cluster_finish();
 }
 
@@ -276,7 +297,7 @@ start_member(void)
 
 	create(decision.creation, facts.first_start);
 	takeover_continue_term();
-	recover(decision.recovery);
+	recover(decision.recovery, decision.may_lack_writes);
 
 	switch (decision.outcome)
 	{

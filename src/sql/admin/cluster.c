@@ -34,13 +34,13 @@
 #include "health/health.h"
 #include "member/courier/detour.h"
 #include "member/membership/new_cluster.h"
+#include "member/membership/revision_clock.h"
 #include "member/network/connection.h"
 #include "member/state/timeouts.h"
 #include "member/state/initial.h"
 #include "member/trust/peer_role.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
-#include "sql/copy/revision_clock.h"
 #include "sql/sql.h"
 
 #include "storage/open.h"
@@ -466,7 +466,7 @@ quorum_check(PG_FUNCTION_ARGS)
  * ----------------------------------------------------------------
  */
 
-/* As skip_revisions: go to the clock's revision.  -1, a likely slip, fails. */
+/* As skip_revisions: the default, the clock.  -1, a likely slip, fails. */
 #define SKIP_TO_CLOCK			(-2)
 
 /*
@@ -625,32 +625,18 @@ revision_of_clock(void)
 		revision = store_read_meta(store)->revision;
 		relation_close(store, AccessShareLock);
 	}
-	return revision_clock_jump(revision);
-}
-
-static bool
-may_lack_writes(void)
-{
-	Relation	store = member_open_store_if_any();
-	bool		has_all;
-
-	if (store == NULL)
-		return true;
-	has_all = health_has_all_writes(store);
-	relation_close(store, AccessShareLock);
-	return !has_all;
+	return revision_clock_recover(revision);
 }
 
 PG_FUNCTION_INFO_V1(quorum_new_cluster);
 Datum
 quorum_new_cluster(PG_FUNCTION_ARGS)
 {
-	bool		to_clock = PG_NARGS() > 0 &&
+	bool		to_clock = PG_NARGS() == 0 || PG_ARGISNULL(0) ||
 		sql_arg_int64(fcinfo, 0) == SKIP_TO_CLOCK;
-	int64		skip = PG_NARGS() > 0 && !to_clock ?
-		sql_arg_count(fcinfo, 0, "skip_revisions") : 0;
+	int64		skip = to_clock ? 0 :
+		sql_arg_count(fcinfo, 0, "skip_revisions");
 	bool		force = PG_NARGS() > 1 && sql_arg_bool(fcinfo, 1);
-	bool		reuses_revisions;
 
 	if (skip > MAX_SKIP_REVISIONS)
 		ereport(ERROR,
@@ -664,13 +650,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	refuse_if_damaged();
 	if (!force)
 		refuse_if_others_answer(PG_NARGS() < 2);
-	reuses_revisions = !to_clock && skip == 0 && may_lack_writes();
 	member_new_cluster(to_clock ? revision_of_clock() : skip);
-	if (reuses_revisions)
-		ereport(WARNING,
-				(errmsg("the new cluster may give out revisions and fencing tokens again"),
-				 errdetail("This member may lack acknowledged writes, and no revisions were skipped."),
-				 errhint("If clients may have seen later revisions, export the store and import it with revision => 'bump' and replace => true before they connect.")));
 	PG_RETURN_BOOL(true);
 }
 

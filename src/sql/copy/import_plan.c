@@ -15,14 +15,15 @@
  */
 #include "postgres.h"
 
+#include "member/membership/revision_clock.h"
 #include "sql/sql.h"
 #include "sql/copy/import.h"
-#include "sql/copy/revision_clock.h"
 #include "store/auth/access.h"
 #include "store/read/meta.h"
+#include "util/reason.h"
 
 /* Revisions that span no more than this cost a second of the clock at most. */
-#define SHORT_SPAN			INT64CONST(1000000)
+#define SHORT_SPAN			INT64CONST(100000)
 
 /* Revisions that should lie between the store's and those of a wider copy */
 #define WIDE_MARGIN			INT64CONST(1000000000)
@@ -66,6 +67,25 @@ is_too_wide(const ImportRun *run, const Quorum__StoreMeta *meta)
 }
 
 /*
+ * The cluster of a copy has gone on after it, and only the clock tells how far.
+ * A store that has passed the copy is taken to be that cluster's.
+ */
+static void
+refuse_if_ahead_of_clock(const ImportRun *run, const Quorum__StoreMeta *meta)
+{
+	if (run->state.revision <= meta->revision ||
+		!revision_clock_is_behind(run->state.revision))
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("wrong_clock"),
+			 errmsg("revision %lld of the copy is ahead of the server's clock",
+					(long long) run->state.revision),
+			 errdetail("So the clock cannot tell which fencing tokens were given out after the copy."),
+			 errhint("Correct the clock, or pass a revision above all that clients have seen.")));
+}
+
+/*
  * import_needs_survey() -- see import.h.
  */
 bool
@@ -100,7 +120,8 @@ import_check(ImportRun *run)
 	if (run->revision != IMPORT_BUMP)
 		return;
 
-	jump = revision_clock_jump(Max(run->state.revision,
+	refuse_if_ahead_of_clock(run, meta);
+	jump = revision_clock_pass(Max(run->state.revision,
 								   meta->revision + (revision - least)));
 
 	/* beyond the highest number that may be given, the constant has to do */
