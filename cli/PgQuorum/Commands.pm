@@ -75,10 +75,13 @@ our %OPTIONS = (
 		value => 'FILE',
 		help => 'load this backup, or data directory of etcd, before any client is served'
 	},
-	bump => { help => 'raise all revisions above any that clients may have seen' },
-	revision => { value => 'N', help => 'the revision of the store after the restore' },
+	bump => { help => 'raise all revisions above any that clients may have seen (default)' },
+	revision => {
+		value => 'N',
+		help => 'the revision after the restore; "keep" keeps those of the backup, and its history'
+	},
 	check => { help => 'only check the backup; this needs no cluster' },
-	replace => { help => 'replace all keys, users and roles of the store; implies --bump' },
+	replace => { help => 'replace all keys, users and roles of the store' },
 
 	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
 	out => {

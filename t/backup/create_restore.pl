@@ -66,15 +66,11 @@ isnt(etcdctl($endpoint, qw(--command-timeout=1s), @$_)->{code},
   for [qw(get a)], [qw(put early 1)];
 like(output_of(@create), qr/was begun with --restore/, 'the command does not open an empty store');
 
-my ($output, $errors) = run_command([ @create, '--restore', $crashed ]);
+my ($output, $errors) = run_command([ @create, '--restore', $crashed, qw(--revision keep) ]);
 like(
 	$output,
 	qr/^the store is at revision $revision\n.*pg_quorum join/s,
 	'it is repeated with a sound directory');
-like(
-	$errors,
-	qr/warning: .*fencing tokens.*\nHint: .*restore --replace/,
-	'with a warning that revisions are given out again');
 is(all_of($endpoint), $expected, 'clients find what etcd had, and nothing else');
 
 output_of($program, 'backup', "$folder/snapshot");
@@ -82,9 +78,9 @@ destroy();
 ($output, $errors) = run_command([ @create, '--restore', "$folder/snapshot", '--bump' ]);
 like(
 	$output,
-	qr/^the store is at revision \d{15,16}$/m,
+	qr/^the store is at revision \d{13,14}$/m,
 	'--bump raises the revisions of a snapshot');
-unlike($errors, qr/fencing tokens/, 'and needs no warning');
+unlike($errors, qr/warning/, 'and needs no warning');
 is(sql("SELECT quorum.get('last')"), "1\n", 'which has the keys');
 
 rename("$damaged/member/wal", "$damaged/wal") or BAIL_OUT("could not move the WAL: $!");

@@ -92,7 +92,7 @@ like(output_of($restore, '--check', $from_etcd), qr/ is whole: /, 'it is whole')
 my $target = QuorumCluster->new('from_etcd_files', members => 2, gateway => 1, conf => "pg_quorum.request_timeout = '2min'")->start;
 my ($t) = $target->followers;
 my $newest = $revision + 7;
-like(output_of($restore, $from_etcd, $target->conninfo($t)), qr/the store is at revision $newest$/, 'it is imported, with its revisions');
+like(output_of($restore, qw(--revision keep), $from_etcd, $target->conninfo($t)), qr/the store is at revision $newest$/, 'it is imported, with its revisions');
 $target->sql($_, 'SELECT quorum.read_barrier()') for $target->members;
 same_history('this store', $target->endpoint($t), $etcd->endpoints, [ @revisions, $newest - 5 ], @root);
 is(events($target->endpoint($t), $compacted + 1, 'again', @root), events($etcd->endpoints, $compacted + 1, 'again', @root), 'watches get the same events');
@@ -118,7 +118,7 @@ my $data = $etcd->data_folder(1);
 like(output_of($restore, '--check', $data), qr/running etcd/, 'the database of a running etcd is refused');
 $etcd->shut_down;
 my $bumped = output_of($restore, '--replace', '--revision', 'bump', $data, $target->conninfo($t));
-like($bumped, qr/the store is at revision \d{15,16}$/, 'that of a stopped one is imported, here above the existing revisions');
+like($bumped, qr/the store is at revision \d{13,14}$/, 'that of a stopped one is imported, here above the existing revisions');
 is($target->sql($t, "SELECT quorum.get('from/etcd'), quorum.get('next') IS NULL"), '5|t', 'it is complete');
 is($target->sql($t, 'SELECT compacted_revision = revision FROM quorum.status'), 't', 'and has no history, because the revisions are new');
 is($target->differences, '', 'all members have the same');

@@ -310,7 +310,7 @@ outcome('', "$bin/pg_ctl", qw(stop -m immediate -D), $_) for glob("$folder/home/
 # A new cluster from the survivor's backup
 rename("$folder/home", "$folder/old") or croak("could not move the members: $!");
 like(
-	shell('gzip <survivor | pg_quorum create --name n1 --restore - ' . join(' ', new_member('n1'))),
+	shell('gzip <survivor | pg_quorum create --name n1 --restore - --revision keep ' . join(' ', new_member('n1'))),
 	qr/^0: the store is at revision.*last 14 days/s,
 	'a cluster is made from a compressed pipe, with its amount of history');
 eventually('and its roles', sub { as_role('n1', "user=app password=$password") eq "0: app\n" });
