@@ -44,9 +44,10 @@
 
 /*
  * A member waits so many times as long for an election as it has waited for its
- * own disk: the others may have to finish a flush before they begin the next.
+ * own disk: the others may have to finish a flush before they begin the next,
+ * and their flushes may be longer.
  */
-#define VOTE_WAIT_FACTOR		2
+#define VOTE_WAIT_FACTOR		3
 
 /* But at most so many election timeouts, in case that was a single stall */
 #define VOTE_WAIT_TIMEOUTS		10
@@ -167,6 +168,27 @@ raft_in_lease(const struct raft *r)
 	if (r->cfg.lease_reads && r->now < r->cfg.election_tick && !r->cfg.scripted)
 		return true;
 	return r->leader != 0 && r->election_elapsed < r->cfg.election_tick;
+}
+
+/* By how many ticks the wait for its own disk lengthens a member's election */
+static uint32_t
+election_extension(const struct raft *r)
+{
+	return Min(VOTE_WAIT_FACTOR * r->vote_wait,
+			   VOTE_WAIT_TIMEOUTS * r->cfg.election_tick);
+}
+
+/*
+ * May the election of this term still be waiting for slow disks?  Then this
+ * member ignores pre-votes for the next term.  Otherwise the member with the
+ * shortest flush would give up first, and depose the winner.
+ */
+bool
+raft_awaits_election(const struct raft *r)
+{
+	if (r->leader != 0 || r->vote_wait == 0)
+		return false;
+	return raft_holds_vote(r) || r->election_elapsed < election_extension(r);
 }
 
 static bool
@@ -425,18 +447,14 @@ raft_handle_vote_resp(struct raft *r, const struct raft_msg *m)
 void
 raft_tick_election(struct raft *r)
 {
-	uint32_t	extension;
-
 	/* another election would only wait for the same disk */
 	if (r->leader == 0 && raft_holds_vote(r))
 	{
 		r->vote_wait++;
 		return;
 	}
-	extension = Min(VOTE_WAIT_FACTOR * r->vote_wait,
-					VOTE_WAIT_TIMEOUTS * r->cfg.election_tick);
 	r->election_elapsed++;
-	if (r->election_elapsed < r->election_timeout + extension)
+	if (r->election_elapsed < r->election_timeout + election_extension(r))
 		return;
 	if (!raft_promotable(r))
 		raft_set_leader(r, 0);	/* no campaign makes it forget a dead one */

@@ -485,6 +485,7 @@ enum raft_campaign_type
 };
 extern enum raft_rc raft_hup(struct raft *r, enum raft_campaign_type type);
 extern bool raft_in_lease(const struct raft *r);
+extern bool raft_awaits_election(const struct raft *r);
 extern bool raft_awaits_votes(const struct raft *r);
 extern void raft_handle_vote(struct raft *r, const struct raft_msg *m);
 extern void raft_handle_vote_resp(struct raft *r, const struct raft_msg *m);

@@ -55,6 +55,8 @@ step_term(struct raft *r, const struct raft_msg *m)
 					   .last_term = raft_trail_last_term(&r->trail),.a = left);
 			return false;
 		}
+		if (m->type == RAFT_MSG_PRE_VOTE && raft_awaits_election(r))
+			return false;
 
 		/*
 		 * A pre-vote request changes no term, and a granted pre-vote carries

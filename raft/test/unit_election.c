@@ -926,12 +926,19 @@ with_pre_vote_and_leases(struct raft_config *cfg)
 	cfg->check_quorum = true;
 }
 
-/* Let time pass, in which each member's flushes take so many ticks. */
-static void
-tick_with_slow_disks(struct net *net, const int *flush_ticks, int ticks)
+/*
+ * Let time pass, in which each member's flushes take so many ticks.  With a
+ * seed, a flush takes between a third of that and all of it.  Returns how many
+ * terms have had a leader.
+ */
+static int
+tick_with_slow_disks(struct net *net, const int *flush_ticks, uint64_t seed,
+					 int ticks)
 {
 	raft_seq	flushing[NET_MAX] = {0};
 	int			ends[NET_MAX] = {0};
+	raft_term	led_term = 0;
+	int			leaders = 0;
 
 	for (int now = 0; now < ticks; now++)
 	{
@@ -945,6 +952,14 @@ tick_with_slow_disks(struct net *net, const int *flush_ticks, int ticks)
 			{
 				flushing[i] = st.seq_handed;
 				ends[i] = now + flush_ticks[i];
+				if (seed != 0)
+					ends[i] -= (int) (raft_random(&seed) %
+									  (flush_ticks[i] * 2 / 3));
+			}
+			if (st.role == RAFT_LEADER && st.term > led_term)
+			{
+				led_term = st.term;
+				leaders++;
 			}
 			if (flushing[i] != 0 && now >= ends[i])
 			{
@@ -954,6 +969,7 @@ tick_with_slow_disks(struct net *net, const int *flush_ticks, int ticks)
 		}
 		net_tick(net, 1);
 	}
+	return leaders;
 }
 
 static void
@@ -968,9 +984,27 @@ ends_on_slow_disks(void)
 		struct net *net = net_new_cfg(3, with_pre_vote_and_leases);
 		raft_term	first = host_status(net->h[0]).term;
 
-		tick_with_slow_disks(net, flush_ticks[i], 300);
+		CHECK_EQ(tick_with_slow_disks(net, flush_ticks[i], 0, 300), 1);
 		CHECK(net_leader(net) != 0);
 		CHECK_EQ(host_status(net->h[0]).term, first + 1);
+	}
+}
+
+/* A member whose flush was short must not depose the winner of its term. */
+static void
+first_leader_stays_on_uneven_disks(void)
+{
+	for (int seed = 1; seed <= 200; seed++)
+	{
+		struct net *net = net_new_cfg(3 + seed % 3, with_pre_vote_and_leases);
+		int			flush_ticks[NET_MAX];
+
+		for (int i = 0; i < net->n; i++)
+		{
+			flush_ticks[i] = 26 + seed % 25;
+			net->h[i]->r->rng += seed;
+		}
+		CHECK_EQ(tick_with_slow_disks(net, flush_ticks, seed, 400), 1);
 	}
 }
 
@@ -1123,6 +1157,8 @@ const struct unit_test unit_election[] = {
 		silence_of_the_leader_is_counted},
 	{"election/election_timer", election_timer},
 	{"election/ends_on_slow_disks", ends_on_slow_disks},
+	{"election/first_leader_stays_on_uneven_disks",
+		first_leader_stays_on_uneven_disks},
 	{"election/late_vote_counts_only_without_a_restart",
 		late_vote_counts_only_without_a_restart},
 	{"election/voters_that_lose_the_leader_elect_at_once",

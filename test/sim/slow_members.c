@@ -200,6 +200,9 @@ story_of_slow_cluster(void)
 		return;
 	afflict(leader, IS_DOWN, &demands);
 	demands.new_leaders = Max(demands.new_leaders, 2);
+
+	/* a follower that lacks entries asks for them before it forwards again */
+	demands.pace += round_trip;
 	progress_demand(demands);
 	(void) slow_await_leader();
 	sim_sleep(10 * SECOND + 4 * flush);
