@@ -731,10 +731,6 @@ forks_main(void *done)
 	sim_trait("rollback", story == STORY_ROLLBACK);
 	write_some();
 	operator_await(founders(), has_met_all, "the cluster is not founded");
-
-	/* as the WAL writer would, or a crash could take the secret away again */
-	foreach_server(server, founders())
-		server->disk->flushed = disk_wal_end(server->disk);
 	note_fork_incarnations();
 	has_snapshots = story == STORY_SNAPSHOTS || story == STORY_ROLLBACK;
 	stop_cleanly(founders());

@@ -90,6 +90,26 @@ check_applied(void)
 		workloads_applied();
 }
 
+/* This would do harm only after a crash that no leader follows */
+static void
+check_secret(void)
+{
+	SimDisk    *disk = sim.server->disk;
+	const Quorum__StoreMeta *meta;
+
+	if (worker->raft == NULL || worker->store == NULL ||
+		worker->cluster_uid != 0 || worker->meta.keeps_store)
+		return;
+	meta = store_meta(worker->store);
+	if (meta->secret.len == 0 ||
+		meta->configuration_index != meta->applied_index)
+		return;
+
+	/* the flush of a snapshot follows at once, as that of the log does */
+	sim_check(Max(disk->flushed, worker->lsn_written) == disk_wal_end(disk),
+			  "a crash could take the cluster's secret away again");
+}
+
 void
 raft_worker_note_output(void)
 {
@@ -114,6 +134,7 @@ __wrap_publish_revision(int64 revision, KeyGroups changed)
 {
 	if (!sim.forks)
 		history_look();
+	check_secret();
 	__real_publish_revision(revision, changed);
 }
 

@@ -40,6 +40,7 @@
 #include "member/membership/takeover.h"
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
+#include "member/world/world.h"
 #include "member/requests/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests.h"
@@ -238,6 +239,14 @@ announce_batch(Apply *apply)
 	uint64		term = meta->applied_term;
 	StoreChanges changes = store_take_changes(worker->store);
 
+	/*
+	 * After a crash, only a leader can tell that an entry is committed.
+	 * Without the cluster's secret, a member would believe no dismissal, and
+	 * a recovery from it would not know the cluster that it leaves.
+	 */
+	if (unlikely(worker->cluster_uid == 0) && meta->secret.len > 0 &&
+		apply->configures)
+		world_flush_all();
 	if (changes.puts > 0)
 		admission_note_puts();
 	stats_add(STAT_KEYS_PUT, changes.puts);
