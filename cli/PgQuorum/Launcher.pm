@@ -10,7 +10,6 @@
 #   ready      the member serves clients
 #   removed    it was removed from its cluster
 #   refused    etcd's files cannot be taken over
-#   outsider   the cluster was founded without this member
 #   awaited    the cluster awaits a new member in its place
 #   failed     it cannot serve for another cause
 #
@@ -48,13 +47,9 @@ my %SETTINGS_AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.au
 my %SETTINGS_FOR_SUPERVISION =
   (restart_after_crash => 'off', 'pg_quorum.restart_after_stall' => 'on');
 
-my %HINT_FOR_EVENT = (
-	outsider =>
-	  'If this member has lost its data, run "etcdctl member remove" and "etcdctl member add" for it, '
-	  . 'and start it with --initial-cluster-state existing.  '
-	  . 'Otherwise check --data-dir, --initial-cluster and --initial-cluster-token.',
-	refused =>
-	  'Do not start etcd again if another member has logged "etcd is taken over", since that one '
+my %HINT_FOR_EVENT =
+  (refused =>
+		'Do not start etcd again if another member has logged "etcd is taken over", since that one '
 	  . 'serves clients.  If none has, you can; then remove the folder pg_quorum from the data '
 	  . 'directory on all machines before the next attempt.');
 

@@ -26,7 +26,6 @@
 #include "gateway/transport/listen.h"
 #include "gateway/transport/tls.h"
 #include "member/member.h"
-#include "member/membership/founding.h"
 #include "member/membership/takeover.h"
 #include "member/process/launcher.h"
 #include "member/shmem/shared.h"
@@ -106,9 +105,6 @@ ready_check_member(void)
 					  status.reason);
 	else if (status.cause == CAUSE_REMOVED)
 		tell_launcher("removed", status.reason);
-	else if (strncmp(status.reason, REASON_FOUNDED_WITHOUT,
-					 strlen(REASON_FOUNDED_WITHOUT)) == 0)
-		tell_launcher("outsider", status.reason);
 	else if (status.cause == CAUSE_NOT_REPLACED ||
 			 status.cause == CAUSE_UNSAFE_SETTING ||
 			 (status.role == MEMBER_STOPPED && status.impaired &&

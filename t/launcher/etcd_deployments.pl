@@ -181,10 +181,12 @@ is(eventually($members[0], qw(get b --print-value-only)), 2, 'with its data');
 # The cluster has etcd's id, so a member with an empty disk cannot be recognized.
 stop_unit($members[1]);
 $hosts[1]->must('rm -r /var/lib/etcd/default');
-like(
-	start_unit($hosts[1])->outcome,
-	qr/\A1: .*^pg_quorum: [^\n]*founded already: member "node1"[^\n]*\nHint: [^\n]*member remove.*member add.*--initial-cluster-state existing/ms,
-	'a member that has lost its directory ends, and names the remedy');
+my $emptied = start_unit($hosts[1]);
+ok( $emptied->hear(
+		qr/founded already: member "node1".*member remove.*member add.*--initial-cluster-state existing/s
+	),
+	'a member that has lost its directory waits, and names the remedy');
+stop_unit($emptied);
 stop_unit($members[0]);
 @members = start_unit($hosts[0], ETCD_FORCE_NEW_CLUSTER => 'true')->await_ready;
 $bed->wait_until(

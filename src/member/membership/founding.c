@@ -41,6 +41,9 @@
 #include "settings/settings.h"
 #include "store/read/meta.h"
 
+/* How the reason begins while a peer is in another cluster that has data */
+#define REASON_STRANGER			"A cluster is founded already"
+
 /* Stands for the origin of a store that has none */
 static const Quorum__Origin no_origin = QUORUM__ORIGIN__INIT;
 
@@ -324,16 +327,25 @@ name_misfit(const Peer *peer)
 }
 
 /*
- * A peer runs a cluster that is founded and is not this member's.  After a
- * takeover, that is what a member with an empty disk finds: the cluster has
- * etcd's id, which does not follow from the settings.
+ * A peer runs a cluster that is founded and is not this member's.  The member
+ * waits, since all members may be replaced one after the other.  After a
+ * takeover, a member with an empty disk finds the same: the cluster has etcd's
+ * id, which does not follow from the settings.
  */
 static void
-name_founded_stranger(const Peer *peer)
+name_founded_stranger(const Peer *peer, bool is_news)
 {
 	snprintf(worker->reason, sizeof(worker->reason),
-			 REASON_FOUNDED_WITHOUT ": member \"%s\" belongs to another cluster than the one that this instance would found.",
+			 REASON_STRANGER ": member \"%s\" belongs to another cluster than the one that this instance would found.",
 			 peer->name);
+	if (!is_news)
+		return;
+	ereport(LOG,
+			(errmsg("member waits for the other members of its new cluster"),
+			 errdetail("%s", worker->reason),
+			 launcher_is_present() ?
+			 errhint("If all members are being replaced, go on with the next one.  If only this one has lost its data, run \"etcdctl member remove\" and \"etcdctl member add\" for it, and start it with --initial-cluster-state existing.") :
+			 errhint("If all members are being replaced, go on with the next one.  If only this one has lost its data, remove it from that cluster, and add it again.")));
 }
 
 /* The reason may still be that of an earlier tick */
@@ -357,6 +369,8 @@ name_takeover(void)
 void
 founding_tick(void)
 {
+	bool		had_stranger = strncmp(worker->reason, REASON_STRANGER,
+									   strlen(REASON_STRANGER)) == 0;
 	bool		done = needs_all() ? found_with_all() : found_with_majority();
 	const Peer *refuses = NULL;
 	const Peer *founded = NULL;
@@ -387,7 +401,7 @@ founding_tick(void)
 		take_part();
 	}
 	else if (founded != NULL)
-		name_founded_stranger(founded);
+		name_founded_stranger(founded, !had_stranger);
 	else if (origin()->etcd_cluster != 0)
 		name_takeover();
 }

@@ -20,9 +20,6 @@
 /* The term with which all founding members begin; no member leads in it */
 #define FOUNDING_TERM			1
 
-/* The reason of a founding member begins so if it waits in vain */
-#define REASON_FOUNDED_WITHOUT	"A cluster is founded already"
-
 /* What a founding member begins with */
 typedef struct Founding
 {
