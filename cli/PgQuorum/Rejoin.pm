@@ -362,11 +362,9 @@ sub describe_rejoin
 	my $lost_revisions = lost_writes_warning($local, $contact);
 	if ($lost_revisions)
 	{
-		my $join_ours = command_to_join($local);
 		push(@sentences,
-				"$lost_revisions To keep those instead, start the other old members. "
-			  . 'If they get no leader, run "pg_quorum recover --force" here. '
-			  . "Then run $join_ours on the machine of $contact->{name}.");
+				"$lost_revisions To keep those instead, give the copy that this command keeps to "
+			  . '"pg_quorum restore --replace".');
 	}
 	return @sentences;
 }

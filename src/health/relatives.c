@@ -182,20 +182,25 @@ tell_lacking_writes(const Diagnosis *d, Finding *finding)
 	return true;
 }
 
-/* For a finding that advises giving up a side without a quorum */
+/*
+ * For a finding that advises giving up a side without a quorum.  To revive that
+ * side would be no advice, since one of two working clusters is stopped.
+ */
 static void
-offer_old_side(const Diagnosis *d, Finding *finding)
+offer_other_data(const Diagnosis *d, Finding *finding)
 {
-	if (d->relative.relation !=
-		(d->yields ? CONTACT_SUCCESSOR : CONTACT_PREDECESSOR) ||
-		!tell_lacking_writes(d, finding))
+	bool		is_old_side = d->relative.relation ==
+		(d->yields ? CONTACT_SUCCESSOR : CONTACT_PREDECESSOR);
+
+	if (!is_old_side)
+		finding->text = psprintf("%s  Its writes since the recovery are not in the other cluster.",
+								 finding->text);
+	else if (!tell_lacking_writes(d, finding))
 		return;
-	finding->text = psprintf("%s  To keep those instead, start the other old members.  If they get no leader, run \"%s\" on %s.  Then let the members of the new cluster join them.",
-							 finding->text,
-							 d->tool == TOOL_COMMAND ? "pg_quorum recover --force" :
-							 "SELECT quorum.new_cluster(-2, force => true)",
-							 d->tool == TOOL_COMMAND ? "one of them" :
-							 "the one with the newest log");
+	finding->text = psprintf("%s  To keep those instead, %s.", finding->text,
+							 d->tool == TOOL_COMMAND ?
+							 "give the copy that \"pg_quorum rejoin\" keeps to \"pg_quorum restore --replace\"" :
+							 "export that member's store first, and import it into the cluster that stays");
 }
 
 /* Name the next step that brings the second cluster into the first */
@@ -260,7 +265,7 @@ examine_superseded(Diagnosis *d)
 	mend_with_sql(d, finding, "SELECT quorum.rejoin()", "pg_quorum rejoin");
 	finding->run_on = d->status.name;
 	finding = finding_add(d, "lost-majority", SEVERITY_ADVICE,
-						  "Only if the new cluster is lost for good, with its writes: found another one from the old members.");
+						  "Only if that cluster is lost for good, with its writes: found another one from the members that have stopped.");
 	mend_with_sql(d, finding, "SELECT quorum.new_cluster(-2)",
 				  "pg_quorum recover");
 	finding->run_on = d->status.name;
@@ -277,9 +282,11 @@ examine_relatives(Diagnosis *d)
 	else if (other->works && !d->starting)
 	{
 		finding = finding_add(d, "left-behind", SEVERITY_CRITICAL,
-							  "%s.  That cluster works, and this member has no quorum.  Let it rejoin there, which replaces its data.",
-							  introduce(other));
-		offer_old_side(d, finding);
+							  "%s.  That cluster works, and this member %s.  Let it rejoin there, which replaces its data.",
+							  introduce(other),
+							  d->status.cause == CAUSE_SUPERSEDED ?
+							  "has stopped for it" : "has no quorum");
+		offer_other_data(d, finding);
 		mend_by_joining(d, finding);
 	}
 	else if (d->yields && !d->starting)
@@ -287,7 +294,7 @@ examine_relatives(Diagnosis *d)
 		finding = finding_add(d, "left-behind", SEVERITY_CRITICAL,
 							  "%s.  Neither cluster has a quorum.  Make that one work, and then let this member rejoin there.",
 							  introduce(other));
-		offer_old_side(d, finding);
+		offer_other_data(d, finding);
 		finding_mend(d, finding, "SELECT quorum.diagnose()", "pg_quorum doctor",
 					 "pg_quorum doctor");
 		finding->run_on = other->member;
@@ -299,7 +306,7 @@ examine_relatives(Diagnosis *d)
 		finding = finding_add(d, "member-left-behind", SEVERITY_WARNING,
 							  "%s, and has no quorum there.  Let it rejoin, which replaces its data, or stop it for good.",
 							  introduce(other));
-		offer_old_side(d, finding);
+		offer_other_data(d, finding);
 		mend_by_joining(d, finding);
 	}
 	else if (other->relation == CONTACT_CERTIFICATE)

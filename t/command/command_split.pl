@@ -49,41 +49,30 @@ result($n1, "SELECT quorum.put('k', 'old')");
 result($n3, 'SELECT quorum.new_cluster()');
 result($n3, "SELECT quorum.put('k', 'new')");
 $bed->heal;
-my $advice = causes('two-clusters', of($n3));
+causes('member-left-behind', of($n1));
+result($n3, "SELECT 1 FROM quorum.status WHERE role = 'quarantined'");
+my $advice = causes('left-behind', of($n3));
+like($advice->{text}, qr/has stopped.*restore --replace/, 'the recovered member stops');
 like(
 	command($n1, $advice->{command}),
-	qr/\A1: .*in the one that stays.*on the machine of n3/s,
-	'on the wrong machine, the advice names the right one');
-
-result($n3, "SELECT quorum.member_add('n4', 'host=${\ $n3->address} port=5999', true)");
+	qr/\A0: .*needs no new data/s,
+	'on the wrong machine, the advice does no harm');
 like(
-	command($n3, 'pg_quorum rejoin'),
-	qr/\A1: .*both work.*nothing was changed/s,
-	'without an address, no cluster of several members is given up');
-result($n3, "SELECT quorum.member_remove('n4')");
+	command($n3, 'pg_quorum recover'),
+	qr/\A1: .*old cluster still works/s,
+	'a second recovery is refused');
 
-# The old side loses its quorum for a while.
-pg_ctl($n2, 'stop');
-causes('left-behind', of($n1));
+# The operator prefers the keys of the cluster that has stopped.
 like(
-	join(': ', $n1->run('pg_quorum rejoin')),
-	qr/\A1: .*lacks up to \d+ of this member's revisions.*recover --force/s,
-	'"rejoin" says what only this side has');
-pg_ctl($n2, 'start');
-result($_, "SELECT quorum.get('k')") for $n1, $n2;
-
-# The operator prefers the other cluster.
-my $over = 'pg_quorum rejoin ' . $n3->address;
-like(
-	join(': ', $n1->run($over)),
-	qr/\A1: .*will be given up.*\(n1, n2\).*will be lost.*Add --yes/s,
+	join(': ', $n3->run('pg_quorum rejoin')),
+	qr/\A1: .*writes that this cluster lacks.*Add --yes/s,
 	'"rejoin" says what goes, and asks');
-my $output = command($n1, $over);
+my $output = command($n3, 'pg_quorum rejoin');
 my ($copy) = $output =~ /\A0: .*A copy is kept in "(.*?)".*has joined/s or diag($output);
 shows('docs/operate/recovery.md', 'Two clusters', 'pg_quorum rejoin', $output =~ s/\A0: //r);
-like($n1->read_file($copy), qr/old/, 'it keeps a copy');
-is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' is in the cluster that was named')
-  for @hosts;
+is(result($n3, "SELECT quorum.get('k')"), 'old', 'it joins the cluster that has gone on');
+like(command($n3, "pg_quorum restore --replace $copy"), qr/\A0: /, 'the copy is restored');
+is(result($_, "SELECT quorum.get('k')"), 'new', $_->name . ' has its keys') for @hosts;
 ok( $bed->wait_until(
 		'health',
 		sub {
@@ -139,7 +128,7 @@ if ($ENV{PGQ_SOAK})
 		'the address of a stranger is no success');
 }
 like(
-	command($n1, $over),
+	command($n1, 'pg_quorum rejoin ' . $n3->address),
 	qr/\A1: .*cannot tell whether/s,
 	'an address without an answer is no success');
 
@@ -166,5 +155,16 @@ like(
 	qr/\A0: .*will be lost.*voters are: n2\./s,
 	'with which it founds a cluster');
 is(result($n2, "SELECT quorum.get('k')"), 'new', 'that has its keys');
+
+# No recovery connects that cluster with the one that n2 has left, so both go on.
+pg_ctl($n1, 'start');
+result($n1, "SELECT quorum.put('k', 'other')");
+my $over = 'pg_quorum rejoin ' . $n2->address;
+like(command($n1, $over), qr/\A1: .*no recovery is known.*--force/s, 'a working cluster stays');
+like(
+	command($n1, "$over --force"),
+	qr/\A0: .*will be given up.*A copy is kept.*has joined/s,
+	'unless it is given up by force');
+is(result($n1, "SELECT quorum.get('k')"), 'new', 'for the one that was named');
 
 done_testing();

@@ -127,20 +127,23 @@ $cluster->sql(3, 'SELECT quorum.read_barrier()');
 isolate(3);
 recover(3);
 $cluster->sql($cluster->leader(among => [ 1, 2 ]), "SELECT quorum.put('k', 'first')") for 1, 2;
-$cluster->set_links('pass', $cluster->links_between([1], [3]));
+$cluster->sql(3, "SELECT quorum.put('k', 'second')");
+
+# As long as n3 cannot ask, it does not know that it must stop.
+$cluster->set_links('pass', $cluster->links_from([1], [3]));
 is(causes('two-clusters', of($_))->{run_on}, 'n3', "n$_ advises to give up the recovered member")
-  for 1 .. 3;
-is( join(' ', map { relative($_)->{relation} } 1 .. 3),
-	'successor successor predecessor',
+  for 1, 2;
+is( join(' ', map { relative($_)->{relation} } 1, 2),
+	'successor successor',
 	'each knows the relation, also n2, which does not reach it');
-$cluster->heal;
 hears_again(1, 3);
 $cluster->node(2)->stop;
 $cluster->node(1)->restart;
 like(
 	causes('left-behind', of(1))->{text},
-	qr/lacks up to 2 of its revisions.*To keep those.*force => true/,
+	qr/lacks up to 2 of its revisions.*To keep those.*export/,
 	'the old side is told what only it has');
+$cluster->heal;
 like(
 	causes('member-left-behind', of(3))->{text},
 	qr/"n[12]" is at \d+: the new cluster lacks up to 2 /,
@@ -152,15 +155,16 @@ like(
 	qr/could run beside another.*"n3" belongs to a new cluster/s,
 	'no third one is founded');
 $cluster->start_member(2);
+soon('the cluster with fewer voters stops when both work', sub { is_stopped(3) });
+is($cluster->sql(3, "SELECT quorum.get('k', serializable => true)"), 'second', 'with its data');
+like(
+	causes('left-behind', of(3))->{text},
+	qr/has stopped for it.*writes since the recovery.*To keep those/,
+	'and says so');
 $cluster->change_members($cluster->leader(among => [ 1, 2 ]), "quorum.member_remove('n3')");
 $cluster->node($_)->restart for 1, 2;
-follow(causes('two-clusters', of(1)));
-my $advice = causes('two-clusters', of(1));
-like(
-	($cluster->sql_error(1, $advice->{command}))[1],
-	qr/stays in its cluster/,
-	'the advice does no harm on the wrong member');
-follow($advice);
+add(1, 3);
+follow(causes('left-behind', of(3)));
 are_one('it joins the two, also after a removal', $first, 1 .. 3);
 like(
 	($cluster->sql_error(1, "SELECT quorum.join_cluster('host=127.0.0.1 port=${\ $copy->port}')"))
@@ -176,14 +180,16 @@ $cluster->node(1)->stop;
 isolate(3);
 recover($_) for 2, 3;
 $cluster->heal;
-causes('two-clusters', of($_)) for 2, 3;
-my ($stays, $yields) = relative(2)->{stays} ? (3, 2) : (2, 3);
+soon('one of two siblings stops', sub { is_stopped(2) || is_stopped(3) });
+my ($stays, $yields) = is_stopped(2) ? (3, 2) : (2, 3);
+causes('member-left-behind', of($stays));
 ok( relative($yields)->{stays}
 	  && !relative($stays)->{stays}
 	  && relative(2)->{relation} eq 'sibling',
 	'siblings agree on the one that stays');
 my $second = uid($stays);
-follow(causes('two-clusters', of($_))) for $stays, $yields;
+follow(causes('member-left-behind', of($stays)));
+follow(causes('left-behind', of($yields)));
 are_one('and become one', $second, 2, 3);
 
 # --- A chain: the member that came later is recovered, with the same ids

@@ -310,7 +310,8 @@ ledger_descends(uint64 id, uint64 ancestor)
 		const Cluster *cluster = lfirst(cell);
 
 		for (const Cluster *c = cluster->parent; c != NULL; c = c->parent)
-			if (c->id == ancestor && (id == 0 || cluster->id == id))
+			if ((ancestor == 0 || c->id == ancestor) &&
+				(id == 0 || cluster->id == id))
 				return true;
 	}
 	return false;

@@ -36,7 +36,7 @@ extern bool ledger_is_current(void);
 /* The present server asks for a new cluster: note what that must keep */
 extern void ledger_expect_recovery(int64 skip_revisions);
 
-/* Was the first cluster (0: any) recovered from the second, in any steps? */
+/* Was the first cluster recovered from the second, in any steps?  0: any */
 extern bool ledger_descends(uint64 id, uint64 ancestor);
 
 /* The chunks of an export of the present server, as Quorum__CopyChunk */

@@ -5,7 +5,8 @@
  *
  * While the faults last, it founds new clusters on members that are alone, and
  * moves members between clusters.  Then it keeps still, and the clusters must
- * notice each other.  At last it joins all members to one of them.
+ * notice each other, and all but one must stop.  At last it joins all members
+ * to one of them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -140,17 +141,7 @@ act(void)
 
 /* ---------- checks ---------- */
 
-static bool
-reports_second_cluster(const SimServer *server)
-{
-	foreach_server(s, founders())
-		if (s->worker != NULL && are_together(s, server) &&
-			s->shared->report.relative.works)
-			return true;
-	return false;
-}
-
-/* A cluster that has worked beside its successor is left to the operator */
+/* A cluster that has worked beside its successor may work again */
 static bool
 must_stop_for(const SimServer *server, const SimServer *other)
 {
@@ -177,15 +168,16 @@ unnoticed(void)
 		if (s->worker == NULL)
 			return psprintf("%s does not start", s->name);
 		sim_check(status->cause != CAUSE_SUPERSEDED ||
-				  ledger_descends(0, status->cluster_id),
-				  "%s has stopped, but its cluster has no successor", s->name);
+				  ledger_descends(0, status->cluster_id) ||
+				  ledger_descends(status->cluster_id, 0),
+				  "%s has stopped, but its cluster has no relative", s->name);
 		foreach_server(other, founders())
 		{
 			if (status_of(other)->leader_id == 0 || are_together(s, other) ||
 				status_of(other)->role == MEMBER_JOINING)
 				continue;
-			if (status->role == MEMBER_LEADER && !reports_second_cluster(s))
-				return psprintf("%s and %s serve two clusters in silence",
+			if (status->role == MEMBER_LEADER)
+				return psprintf("%s and %s go on serving two clusters",
 								s->name, other->name);
 			if (status->leader_id == 0 && must_stop_for(s, other))
 				return psprintf("%s is left behind by %s, and still votes",
@@ -209,11 +201,12 @@ await_notice(void)
 	}
 	foreach_server(s, founders())
 	{
-		if (status_of(s)->cause == CAUSE_SUPERSEDED)
+		if (status_of(s)->cause != CAUSE_SUPERSEDED)
+			continue;
+		if (strstr(status_of(s)->reason, "two clusters") != NULL)
+			sim_count("members whose working cluster yields");
+		else
 			sim_count("members that stop for a successor");
-		else if (status_of(s)->role == MEMBER_LEADER &&
-				 reports_second_cluster(s))
-			sim_count("clusters that report a second one");
 	}
 }
 

@@ -23,6 +23,7 @@
 #include "member/lineage/relative.h"
 #include "member/lineage/targets.h"
 #include "member/reports/reach.h"
+#include "member/reports/staleness.h"
 #include "member/reports/standing.h"
 #include "member/state/timeouts.h"
 
@@ -118,7 +119,7 @@ describe_own_cluster(uint64 sender_uid, const Quorum__Ancestor *common)
 	else
 		own->relation = CONTACT_SIBLING;
 	own->parted_at = common->revision;
-	if (worker->cause != CAUSE_SUPERSEDED)
+	if (worker->cause != CAUSE_SUPERSEDED && worker->search->yields_to.uid == 0)
 		own->works = relative_works(standing_roll(), worker->last_leader == 0);
 	strlcpy(own->member, setting_member_name, sizeof(own->member));
 	ancestry_describe(worker->tree_rel, own);
@@ -160,6 +161,8 @@ lineage_answer(const Quorum__Inquiry *inquiry)
 	answer.finds_sender = target != NULL;
 	answer.is_founder = claim->uid == worker->cluster_uid &&
 		claim->founder == worker->meta.member_id;
+	answer.keeps_founder = founder_is_still_here(claim);
+	answer.staleness_ms = Min(member_staleness() / 1000 + 1, PG_UINT32_MAX);
 
 	/*
 	 * a sole member whose data was moved has not meant to leave anybody

@@ -21,6 +21,7 @@
 #include "address/address.h"
 #include "member/lineage/relative.h"
 #include "member/lineage/search.h"
+#include "member/lineage/yield.h"
 #include "member/reports/reach.h"
 #include "member/state/timeouts.h"
 #include "member/world/world.h"
@@ -49,6 +50,7 @@ forget_result(Target *target)
 	memset(&target->found, 0, sizeof(Relative));
 	target->is_reported = false;
 	target->supersedes = false;
+	target->precedes_since = 0;
 }
 
 void
@@ -192,6 +194,7 @@ record_relative(Target *target, const Quorum__InquiryAnswer *answer)
 
 	target->found_since = clock_now();
 	target->outlived = false;
+	target->precedes_since = 0;
 	ereport(LOG,
 			(errmsg("member \"%s\" %s", found->member,
 					contact_phrase(found->relation)),
@@ -216,6 +219,10 @@ record_other_authority(Target *target)
 static int
 choose_pause_ms(const Target *target, const PeerError *error)
 {
+	/* both clusters may take writes until a further answer has come */
+	if (target->precedes_since != 0)
+		return (int) Min(RETRY_MS + (clock_now() - target->precedes_since) / 1000,
+						 PAUSE_FOUND_MS);
 	if (target->is_reported)
 		return PAUSE_FOUND_MS;
 	if (target_peer(target) != NULL)
@@ -245,11 +252,14 @@ end_inquiry(Target *target, const PeerError *error)
 
 	/* the error belongs to the connection, so that is closed last */
 	target->connection = NULL;
-	target->sent_at = 0;
 	if (answer != NULL && answer->cluster != NULL)
+	{
 		record_relative(target, answer);
+		yield_weigh(target, answer);
+	}
 	else
 		forget_result(target);
+	target->sent_at = 0;
 	if (error != NULL && strcmp(error->sqlstate, PEER_BAD_TLS) == 0 &&
 		target_peer(target) == NULL && !worker->meta.was_copy)
 		record_other_authority(target);

@@ -6,8 +6,8 @@
  * A "successor" is a cluster that was recovered from this one's data, and that
  * search.c has found at the address of a peer.  The old members must not form
  * a quorum again beside it.  But if they have had one since, they have
- * "outlived" the recovery: they may have taken writes, and only a person can
- * choose between the two clusters.  README.md lists the conditions.
+ * "outlived" the recovery: they may have taken writes, and yield.c chooses
+ * between the two clusters.  README.md lists the conditions.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

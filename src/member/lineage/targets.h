@@ -40,6 +40,7 @@ typedef struct Target
 								 * and has merely found its original */
 	bool		supersedes;		/* a successor, at the address of a peer */
 	bool		outlived;		/* this cluster has had a quorum since */
+	ClockTime	precedes_since; /* in all answers since then; 0: it does not */
 } Target;
 
 /* worker->search */
@@ -48,6 +49,8 @@ typedef struct Search
 	List	   *lineage;		/* see inquiry.h; NIL until it is read */
 	List	   *targets;		/* of Target * */
 	ClockTime	began_at;
+	Relative	yields_to;		/* zeros: this cluster goes on (yield.c) */
+	ClockTime	yields_since;
 } Search;
 
 /*

@@ -19,6 +19,7 @@
 
 #include "member/lineage/relative.h"
 #include "member/lineage/search.h"
+#include "member/lineage/yield.h"
 #include "member/links/link.h"
 #include "member/network/reserve.h"
 #include "member/reports/ages.h"
@@ -231,6 +232,7 @@ encode(Peer *peer)
 	message->id = peer != NULL ? peer->id : worker->meta.member_id;
 	message->version = report->version;
 	message->relative = relative_encode(&report->relative);
+	message->yields_to = peer == NULL ? yield_encode() : NULL;
 	message->never_led = report->never_led;
 	message->outlived = report->outlived;
 	message->n_outlived = report->outlived[0] != 0 ? MEMBER_OUTLIVED : 0;
@@ -305,6 +307,7 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 	if (batch->n_reports == 0)
 		return;
 	ages_receive(batch);
+	yield_receive(batch->reports[0]->yields_to);
 	raft_status(worker->raft, &status);
 
 	/* its core hears nothing, but only a leader knows its own lag */

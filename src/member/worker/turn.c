@@ -23,6 +23,7 @@
 #include "member/trust/certificates.h"
 #include "member/lineage/search.h"
 #include "member/lineage/supersede.h"
+#include "member/lineage/yield.h"
 #include "member/links/peers.h"
 #include "member/reports/reach.h"
 #include "member/reports/staleness.h"
@@ -106,6 +107,7 @@ turn_tick(ClockTime now)
 		founding_tick();
 	else
 	{
+		yield_tick();
 		worker->may_campaign = supersede_tick();
 		if (worker->may_campaign)
 			(void) ready_check_core(raft_tick(worker->raft));
