@@ -233,6 +233,19 @@ sub can_listen
 	return !!PgQuorum::Address::open_socket(LocalHost => $host, LocalPort => $port // $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1);
 }
 
+sub require_free_port
+{
+	my ($self) = @_;
+	# A machine need not have IPv6.
+	for my $any ('0.0.0.0', '::')
+	{
+		$self->can_listen($any)
+		  or $any eq '::' && !$!{EADDRINUSE}
+		  or fail("port $self->{port} cannot be used: $!", (names() ? 'This machine has: ' . join(', ', names()) . '. For a further member, choose' : 'Choose') . ' another one with --port.');
+	}
+	return;
+}
+
 # Save the description of a member that is going to be made.  From then on its data
 # folder belongs to it, so that must not have other contents.
 sub reserve
@@ -241,13 +254,7 @@ sub reserve
 	return if $self->exists;
 	fail("member \"$self->{name}\" is partly removed", "Run \"pg_quorum destroy --name $self->{name}\" again.") if $self->stage eq 'destroy';
 	$self->remove_instance if $self->has_debris;
-	# A machine need not have IPv6.
-	for my $any ('0.0.0.0', '::')
-	{
-		$self->can_listen($any)
-		  or $any eq '::' && !$!{EADDRINUSE}
-		  or fail("port $self->{port} cannot be used: $!", (names() ? 'This machine has: ' . join(', ', names()) . '. For a further member, choose' : 'Choose') . ' another one with --port.');
-	}
+	$self->require_free_port;
 	fail("folder \"$self->{data}\" is not empty", 'Name a folder that does not exist yet with --data.') if files_in($self->{data});
 	$self->save;
 	return;
