@@ -140,6 +140,7 @@ typedef enum StoreError
 	STORE_IMPORT_OVERTAKEN = 62,	/* another import has begun */
 	STORE_IMPORT_DAMAGED = 63,
 	STORE_NOT_LOADED = 64,		/* StoreMeta.awaits_contents */
+	STORE_AWAITS_SECOND = 65,	/* StoreMeta.awaits_second */
 	/* members, continued */
 	STORE_TOO_MANY_MEMBERS = 70,
 	STORE_NO_CONNINFO = 71,		/* a cluster of one without an address */
