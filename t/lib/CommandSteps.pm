@@ -4,7 +4,8 @@
 #
 # A step is a program that can change something, a write, or a sync.  The command has one function
 # for each of these.  Each step is printed to the standard error as "step N: WHAT", and
-# the line "halted" follows the chosen one.  The middle of initdb is a step too.
+# the line "halted" follows the chosen one.  The middle of initdb is a step too.  With
+# -MCommandSteps=7,WORDS, the first step is the first that has these words.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -18,7 +19,7 @@ use warnings;
 use File::Basename 'dirname';
 use Symbol 'qualify_to_ref';
 
-my ($count, $chosen) = (0, 0);
+my ($count, $chosen, $first_words) = (0, 0);
 my $command_pid = $$;
 
 sub step
@@ -27,6 +28,7 @@ sub step
 
 	# The errors of a forked child go to the command, so no test would hear that it has halted.
 	return if $$ != $command_pid;
+	return if !$count && index($what, $first_words // '') < 0;
 	print STDERR 'step ', ++$count, ": $what\n";
 	return if $count != $chosen;
 	print STDERR "halted\n";
@@ -47,7 +49,7 @@ sub only_reads
 sub within_initdb
 {
 	my ($begin, @command) = @_;
-	my ($data) = "@command" =~ /(?:-D|--datadir) (\S+)/;
+	my ($data) = "@command" =~ /-D (\S+)/;
 	if ($count + 1 == $chosen)
 	{
 		if ((fork() // die "could not fork: $!\n") == 0) { $begin->(); sleep(300); exit 1 }
@@ -58,7 +60,7 @@ sub within_initdb
 
 sub import
 {
-	(undef, $chosen) = @_;
+	(undef, $chosen, $first_words) = @_;
 	local @INC = (dirname($0), @INC);
 	require PgQuorum::Common;
 	my ($capture, $replace, $sync) =
@@ -67,7 +69,7 @@ sub import
 		capture => sub {
 			my ($user, $input, @command) = @_;
 			my $run = sub { $capture->($user, $input, @command) };
-			within_initdb($run, @command) if $command[0] =~ /initdb|pg_createcluster/;
+			within_initdb($run, @command) if $command[0] =~ /initdb/;
 			my @result = $run->();
 			step(join(' ', map { s{.*/}{}sr } grep { !/ / } @command))
 			  unless only_reads($input, @command);

@@ -42,12 +42,13 @@ sub require_support
 	return;
 }
 
-# Put our two packages into a folder.
+# Put our two packages into a folder, with the command of this tree or of another.
 sub provide_packages
 {
-	my ($folder) = @_;
+	my ($folder, $source) = @_;
 	my ($cli) = Hosts::Member::folders();
-	Hosts::System::must('bash', "$here/packages", $folder, version(), dirname($cli));
+	local $ENV{PGQ_PACKAGE_DIR} = $source ? '' : $ENV{PGQ_PACKAGE_DIR} // '';
+	Hosts::System::must('bash', "$here/packages", $folder, version(), $source // dirname($cli));
 	return;
 }
 
