@@ -79,7 +79,7 @@ find_language()
 		*.rb) language=ruby ;;
 		*.md|*.txt|*.out|*.tsv|*.json|*.jsonl|*.sha256|*.conf|*.control|*.ld|*.mk) language=none ;;
 		*.toml|*.ini|*.xml|go.mod|go.sum|py.typed|*.html|*.css|*.svg|*.png) language=none ;;
-		*.docs|*.install|*.manpages|*.triggers|*.j2) language=none ;;
+		*.docs|*.install|*.manpages|*.j2) language=none ;;
 		'#!'*|?*.*|Dockerfile) language=unknown ;;
 		*) language=none ;;
 	esac

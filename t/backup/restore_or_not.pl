@@ -21,7 +21,7 @@ my ($n1, $n2, $n3) = $bed->cluster(3);
 be_patient($n1, $n2, $n3);
 my $data = $n2->data_dir;
 my $base_backup =
-	'pg_basebackup -h '
+	'pg_basebackup -U postgres -h '
   . $n2->sql('SHOW unix_socket_directories') . ' -p '
   . $n2->port
   . ' -c fast -N';
@@ -29,7 +29,7 @@ my $base_backup =
 sub shell
 {
 	my ($command) = @_;
-	return $n2->must("set -e; cd /srv; $command", user => 'postgres', timeout => 300);
+	return $n2->must("set -e; cd /srv; $command", user => $n2->server_user, timeout => 300);
 }
 
 sub takes_part
@@ -55,7 +55,7 @@ sub restart_after
 
 plan skip_all => 'rsync is not installed' if ($n2->run('command -v rsync'))[0] != 0;
 
-$n2->append_file($n2->config_dir . '/pg_hba.conf', "local replication postgres peer\n");
+$n2->append_file($n2->config_dir . '/pg_hba.conf', "local replication postgres peer map=owner\n");
 $n2->sql('SELECT pg_reload_conf()');
 
 # Only n1 and n2 have the last write.  Then n2 forgets it, and n1 is down.
@@ -68,7 +68,7 @@ shell("pg_ctl -D $data -m immediate stop; rsync -a --checksum --inplace --delete
 
 # The server recovers, and loses power before the raft worker has ever run.
 shell(
-	"pg_ctl -D $data -l plain.log -o '--config-file=@{[ $n2->config_dir ]}/postgresql.conf -c max_worker_processes=0' start;"
+	"pg_ctl -D $data -l plain.log -o '-c max_worker_processes=0' start;"
 	  . " rm $data/backup_label.old; sync -f .");
 $n2->power_cut;
 $n2->power_on;
@@ -96,7 +96,7 @@ restart_after(
 	'rejoin(), a backup, chown and chmod',
 	sub {
 		$n2->must(
-			"chown -R root $data; chown -R postgres: $data; chmod -R g+r $data; chmod -R go= $data"
+			"chown -R root $data; chown -R pg_quorum: $data; chmod -R g+r $data; chmod -R go= $data"
 		);
 	});
 

@@ -93,7 +93,7 @@ sub age
 		  "$request && openssl x509 -req -in /srv/aged.csr -copy_extensions copy -CA ca.crt -CAkey ca.key -set_serial 7";
 	}
 	$host->must(
-		"cd ${\ tls($host)} && { $sign -days $days && sed '1,/END/d' $name.crt; } >aged && chown postgres aged && mv aged $name.crt"
+		"cd ${\ tls($host)} && { $sign -days $days && sed '1,/END/d' $name.crt; } >aged && chown pg_quorum aged && mv aged $name.crt"
 	);
 	return;
 }

@@ -187,7 +187,7 @@ my $programs = $n3->sql("SELECT setting FROM pg_config WHERE name = 'BINDIR'");
 pg_ctl($n3, 'stop');
 $n3->must(
 	[
-		qw(runuser -u postgres --), "$programs/pg_checksums",
+		qw(runuser -u pg_quorum --), "$programs/pg_checksums",
 		qw(--disable --no-sync -D), $n3->data_dir
 	]);
 $n3->must(

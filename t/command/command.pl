@@ -113,8 +113,8 @@ ok(!-e "$folder/home/n1", 'there is no member then');
 	refused('a member needs a port of its own', qr/port $ports[0] cannot be used.*\n.*--port/, 'create', new_member(1));
 }
 
-refused('a socket needs a short path', qr/socket path .* is too long/, 'create', new_member(1), '--data', "$folder/" . 'long' x 30);
-works('such a member can be removed', 'destroy', '--name', 'n1', '--yes');
+refused('a socket needs a short path', qr/socket path .* is too long/, 'create', map { s/\An1\z/'long' x 30/er } new_member(1));
+works('such a member can be removed', 'destroy', '--name', 'long' x 30, '--yes');
 
 # a member whose folder has got other contents since
 mkdir("$folder/$_") for 'home', 'home/n1';

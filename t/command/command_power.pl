@@ -2,8 +2,8 @@
 #
 # After a cut at any step, the command can be repeated.  After a cut at its end, what it has
 # done is there.  Each command is cut at its end, and some at a step that PGQ_FAULT_SEED
-# draws.  PGQ_SOAK cuts each command in both layouts at three steps.  With a pattern such as
-# PGQ_CASES="debian join" besides, it cuts those at every step.  For all commands that takes hours,
+# draws.  PGQ_SOAK cuts each command at three steps.  With a pattern such as
+# PGQ_CASES="join|leave" besides, it cuts those at every step.  For all commands that takes hours,
 # so PGQ_POWER_ROUND=N takes one share of these steps.  Successive numbers take the shares in turn.
 #
 # Tier: all
@@ -33,7 +33,6 @@ my $round = $ENV{PGQ_POWER_ROUND};
 my $all = ($ENV{PGQ_SOAK} || defined $round) && ($ENV{PGQ_CASES} || '.');
 note("PGQ_FAULT_SEED=$seed");
 srand($seed);
-my @layouts = $all ? qw(debian plain) : pick(qw(debian plain));
 my %sample = map { ($_ => rand()) } pick(qw(create join)),
   (shuffle(qw(token backup restore authority move leave destroy)))[0];
 
@@ -43,14 +42,11 @@ $first->create;
 $first->sql("ALTER SYSTEM SET pg_quorum.request_timeout = '2min'; SELECT pg_reload_conf()");
 $first->sql("SELECT quorum.put('kept', 'yes')");
 
-# Debian's tools are used only for programs at Debian's place.
-$host->must("ln -s $bin /srv/bin && sync /srv");
-my ($layout, $token, $address, $before);
+my ($token, $address, $before);
 
 sub new_member
 {
-	return ('--name', 'n2', '--address', $host->ipv4, '--bin',
-		$layout eq 'debian' ? $bin : '/srv/bin');
+	return ('--name', 'n2', '--address', $host->ipv4, '--bin', $bin);
 }
 sub sql { my ($sql) = @_; return $host->sql("SET pg_quorum.request_timeout = '2min'; $sql") }
 sub tls { my ($name) = @_; return $host->read_file("/etc/pg_quorum/n2/tls/$name") }
@@ -174,10 +170,7 @@ sub power_cycle
 {
 	$host->power_cut;
 	$host->power_on;
-	$host->run(
-		$layout eq 'debian'
-		? 'pg_ctlcluster $(pg_lsclusters -h | cut -d" " -f1,2) start'
-		: 'pg_quorum start');
+	$host->run('pg_quorum start');
 	return;
 }
 
@@ -198,7 +191,7 @@ sub cut_at_end
 {
 	my ($name, $prepare, $is_done) = @_;
 	my $job = begin(0, $prepare->());
-	is($job->finish, 0, "$layout $name") or diag($job->errors);
+	is($job->finish, 0, $name) or diag($job->errors);
 	power_cycle();
 	ok($is_done->($job->output), 'its work is there after a cut');
 	return $job->errors =~ /^step \d+: (.*)/mg;
@@ -220,7 +213,7 @@ sub cut_at_step
 	# these two refuse when nothing is left to do
 	($status, $output) = (0, $job->output)
 	  if $errors =~ /exists already|there is no member/ && $name =~ /create|destroy/;
-	ok($status == 0 && $is_done->($output), "$layout $name is repeated after a cut at $what")
+	ok($status == 0 && $is_done->($output), "$name is repeated after a cut at $what")
 	  or diag("$output\n$errors");
 	return;
 }
@@ -231,7 +224,7 @@ sub reuse_pid
 	my $lock = $host->data_dir . '/postmaster.pid';
 	$host->power_cut;
 	$host->power_on;
-	my $other = $host->start('echo $$; exec sleep infinity', user => 'postgres');
+	my $other = $host->start('echo $$; exec sleep infinity', user => $host->server_user);
 	$other->hear(qr/\n/);
 	$host->write_file($lock, $host->read_file($lock) =~ s/.*\n/$other->output/er);
 	$host->pg_quorum('start');
@@ -254,21 +247,20 @@ sub steps_to_cut
 # The rounds over which a command is spread, so that each has about ten cuts
 my %ROUNDS = (create => 6, join => 6, authority => 4, move => 4, leave => 3);
 
-# A share is a command in a layout, or in a round only a part of its steps.
-sub shares_of
+# A share is a command, or in a round only a part of its steps.
+sub shares
 {
-	my ($name) = @_;
 	my @shares;
-	for my $case (grep { !$all || "$name $_->[0]" =~ /$all/ } @cases)
+	for my $case (grep { !$all || $_->[0] =~ /$all/ } @cases)
 	{
 		my $parts = defined $round ? $ROUNDS{ $case->[0] } // 1 : 1;
-		push @shares, { layout => $name, case => $case, part => $_, parts => $parts }
+		push @shares, { case => $case, part => $_, parts => $parts }
 		  for 0 .. $parts - 1;
 	}
 	return @shares;
 }
 
-my @shares = map { shares_of($_) } @layouts;
+my @shares = shares();
 BAIL_OUT('PGQ_CASES matches no command') if !@shares;
 if (defined $round)
 {
@@ -280,8 +272,6 @@ if (defined $round)
 for my $share (@shares)
 {
 	my $case = $share->{case};
-	clear() if $share->{layout} ne ($layout // '');
-	$layout = $share->{layout};
 	my @steps = cut_at_end(@$case);
 	reuse_pid() if $case->[0] eq 'create';
 	cut_at_step($_, @$case) for steps_to_cut($share, scalar(@steps));

@@ -94,14 +94,11 @@ sub for_steps
 	return;
 }
 
-# Programs at another place than Debian's are started without its tools, which is quicker.
 my @hosts = my ($n1, $n2, $n3, $n4, $n5) = map { $bed->add("n$_") } 1 .. 5;
-my @bin = qw(--bin /srv/bin);
-$_->must("ln -s $bin /srv/bin && sync /srv") for @hosts;
-$bed->cluster(4, @bin);
+$bed->cluster(4);
 
 like(
-	$n5->join_cluster($n1, @bin, '--learner'),
+	$n5->join_cluster($n1, '--learner'),
 	qr/has joined the cluster as a learner/,
 	'a member joins as a learner');
 be_patient(@hosts);
@@ -261,7 +258,7 @@ for_steps(
 		ok($token, '"replace" is repeated') or diag($output);
 		return if !$all && await_voters($n2, $n4);
 		$n1->pg_quorum(qw(destroy --yes));
-		$n1->must([ 'pg_quorum', 'join', $n1->own_options, @bin, $address ], stdin => $token);
+		$n1->must([ 'pg_quorum', 'join', $n1->own_options, $address ], stdin => $token);
 		ok(await_voters($n1, $n2, $n4), 'a new member joins with the name');
 		return $what;
 	});

@@ -23,12 +23,9 @@ use Test::More;
 Psql::keep_all_sessions();
 
 my $bed = Hosts->new;
-my (undef, $bin) = Hosts::Member::folders();
 my @hosts = my ($n1, $n2, $n3) = map { $bed->add("n$_") } 1 .. 3;
 
-# Programs at another place than Debian's are started without its tools, which is quicker.
-$_->must("ln -s $bin /srv/bin") for @hosts;
-$bed->cluster(3, qw(--bin /srv/bin));
+$bed->cluster(3);
 
 sub command { my ($host, $line) = @_; return join(': ', $host->run("$line --yes")) }
 
@@ -143,7 +140,7 @@ like(
 
 # n2 leaves, and then has the last copy.
 $n2->must('pg_quorum destroy --yes');
-$n2->join_cluster($n1, qw(--bin /srv/bin));
+$n2->join_cluster($n1);
 $n2->must('pg_quorum leave');
 pg_ctl($n1, 'stop');
 like(

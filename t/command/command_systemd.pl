@@ -1,4 +1,4 @@
-# The members of root under a real systemd: with the command's own unit, and with Debian's.
+# The members of root under a real systemd.
 #
 # Tier: all
 # Needs: hosts, systemd
@@ -63,10 +63,8 @@ sub survives_kill
 	return follows($unit, 'in its unit');
 }
 
-# Programs in another folder than Debian's
-$host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
 my $unit = 'pg_quorum-n1.service';
-$host->pg_quorum('create', $host->own_options, '--bin', '/srv/bin', '--data', '/srv/my data');
+$host->pg_quorum('create', $host->own_options, '--data', '/srv/my data');
 follows($unit, 'the server runs in the unit');
 is($host->must("systemctl is-enabled $unit"), 'enabled', 'which starts with the machine');
 my $before = server();
@@ -84,24 +82,23 @@ ok( $bed->wait_until(
 
 # Other users
 $bed->wait_until('the cluster', sub { ($host->run([qw(pg_quorum status)]))[0] == 0 });
-like($host->must([qw(pg_quorum status)], user => 'postgres'),
+like($host->must([qw(pg_quorum status)], user => 'pg_quorum'),
 	qr/\bn1\b/, "the server's user sees the member");
 like(
-	($host->run([qw(pg_quorum stop)], user => 'postgres'))[2],
+	($host->run([qw(pg_quorum stop)], user => 'pg_quorum'))[2],
 	qr/only root can run "stop"/,
 	'but leaves it to root to stop it');
 like(
-	($host->run([qw(pg_quorum status)], user => 'nobody'))[2],
-	qr/belongs to root.*\n.*as postgres/,
+	($host->run([qw(pg_quorum status)], user => 'postgres'))[2],
+	qr/belongs to root.*\n.*as pg_quorum/,
 	'others are told whose it is');
 
 $host->pg_quorum('stop');
 is(property($unit, 'ActiveState'), 'inactive', 'a stop ends the unit');
 
 # The data moves, and its volume is late.
-$host->must(q{sed -i 's,^data = .*,data = /srv/moved,' /etc/pg_quorum/n1/member});
+$host->must('ln -sfn /srv/moved /etc/pg_quorum/n1');
 isnt(($host->run("systemctl start $unit"))[0], 0, 'the unit fails without the data');
-$host->must(q{sed -i 's,/srv/my data,/srv/moved,' '/srv/my data/pg_quorum.conf'});
 $host->must('mv "/srv/my data" /srv/moved');
 $bed->wait_until('the next try', sub { property($unit, 'ActiveState') eq 'active' });
 follows($unit, 'and starts by itself when that is in its new place');
@@ -112,7 +109,7 @@ my $program = $host->must('command -v pg_quorum');
 $host->write_file("/etc/systemd/system/$unit", <<"UNIT");
 [Service]
 Type=forking
-PIDFile=/srv/moved/postmaster.pid
+PIDFile=/srv/moved/data/postmaster.pid
 ExecStart="$program" start --name n1
 ExecStop="$program" stop --name n1
 UNIT
@@ -138,33 +135,5 @@ from_agent('start');
 follows($unit, 'the unit of an earlier release is replaced');
 $host->pg_quorum(qw(destroy --yes));
 is($host->must("find /etc/systemd/system -name '*quorum*'"), '', 'the unit goes with the member');
-
-SKIP:
-{
-	skip("the programs are not Debian's", 7)
-	  if Hosts::Member::bin() !~ m{^/usr/lib/postgresql/(\d+)/};
-	$unit = "postgresql\@$1-quorum_n1.service";
-	$host->pg_quorum('create', $host->own_options);
-	follows($unit, "a cluster of Debian runs in Debian's unit");
-	is($host->must("systemctl is-enabled $unit"),
-		'enabled', 'which starts with the machine, though postgresql.service does not');
-	survives_kill($unit);
-	$host->sql(q{SET pg_quorum.request_timeout = '2min'; SELECT quorum.put('kept', 'yes')});
-	$host->must(
-		[
-			'pg_ctlcluster', '--skip-systemctl-redirect',
-			$host->member_file->{version}, qw(quorum_n1 stop)
-		]);
-	ok( $bed->wait_until(
-			'the end of the unit',
-			sub { property($unit, 'ActiveState') =~ /inactive|failed/ }),
-		'a server that somebody stops stays so');
-	like(
-		$host->pg_quorum(qw(destroy --yes)),
-		qr{A copy is kept in "/var/lib/pg_quorum/\.discarded/n1},
-		'its data is copied all the same');
-	is($host->must("find /etc/systemd/system -name '*quorum*'"),
-		'', 'nothing is left of the lines for the restart');
-}
 
 done_testing();

@@ -25,9 +25,9 @@ $ENV{SHELL} = '/bin/sh';
 IPC::Run::run([qw(script -qec true /dev/null)], '<', \undef, '>&', \my $ignored)
   or plan(skip_all => 'this system has no pseudo-terminals');
 
-mkdir("$folder/$_") for qw(n1 data);
-append_to_file("$folder/n1/member", "port = 1\nversion = 15\nbin = /none\nuser = another\ncluster = none\ndata = $folder/data\n");
-append_to_file("$folder/data/PG_VERSION", "15\n");
+mkdir("$folder/$_") for qw(n1 n1/data);
+append_to_file("$folder/n1/member", "port = 1\nversion = 15\nbin = /none\nuser = another\nstandalone = n1\ndata = $folder/n1/data\n");
+append_to_file("$folder/n1/data/PG_VERSION", "15\n");
 append_to_file("$folder/runuser", "#!$^X\n" . <<'PERL');
 my @access = grep { readlink("/proc/self/fd/$_") =~ m{/pts/} } 0 .. 9;
 push @access, 'session' if open(my $terminal, '<', '/dev/tty');
@@ -42,7 +42,6 @@ if ($ARGV[-1] eq 'wait') { sleep(1) for 1 .. 180 }
 if ($ARGV[-1] eq 'copy') { print <STDIN>; exit 3 }
 PERL
 chmod(0755, "$folder/runuser");
-symlink('runuser', "$folder/$_") for qw(pg_ctlcluster pg_dropcluster);
 
 # Run a line of the shell in a terminal, and answer a prompt.  Returns the kinds of access that
 # the programs had, the screen, and the exit status.

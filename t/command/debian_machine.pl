@@ -1,5 +1,5 @@
-# A member on a Debian machine that boots: it starts whatever is done to postgresql.service, leaves
-# psql and pg_dump at their server, and "doctor" knows a step if its PostgreSQL is broken.
+# A member on a Debian machine that boots: the packages and the service of PostgreSQL leave it
+# alone, and "doctor" knows a step if its PostgreSQL is broken.
 #
 # Tier: all
 # Needs: hosts, patroni, packaging, etcd, systemd, real-initdb
@@ -22,72 +22,33 @@ Hosts::Debian::require_support();
 my $bed = Hosts->new(volatile_disks => 1);
 my $host = $bed->add('n1', class => 'Hosts::Debian');
 my $version = Hosts::Debian::version();
-my $unit = "postgresql\@$version-quorum_n1.service";
-my $rules = '/etc/postgresql-common/user_clusters';
+my $unit = 'pg_quorum-n1.service';
 Hosts::Debian::provide_packages($host->path('/root'));
 $host->must('dpkg -i /root/*.deb');
 
 sub doctor { return ($host->run('pg_quorum doctor --json'))[1] }
 sub runs { return ($host->run('pg_isready -h 127.0.0.1 -p 5440'))[0] == 0 }
 
-# The port that Debian's programs choose
-sub default_port { return (($host->run('pg_isready'))[1] =~ /:(\d+)/)[0] }
+sub server { return $host->must('head -n 1 /etc/pg_quorum/n1/data/postmaster.pid') }
 
-my $first_rules = $host->read_file($rules);
-$host->must('systemctl disable --now postgresql');
 $host->pg_quorum('create', $host->own_options);
-is(default_port(), 5432, 'the only cluster is a member, and is not the default');
-is(($host->run('systemctl is-enabled postgresql'))[1], 'disabled', 'the service stays disabled');
-is($host->must("psql --cluster $version/quorum_n1 -XAtc 'SHOW port'", user => 'postgres'),
-	5440, 'the member can be named');
-is($host->must("stat -c %U /var/lib/postgresql/$version"),
-	'postgres', 'Patroni can make its folder');
-unlike(doctor(), qr/"(?:unit|default-cluster)"/, 'the doctor is content');
+my $server = server();
+unlike($host->must('pg_lsclusters'), qr/quorum/, "it is none of Debian's clusters");
+unlike(doctor(), qr/"(?:unit|layout)"/, 'the doctor is content');
+isnt(($host->run("cat /etc/pg_quorum/n1/$_", user => 'postgres'))[0], 0, "postgres cannot read $_")
+  for qw(tls/ca.key data/PG_VERSION);
 
-$host->must('systemctl start postgresql && systemctl stop postgresql');
-ok(runs(), 'the member does not stop with the service');
-$host->must("pg_ctlcluster $version quorum_n1 stop");
-ok(!runs(), "Debian's tools stop it");
-$host->must("pg_ctlcluster $version quorum_n1 start && systemctl reload $unit");
-ok(runs(), 'and start it');
-
+$host->must('systemctl restart postgresql');
 $host->must("cd /tmp && dpkg-repack -d-Znone postgresql-$version && dpkg -i postgresql-*.deb");
-ok(runs(), 'it runs after an upgrade of PostgreSQL');
-$host->must('pg_quorum stop && dpkg -i /root/pg-quorum-common_*.deb');
-ok(!runs(), 'no package starts a member that the command has stopped');
-$host->must("pg_quorum start && pg_ctlcluster $version quorum_n1 stop");
-$host->must("dpkg -i /tmp/postgresql-*.deb /root/pg-quorum-common_*.deb");
-ok(!runs(), "nor one that Debian's tools have stopped");
-
-my $start_conf = "/etc/postgresql/$version/quorum_n1/start.conf";
-$host->must("echo manual >$start_conf");
+is(server(), $server, 'neither the service nor an upgrade of PostgreSQL stops it');
+$host->must(causes('restart', doctor())->{command});
+unlike(doctor(), qr/"restart"/, 'it wants one restart');
+$host->pg_quorum(qw(stop --yes));
+$host->must('dpkg -i /tmp/postgresql-*.deb /root/pg-quorum-common_*.deb');
+ok(!runs(), 'no package starts a member that is stopped');
 $host->reboot;
-ok(!runs(), 'with "manual", it does not start with the machine');
-$host->must("echo disabled >$start_conf");
-like(
-	($host->run('pg_quorum start'))[2],
-	qr/start\.conf" says "disabled"/,
-	'with "disabled", not at all');
-
-$host->must("echo auto >$start_conf && dpkg -r pg-quorum-common");
-$host->reboot;
-ok(runs(), 'it starts without the package of the command');
-my $client = $host->session;
-$client->query('SELECT 1;');
-$host->must("systemctl stop $unit && dpkg -i /root/pg-quorum-common_*.deb");
-ok(!runs(), 'and stops while it has a client');
-
-$host->must(<<"SHELL");
-set -e
-mv /var/lib/postgresql/$version/quorum_n1 /srv/moved
-pg_conftool $version quorum_n1 set data_directory /srv/moved
-sed -i 's,^data = .*,data = /srv/moved,' /etc/pg_quorum/n1/member
-pg_quorum start
-systemctl daemon-reload
-SHELL
-is($host->must("systemctl is-active $unit"), 'active', 'its data can move');
-like($host->must("systemctl show -p RequiresMountsFor $unit"), qr{/srv/moved}, 'as systemd knows');
-$host->pg_quorum('stop');
+ok(runs(), 'it starts with the machine');
+$host->pg_quorum(qw(stop --yes));
 
 $host->must(
 	'systemctl mask postgresql && : >' . $host->data_dir . '/postmaster.pid && sync -f /srv');
@@ -98,42 +59,6 @@ ok(runs(), 'and after a power cut that has left an empty lock file');
 $host->must("systemctl disable $unit");
 $host->must(causes('unit', doctor())->{command});
 is($host->must("systemctl is-enabled $unit"), 'enabled', 'the advice enables a disabled unit');
-
-# ---- A member as release 1.2.0 has left it
-
-$host->write_file($rules, $first_rules);
-$host->must(<<"SHELL");
-set -e
-cd /etc/systemd/system
-systemctl disable --now $unit
-rm $unit
-mkdir $unit.d
-printf '[Service]\\nRestartSec=1\\n' >$unit.d/pg_quorum.conf
-systemctl unmask postgresql
-systemctl enable --now postgresql
-SHELL
-is(default_port(), 5440, 'an earlier member is the default');
-causes('default-cluster', doctor());
-is(causes('unit', doctor())->{severity}, 'advice', 'and depends on the service');
-$host->must('systemctl disable postgresql');
-my $finding = causes('unit', doctor());
-is($finding->{severity}, 'warning', 'which is worse once that is disabled');
-$host->must($finding->{command});
-is(default_port(), 5432, 'a restart takes the default away');
-$host->reboot;
-ok(runs(), 'and lets it start with the machine');
-
-# ---- Beside one of Debian's clusters
-
-$host->must("pg_createcluster --port 5433 $version shop -- --no-sync");
-$host->must(causes('default-cluster', doctor())->{command});
-is(default_port(), 5433, 'the only other cluster is the default, whatever its port is');
-my $own_rule = "* * $version localhost:6000 *";
-$host->append_file($rules, $own_rule);
-$host->pg_quorum('start');
-is(default_port(), 6000, "the operator's rule comes first");
-$host->append_file("/etc/postgresql/$version/shop/postgresql.conf", "a 'mistake\n");
-like($host->pg_quorum('status'), qr/The cluster works/, "a neighbour's mistake stops no command");
 
 # ---- A broken PostgreSQL
 
@@ -160,23 +85,7 @@ like(causes('cannot-start', doctor())->{text}, qr/wrok_mem/, 'a wrong setting is
 like(join(' ', $host->run('pg_quorum restart --yes')), qr/^1 .*wrok_mem/s, '"restart" refuses');
 is($host->sql('SELECT 1'), 1, 'so the member goes on');
 
-$host->pg_quorum(qw(destroy --yes));
-is($host->read_file($rules), "$first_rules$own_rule\n", 'the rule goes with the member');
-is($host->must("find /etc/systemd -name '*quorum*'"), '', 'and so does the unit');
-
-# ---- A member that stands alone
-
-$host->must("rm -r /etc/postgresql/$version/shop");
-$host->pg_quorum('create', $host->own_options, '--standalone');
-sub server { return $host->must('head -n 1 /etc/pg_quorum/n1/data/postmaster.pid') }
-my $server = server();
-unlike($host->must('pg_lsclusters'), qr/quorum/, "it is none of Debian's clusters");
-$host->must("cd /tmp && dpkg-repack -d-Znone postgresql-$version && dpkg -i postgresql-*.deb");
-is(server(), $server, 'an upgrade of PostgreSQL does not stop it');
-$host->must(causes('restart', doctor())->{command});
-unlike(doctor(), qr/"restart"/, 'it wants one restart');
-$host->reboot;
-ok(runs(), 'and starts with the machine');
+$host->must("sed -i /wrok_mem/d $data/postgresql.auto.conf");
 
 # ---- With the settings of PostgreSQL's RPM packages
 
@@ -186,5 +95,8 @@ like(
 	($host->run('pg_quorum start'))[2],
 	qr{"scram".*Its log is ".*/data/log/}s,
 	'a start that fails names its cause, and the log that has it');
+
+$host->pg_quorum(qw(destroy --yes));
+is($host->must("find /etc/systemd -name '*quorum*'"), '', 'the unit goes with the member');
 
 done_testing();

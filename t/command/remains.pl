@@ -1,4 +1,4 @@
-# Each part of a member goes missing, on each layout.  No command takes that for a new machine, and
+# Each part of a member goes missing.  No command takes that for a new machine, and
 # the member works again when the part is back, or after "destroy".
 #
 # Tier: all
@@ -20,7 +20,6 @@ use Test::More;
 my $bed = Hosts->new;
 my ($host, $other) = map { $bed->add($_) } qw(n1 n2);
 my $folder = '/etc/pg_quorum/n1';
-$host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
 
 sub outcome { my ($where, @words) = @_; return join(' ', $where->run([ 'pg_quorum', @words ])) }
 sub authority { return $host->read_file("$folder/tls/ca.key") }
@@ -45,55 +44,42 @@ sub without
 	return;
 }
 
-my %layouts = (
-	plain => [ [qw(--bin /srv/bin)], '/var/lib/pg_quorum/n1', $folder ],
-	standalone => [ ['--standalone'], '/var/lib/pg_quorum/n1', '/var/lib/pg_quorum/n1/data' ]);
-if (my ($version) = Hosts::Member::bin() =~ m{\A/usr/lib/postgresql/(\d+)/})
+my @parts = ('/var/lib/pg_quorum/n1', '/var/lib/pg_quorum/n1/data');
+my @create = ('create', $host->own_options, '--if-needed');
+make_cluster(@create);
+my $authority = authority();
+for my $part (@parts)
 {
-	$layouts{debian} =
-	  [ [], (map { "/$_/postgresql/$version/quorum_n1" } qw(var/lib etc)), $folder ];
+	without(
+		$part,
+		sub {
+			like(
+				outcome($host, @$_),
+				qr/^1 .*is not complete.*Mount/s,
+				"no $part: $_->[0]"
+			) for \@create, ['start'], [qw(renew --authority --yes)];
+			my $doctor = ($host->run('pg_quorum doctor --json'))[1];
+			like(causes('cannot-start', $doctor)->{text}, qr/Mount.*replace n1/, 'the doctor');
+		});
 }
+$host->pg_quorum(@create);
+is(value(), 'b', "with all parts it has its data");
+is(authority(), $authority, 'and its authority');
 
-for my $layout (sort keys %layouts)
+$host->pg_quorum('stop');
+for my $part (@parts)
 {
-	my ($options, @parts) = @{ $layouts{$layout} };
-	my @create = ('create', $host->own_options, @$options, '--if-needed');
+	$host->must("rm -r $part");
+	$host->pg_quorum(qw(destroy --name n1 --yes --if-needed));
 	make_cluster(@create);
-	my $authority = authority();
-	for my $part (@parts)
-	{
-		without(
-			$part,
-			sub {
-				like(
-					outcome($host, @$_),
-					qr/^1 .*is not complete.*Mount/s,
-					"$layout, no $part: $_->[0]"
-				) for \@create, ['start'], [qw(renew --authority --yes)];
-				my $doctor = ($host->run('pg_quorum doctor --json'))[1];
-				like(causes('cannot-start', $doctor)->{text}, qr/Mount.*replace n1/, 'the doctor');
-			});
-	}
-	$host->pg_quorum(@create);
-	is(value(), 'b', "$layout: with all parts it has its data");
-	is(authority(), $authority, 'and its authority');
-
-	$host->pg_quorum('stop');
-	for my $part (@parts)
-	{
-		$host->must("rm -r $part");
-		$host->pg_quorum(qw(destroy --name n1 --yes --if-needed));
-		make_cluster(@create);
-		isnt(authority(), $authority, "$layout: \"destroy\" clears up after the loss of $part");
-	}
-	$host->pg_quorum(qw(destroy --yes));
-	is($host->must("find /etc/pg_quorum /etc/postgresql /var/lib -name '*n1' -o -name '.n1.*'"),
-		'', "$layout: nothing is left");
+	isnt(authority(), $authority, "\"destroy\" clears up after the loss of $part");
 }
+$host->pg_quorum(qw(destroy --yes));
+is($host->must("find /etc/pg_quorum /etc/postgresql /var/lib -name '*n1' -o -name '.n1.*'"),
+	'', "nothing is left");
 
-# ---- A member that stands alone comes with its folder
+# ---- A member comes with its folder
 
-my @create = ('create', $host->own_options, qw(--standalone --if-needed));
 $host->must('mkdir -p /srv/volume/lost+found /srv/shop && chown postgres /srv/shop');
 like(
 	outcome($host, @create, qw(--data /srv/shop/n1)),
@@ -117,7 +103,7 @@ is(value(), 'b', 'and outlasts a new installation of the machine');
 
 # ---- No trace on the machine
 
-my @second = ('create', $other->own_options, '--standalone', '--others');
+my @second = ('create', $other->own_options, '--others');
 like(
 	outcome($other, @second, $host->address),
 	qr/^1 .*a server runs at/s,
@@ -131,20 +117,19 @@ $other->must('sed -i /LABEL=quorum/d /etc/fstab');
 
 # ---- A new disk for the data
 
-$other->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
-my @join = ('pg_quorum', 'join', $other->own_options, qw(--bin /srv/bin), $host->address);
-$other->must('mkdir -p /var/lib/pg_quorum && touch /var/lib/pg_quorum/n2.new');
+my @join = ('pg_quorum', 'join', qw(--name n2 --address), $other->address, qw(--bin /srv/failing), $host->address);
+$other->must('mkdir /srv/failing && cp -s ' . Hosts::Member::bin() . '/* /srv/failing && ln -sf /bin/false /srv/failing/initdb');
 like(
 	join(' ', $other->run([ @join, '--learner' ], stdin => $host->token)),
-	qr/^1 .*could not create folder/s,
+	qr/^1 .*initdb" failed/s,
 	'"join" fails after its admission');
 like(
-	outcome($other, 'create', $other->own_options, qw(--if-needed --bin /srv/bin)),
+	outcome($other, qw(create --name n2 --if-needed --address), $other->address),
 	qr/^1 .*begun by "pg_quorum join"/s,
 	'and "create" does not take its place');
-$other->must('rm /var/lib/pg_quorum/n2.new');
+$other->must([ qw(ln -sf), Hosts::Member::bin() . '/initdb', '/srv/failing' ]);
 $other->must([ @join, '--learner' ], stdin => $host->token);
-$other->must('pg_quorum stop && rm -r /var/lib/pg_quorum/n2');
+$other->must('pg_quorum stop && rm -r /var/lib/pg_quorum/n2/data');
 like(
 	join(' ', $other->run(\@join, stdin => 'a' x 43 . '.' . 'b' x 24)),
 	qr/^1 .*is not complete/s,

@@ -93,10 +93,10 @@ sub save
 	$host->must(
 		[
 			'sh', '-c',
-			'rm -rf /srv/backup && pg_basebackup -p "$0" -D /srv/backup --checkpoint=fast',
-			$host->port
+			'rm -rf /srv/backup && pg_basebackup -U postgres -h "$0" -p "$1" -D /srv/backup --checkpoint=fast',
+			$host->data_dir, $host->port
 		],
-		user => 'postgres');
+		user => $host->server_user);
 	return;
 }
 
@@ -106,7 +106,7 @@ sub restore
 	$host->power_cut if $host->is_on;
 	$host->power_on(member => 0);
 	$host->must([ 'sh', '-c', "$restore{$how} && sync -f /srv", $host->data_dir ],
-		user => 'postgres');
+		user => $host->server_user);
 	$host->start_server;
 	return;
 }
@@ -298,7 +298,7 @@ sub episode
 
 for my $host ($bed->members)
 {
-	$host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer\n");
+	$host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer map=owner\n");
 	$host->sql('SELECT pg_reload_conf()');
 	$host->must([ 'sync', $host->config_dir . '/pg_hba.conf' ]);
 	$bed->wait_until(

@@ -6,7 +6,6 @@
 # PGQ_FAULT_SEED has the seeds of the first rounds, with commas, and further ones count on.
 #
 #   PGQ_FAULT_SECONDS      begin new rounds for so long, also after a failure
-#   PGQ_VOLUME_LAYOUTS     draw from these, with commas: debian, plain, standalone
 #   PGQ_OPERATOR_JOBS      rounds at a time
 #   PGQ_CLI_DIR            test the command in this folder of another tree, and that tree's maintainer scripts
 #
@@ -31,7 +30,6 @@ use Test::More;
 
 Hosts::Debian::require_support();
 
-# By default one round of each layout
 Rounds::play_all(
 	sub { Operator::Volumes::Round::play('Operator::Volumes::Systemd', @_) },
 	$ENV{PGQ_OPERATOR_JOBS} // 1,

@@ -17,6 +17,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Dice;
+use HostServers 'pg_ctl';
 use Hosts;
 use List::Util 'max';
 use Rounds;
@@ -38,16 +39,24 @@ my @STALLS = (
 	},
 	{ name => 'the disk takes no write, but the log does' });
 
+# Let the server log to another disk than that of its data.
+sub move_log
+{
+	my ($host) = @_;
+	pg_ctl($host, 'stop');
+	$host->must('install -o pg_quorum /dev/null /var/log/member.log');
+	$host->must([ qw(ln -sf /var/log/member.log), $host->data_dir . '/server.log' ]);
+	return pg_ctl($host, 'start');
+}
+
 # Makes a cluster, and returns a world for StalledClients.
 sub make_world
 {
 	my ($logs, $stall, $dice) = @_;
 	my $bed = Hosts->new(logs => $logs, slow_disks => !$stall->{frozen} && 'writes');
 	my @members = map { $bed->add("n$_") } 1 .. 3;
-	my $log_to_disk =
-	  'install -d -o postgres /srv/log && mount -n --bind /srv/log /var/log/postgresql';
-	$_->must($log_to_disk) for grep { $stall->{frozen} } @members;
 	$bed->cluster(3, '--client-url', 'http://127.0.0.1:2379');
+	move_log($_) for grep { !$stall->{frozen} } @members;
 	my $leads = $dice->chance(0.3);
 	my $stalled = $leads ? $bed->leader : $dice->one_of($bed->followers);
 	my ($sound) = grep { $_ != $stalled } @members;

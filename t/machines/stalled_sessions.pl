@@ -20,8 +20,6 @@ use Timeout 'eventually';
 my $ALWAYS = '-c pg_quorum.require_leader=always';
 
 my $bed = Hosts->new;
-my $log_to_disk = 'install -d -o postgres /srv/log && mount -n --bind /srv/log /var/log/postgresql';
-$bed->add("n$_")->must($log_to_disk) for 1 .. 3;
 $bed->cluster(3);
 my $client = $bed->add('client');
 
@@ -61,6 +59,6 @@ for my $part (qw(follower leader))
 		});
 	$listener->stop('KILL');
 	eventually('the log tells of it afterwards',
-		sub { $victim->must('cat /srv/log/*') =~ /"always" were terminated/ });
+		sub { $victim->server_log =~ /"always" were terminated/ });
 }
 done_testing();

@@ -22,9 +22,7 @@ my $bed = Hosts->new(volatile_disks => 1);
 my $host = $bed->add('n1');
 my $cuts = Power::Cuts->new($host, start => sub { $host->start_server });
 
-# Debian's tools are used only for programs at Debian's place.
-$host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
-$host->create(qw(--bin /srv/bin));
+$host->create;
 
 # The log is then short, so that its file can shrink.
 $host->sql('ALTER SYSTEM SET pg_quorum.catchup_entries = 10; SELECT pg_reload_conf()');

@@ -31,7 +31,7 @@ my ($writer) = $bed->cluster(1);
 # A learner never leads, and the leader does not wait for it.
 my $slow = $bed->add('n2');
 $slow->must('mkdir ' . VOLUME . ' && mount -n -t tmpfs -o mode=755,size=320m volume ' . VOLUME);
-$slow->join_cluster($writer, '--learner', '--data', VOLUME . '/data');
+$slow->join_cluster($writer, '--learner', '--data', VOLUME);
 be_patient($writer, $slow);
 pg_ctl($slow, 'stop');
 pg_ctl($slow, 'start', 'PGQ_FAULTS=1');

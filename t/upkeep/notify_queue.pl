@@ -28,7 +28,7 @@ my $bed = Hosts->new;
 my ($leader) = $bed->cluster(1);
 my $host = $bed->add('n2');
 $host->must('mkdir ' . VOLUME . ' && mount -n -t tmpfs -o mode=755,size=192m volume ' . VOLUME);
-$host->join_cluster($leader, '--learner', '--data', VOLUME . '/data');
+$host->join_cluster($leader, '--learner', '--data', VOLUME);
 be_patient($leader, $host);
 
 sub role { return $host->try_sql('SELECT role FROM quorum.status') // '' }

@@ -42,7 +42,7 @@ $bed->add("n$_")
 	  . 'm volume '
 	  . VOLUME)
   for 1 .. 3;
-my @hosts = $bed->cluster(3, '--data', VOLUME . '/data');
+my @hosts = $bed->cluster(3, '--data', VOLUME);
 be_patient(@hosts);
 
 # Bytes that do not compress, and are the same on all members

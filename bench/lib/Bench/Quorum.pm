@@ -61,7 +61,7 @@ sub version
 	return "PostgreSQL $version";
 }
 
-sub data { return "$_[0]{dir}/m$_[1]" }
+sub data { return "$_[0]{dir}/home/m$_[1]/data" }
 sub log_file { return $_[0]->data($_[1]) . '/server.log' }
 sub port { return $_[0]{port} + $_[1] - 1 }
 sub client_port { return $_[0]{grpc_port} + $_[1] - 1 }
@@ -85,7 +85,7 @@ sub make_member
 	delete local $ENV{PGSSLMODE};
 	$self->{running}{$i} = 1;
 	my $output = capture("$FindBin::RealBin/../cli/pg_quorum", $action, '--name', "m$i",
-		'--address', '127.0.0.1', '--port', $self->port($i), '--bin', $self->{bin}, '--data', $self->data($i),
+		'--address', '127.0.0.1', '--port', $self->port($i), '--bin', $self->{bin},
 		($self->{grpc_port} ? ('--client-url', 'http://127.0.0.1:' . $self->client_port($i)) : ()), @arguments);
 	my $rules = $self->data($i) . '/pg_hba.conf';
 	write_file($rules, CLIENT_RULE, file_content($rules));

@@ -117,11 +117,9 @@ sub pg_ctl
 	my ($self, $action) = @_;
 	my $host = $self->{host};
 	my $member = $host->member;
-	return $host->run([ 'pg_ctlcluster', @$member{qw(version cluster)}, $action ])
-	  if $member->{cluster};
 	return $host->run(
 		[ 'pg_ctl', '-D', $member->{data}, '-l', "$member->{data}/server.log", $action ],
-		user => 'postgres');
+		user => $member->{user});
 }
 
 sub in_words

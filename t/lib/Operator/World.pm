@@ -25,7 +25,6 @@ use constant PATIENCE => 60;
 #   size      how many members; there is one more machine
 #   keys      how many there are at first; a few share their page with the list of members
 #   gateway   the members serve etcd's API
-#   debian    Debian's tools make and start the instances, which takes more processor time
 sub new
 {
 	my ($class, %args) = @_;
@@ -38,7 +37,6 @@ sub new
 		backups => []
 	}, $class;
 	chmod(0755, $self->{files});
-	symlink(Hosts::Member::bin(), "$self->{files}/bin") or croak "could not make a link: $!";
 	$self->{machines} =
 	  [ map { Operator::Machine->new($self->{bed}->add("n$_")) } 1 .. $args{size} + 1 ];
 
@@ -72,7 +70,7 @@ sub options_for
 		'--address',
 		$machine->address,
 		'--bin',
-		$self->{debian} ? Hosts::Member::bin() : "$self->{files}/bin",
+		Hosts::Member::bin(),
 		$self->{gateway} ? '--client-url https://' . $machine->address . ':2379' : ());
 }
 

@@ -1,7 +1,5 @@
 # Power::Command - the cases of Power::Cuts for the command pg_quorum, with a single member.
 #
-# The member must be one without Debian's tools, which create() makes.
-#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -16,14 +14,11 @@ use Test::More;
 
 use constant { BACKUP => '/srv/backups/copy', EARLIER => "not a backup\n" };
 
-sub creation { my ($host) = @_; return ('create', $host->own_options, qw(--bin /srv/bin)) }
+sub creation { my ($host) = @_; return ('create', $host->own_options) }
 
 sub create
 {
 	my ($host) = @_;
-
-	# Debian's tools are used only for programs at Debian's place.
-	$host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
 	$host->pg_quorum(creation($host));
 	return;
 }

@@ -1,7 +1,5 @@
 # Power::Server - the cases of Power::Cuts for what the server of a single member does.
 #
-# The member must be one without Debian's tools, whose log is in its data directory.
-#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION

@@ -33,15 +33,14 @@ sub is_attached { my ($self) = @_; return $self->{is_attached} }
 sub detach { my ($self) = @_; $self->{is_attached} = 0; return }
 sub move { my ($self) = @_; $self->{point} = '/srv/place' . ++$self->{moves}; return }
 
-# As mkfs leaves it.  Debian's folder belongs to postgres on a volume too.
+# As mkfs leaves it.
 sub empty
 {
 	my ($self) = @_;
-	my $owner = $self->point eq '/var/lib/postgresql' ? 'postgres' : 'root';
 	push(
 		@{ $self->{chores} },
 		'rm -rf ' . VOLUME,
-		"install -d -o $owner -g $owner " . VOLUME,
+		'install -d ' . VOLUME,
 		'mkdir -m 700 ' . VOLUME . '/lost+found');
 	return;
 }

@@ -55,7 +55,7 @@ sub offers
 sub is_needed { return 1 }
 
 # Does the member's server run on through upgrade()?
-sub stands_alone { return 0 }
+sub outlasts_upgrade { return 0 }
 
 # Does the automation ask the other machines before it founds a cluster?  Only then is it run
 # between "destroy" and "join", which leave no trace on the machine itself.

@@ -96,7 +96,7 @@ sub start_time
 sub upgrade
 {
 	my ($world, undef, @members) = @_;
-	my @steady = grep { $world->site->stands_alone && $_->serves } @members;
+	my @steady = grep { $world->site->outlasts_upgrade && $_->serves } @members;
 	my %started = map { ($_->name => start_time($_)) } @steady;
 	$world->site->upgrade(map { $_->name } @members);
 

@@ -1,10 +1,6 @@
 # Operator::Volumes::Systemd - a site of Debian machines with systemd, our packages and one volume each.
 #
-# Site.pm describes the methods.  The layouts:
-#
-#   debian       the member is one of Debian's clusters
-#   plain        --bin names a link, so the command acts as it does outside Debian
-#   standalone   --standalone
+# Site.pm describes the methods.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -26,22 +22,11 @@ use Timeout 'happens_within';
 
 use constant PACKAGES => '/run/bed/packages';
 
-# A volume at the "home" has the default folder, whose path below it is "folder".
-my %LAYOUT = (
-	debian => { home => '/var/lib/postgresql', folder => 'VERSION/quorum_NAME', options => '' },
-	plain => { home => '/var/lib/pg_quorum', folder => 'NAME', options => '--bin /srv/bin' },
-	standalone => { home => '/var/lib/pg_quorum', folder => 'NAME', options => '--standalone' });
+# A volume here has the member's default folder.
+use constant HOME => '/var/lib/pg_quorum';
 
-sub layouts { return split(/,/, $ENV{PGQ_VOLUME_LAYOUTS} // 'debian,plain,standalone,standalone') }
-
-# Returns the mount point, and the path of the member's folder below it.
-sub draw_place
-{
-	my ($layout, $dice) = @_;
-	my @places = ([ @{ $LAYOUT{$layout} }{qw(home folder)} ], [ '/srv/volume', 'member' ]);
-	push(@places, [ '/srv/volume', '' ]) if $layout eq 'standalone';
-	return @{ $dice->one_of(@places) };
-}
+# Pairs of a mount point, and the path of the member's folder below it
+my @PLACES = ([ HOME, 'NAME' ], [ '/srv/volume', 'member' ], [ '/srv/volume', '' ]);
 
 sub new
 {
@@ -50,9 +35,7 @@ sub new
 	my $self =
 	  bless { logs => $args{logs}, bed => Hosts->new(logs => $args{logs}, volatile_disks => 1) },
 	  $class;
-	$self->{layout} = $dice->one_of(layouts());
-	croak "there is no layout \"$self->{layout}\"" if !$LAYOUT{ $self->{layout} };
-	@$self{qw(point folder)} = draw_place($self->{layout}, $dice);
+	@$self{qw(point folder)} = @{ $dice->one_of(@PLACES) };
 	$self->{in_fstab} = $dice->chance(0.5);
 
 	mkdir(PACKAGES);
@@ -77,7 +60,6 @@ sub install
 	my ($self, $name) = @_;
 	my $host = $self->host($name);
 	Hosts::System::must('cp', glob(PACKAGES . '/*'), $host->path('/root'));
-	$host->must([ qw(ln -sfn), Hosts::Member::bin(), '/srv/bin' ]);
 	$host->must('dpkg -i /root/*.deb && sync -f /srv');
 	return;
 }
@@ -86,7 +68,6 @@ sub in_words
 {
 	my ($self) = @_;
 	return join(', ',
-		"layout $self->{layout}",
 		"volume at $self->{point}",
 		$self->{in_fstab} ? 'in fstab' : (),
 		$self->asks_others ? 'with --others' : ());
@@ -96,16 +77,9 @@ sub host { my ($self, $name) = @_; return $self->{bed}->host($name) }
 sub disk { my ($self, $name) = @_; return $self->{disks}{$name} }
 sub address { my ($self, $name) = @_; return $self->host($name)->address }
 sub run { my ($self, $name, $line) = @_; return $self->host($name)->run($line) }
-sub stands_alone { my ($self) = @_; return $self->{layout} eq 'standalone' }
+sub outlasts_upgrade { return 1 }
 sub asks_others { my ($self) = @_; return $self->{asks_others} }
 sub volumes { return 'data' }
-
-# The other layouts keep a part of the member in /etc.
-sub offers
-{
-	my ($self, $method) = @_;
-	return $method ne 'reinstall' || $self->stands_alone;
-}
 
 sub authority
 {
@@ -118,13 +92,11 @@ sub authority
 sub sql
 {
 	my ($self, $name, $sql) = @_;
-	my $user = $self->stands_alone ? 'pg_quorum' : 'postgres';
-	my $socket = $self->{layout} eq 'debian' ? '/run/postgresql' : $self->data_folder($name);
 	my ($status, $output) = $self->host($name)->run(
 		[
-			'setpriv', "--reuid=$user", "--regid=$user", '--clear-groups',
+			qw(setpriv --reuid=pg_quorum --regid=pg_quorum --clear-groups),
 			Hosts::Member::bin() . '/psql',
-			qw(-XqAtw -v ON_ERROR_STOP=1 -p 5440 -U postgres -h), $socket
+			qw(-XqAtw -v ON_ERROR_STOP=1 -p 5440 -U postgres -h), $self->data_folder($name)
 		],
 		stdin => $sql);
 	return $status == 0 ? $output : undef;
@@ -136,25 +108,22 @@ sub sql
 sub folder
 {
 	my ($self, $name) = @_;
-	my $version = Hosts::Debian::version();
-	my $below = $self->{folder} =~ s/NAME/$name/r =~ s/VERSION/$version/r;
+	my $below = $self->{folder} =~ s/NAME/$name/r;
 	return join('/', $self->disk($name)->point, $below || ());
 }
 
 sub data_folder
 {
 	my ($self, $name) = @_;
-	return $self->folder($name) . ($self->stands_alone ? '/data' : '');
+	return $self->folder($name) . '/data';
 }
 
 sub options_for
 {
 	my ($self, $name) = @_;
-	my $layout = $LAYOUT{ $self->{layout} };
 	return join(' ',
 		"--name $name --address " . $self->address($name),
-		$layout->{options} || (),
-		$self->disk($name)->point eq $layout->{home} ? () : '--data ' . $self->folder($name));
+		$self->disk($name)->point eq HOME ? () : '--data ' . $self->folder($name));
 }
 
 sub making_line
@@ -299,19 +268,7 @@ sub take_move
 	my ($self, $name) = @_;
 	return if !$self->disk($name)->is_attached || !delete $self->{has_moved}{$name};
 	my $folder = $self->folder($name);
-	return "ln -sfn $folder /etc/pg_quorum/$name && sync -f /srv" if $self->stands_alone;
-
-	my $version = Hosts::Debian::version();
-	my ($file, $setting) =
-	  $self->{layout} eq 'debian'
-	  ? ("/etc/postgresql/$version/quorum_$name/postgresql.conf", 'data_directory')
-	  : ("$folder/pg_quorum.conf", 'unix_socket_directories');
-	return <<"SHELL";
-set -e
-sed -i 's,^data = .*,data = $folder,' /etc/pg_quorum/$name/member
-[ ! -e $file ] || sed -i "s,^$setting = .*,$setting = '$folder'," $file
-sync -f /srv
-SHELL
+	return "ln -sfn $folder /etc/pg_quorum/$name && sync -f /srv";
 }
 
 # The logs in the data folders would end with the hosts.
