@@ -70,7 +70,7 @@ ETCD_INITIAL_CLUSTER="$cluster"
 ETCD_INITIAL_CLUSTER_STATE="new"
 ETCD_SNAPSHOT_COUNT="10000"
 ETCD_PROXY="off"
-ETCD_ROOT_PASSWORD="sesame"
+ETCD_BACKUP_PASSWORD="sesame"
 DAEMON_ARGS="--max-txn-ops 3 --auto-compaction-retention=1"
 FILE
 	return;

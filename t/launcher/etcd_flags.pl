@@ -478,6 +478,22 @@ subtest 'nothing that concerns security is ignored' => sub {
 		[qw(--listen-peer-urls=https://127.0.0.1:2380 --peer-auto-tls --peer-client-cert-auth)]);
 };
 
+subtest "variables by which Bitnami's image protects the store" => sub {
+	rejects(1, qr/concerns security: only the scripts of Bitnami/, @$_)
+	  for (
+		['ETCD_ROOT_PASSWORD=sesame'],
+		[qw(ETCD_ROOT_PASSWORD=sesame ALLOW_NONE_AUTHENTICATION=yes)],
+		[ config_file("name: a\n"), 'ETCD_ROOT_PASSWORD=sesame' ],
+		['ETCD_ROOT_PASSWORD_FILE=/run/secrets/root'],
+		['ALLOW_NONE_AUTHENTICATION=no'],
+		['ETCD_CFG_CLIENT_CERT_AUTH=true'],
+		['ETCD_CFG_PEER_TRUSTED_CA_FILE=/ca'],
+		['ETCD_CLIENT_CERT_AUTH_FILE=/run/secrets/auth']);
+	unlike(read_flags($_)->{output}, qr/concerns security/, "$_ asks for nothing")
+	  for qw(ETCD_ROOT_PASSWORD= ALLOW_NONE_AUTHENTICATION=yes ETCD_CFG_CLIENT_CERT_AUTH=false
+	  ETCD_CFG_NAME=a ETCD_NAME_FILE=/name);
+};
+
 subtest 'secrets are in no message' => sub {
 	for my $words (
 		['--discovery-password=sesame'],

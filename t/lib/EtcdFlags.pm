@@ -27,7 +27,8 @@ my $files = 0;
 sub split_words
 {
 	my (@words) = @_;
-	return ([ grep { !/^ETCD\w*=/ } @words ], { map { /^(ETCD\w*)=(.*)/s } @words });
+	my $name = qr/ETCD\w*|ALLOW_NONE_AUTHENTICATION/;
+	return ([ grep { !/^$name=/ } @words ], { map { /^($name)=(.*)/s } @words });
 }
 
 # Returns a hash of the exit status, the output, and after success the options, the log, the

@@ -90,6 +90,7 @@ sub parse
 	{
 		push @log_entries, PgQuorum::Etcd::Strays::check($options, $stray);
 	}
+	PgQuorum::Etcd::Strays::check_image_variables($options, $environment);
 	push @log_entries, normalize($options);
 	push @log_entries, PgQuorum::Etcd::Checks::check($options);
 	for my $flag (grep { $_->{limits} } PgQuorum::Etcd::Flags::flags())

@@ -2,7 +2,8 @@
 #
 # A "stray" is a flag or a variable beside a configuration file, or a key in that file that etcd
 # does not have.  etcd ignores them, also when that leaves a member without a protection that they
-# ask for.  We refuse to start in that case.
+# ask for.  We refuse to start in that case.  The same holds for the variables that only the scripts
+# of Bitnami's image read, since our program takes the place of these scripts too.
 #
 # A stray is a hash:
 #
@@ -57,16 +58,61 @@ sub beside_file
 	return @strays;
 }
 
+# Call fail() if a variable of Bitnami's image asks for a protection that the options do not give.
+sub check_image_variables
+{
+	my ($options, $environment) = @_;
+	my $why = "only the scripts of Bitnami's image read it";
+	my $enable = 'Enable authentication with "etcdctl user add root" and "etcdctl auth enable" '
+	  . 'before others can connect; the store remembers that.  Start without this variable.';
+	for my $name (grep { $environment->{$_} ne '' } sort keys %$environment)
+	{
+		refuse($name, $why, $enable) if asks_for_password($options, $name, $environment->{$name});
+		next if $name !~ /\AETCD_(?:CFG_|.*_FILE\z)/;
+
+		# ETCD_CFG_NAME stands for ETCD_NAME, and ETCD_NAME_FILE names a file with its value.
+		my $meant = $name =~ s/\AETCD_CFG_/ETCD_/r;
+		my $flag = flag_of_variable($meant);
+		next if $flag && $meant eq $name;
+		my ($value) = $flag ? value_of($flag->{type}, $environment->{$name}) : ();
+		$flag //= flag_of_variable($meant =~ s/_FILE\z//r) // next;
+		refuse($name, $why, "Give --$flag->{name} instead.")
+		  if asks_for_more_protection($options, $flag, $value);
+	}
+	return;
+}
+
+sub asks_for_password
+{
+	my ($options, $name, $text) = @_;
+	return 1 if $name =~ /\AETCD_ROOT_PASSWORD(?:_FILE)?\z/;
+	return
+		 $name eq 'ALLOW_NONE_AUTHENTICATION'
+	  && $text !~ /\A(?:yes|true|1)\z/i
+	  && !$options->{'trusted-ca-file'};
+}
+
+# The flag of Flags.pm that etcd reads from this variable, or undef
+sub flag_of_variable
+{
+	my ($name) = @_;
+	my (undef, $spelling) = PgQuorum::Etcd::Sources::flag_variables({ $name => '' });
+	return defined $spelling ? PgQuorum::Etcd::Flags::find($spelling) : undef;
+}
+
+sub refuse
+{
+	my ($label, $why, $hint) = @_;
+	return fail("$label would have no effect, and concerns security: $why", $hint);
+}
+
 # Call fail() if a stray asks for a protection that the options of Options.pm do not give.
 # Otherwise return an entry for the log, [level, text].
 sub check
 {
 	my ($options, $stray) = @_;
-	if (asks_for_more_protection($options, $stray->{flag}, $stray->{value}))
-	{
-		fail("$stray->{label} would have no effect, and concerns security: $stray->{why}",
-			$stray->{hint});
-	}
+	refuse(@$stray{qw(label why hint)})
+	  if asks_for_more_protection($options, $stray->{flag}, $stray->{value});
 	return [ warn => "$stray->{label} is ignored: $stray->{why}" ];
 }
 
