@@ -40,7 +40,11 @@ my %DRIVERS = (
 	},
 	asyncpg => {
 		string => \&for_asyncpg,
-		notes => [ 'asyncpg does not get past a host that is silent.', $USE_HAPROXY ]
+		notes => [
+			'asyncpg does not get past a host that is silent.',
+			'asyncpg before 0.32 also stops at a member that is cut off from the others.',
+			$USE_HAPROXY
+		]
 	},
 	'node-postgres' => {
 		string => \&for_node_postgres,

@@ -10,6 +10,9 @@
  * startup packet itself.  Only a client that has authenticated learns the
  * answer, and no setting of the server can refuse a login.
  *
+ * asyncpg before 0.32 goes on only if TCP or TLS fails, and by then no client
+ * has said that it needs a leader.  So no refusal can move that driver on.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
