@@ -157,3 +157,36 @@ BEGIN
 	END LOOP;
 END
 $$;
+
+-- The store in a dump
+CREATE TABLE information_schema.pg_quorum_store (
+	chunk bytea,
+	CONSTRAINT trigger_must_be_enabled CHECK (false)
+);
+COMMENT ON TABLE information_schema.pg_quorum_store
+IS 'stands for the store of pg_quorum in a dump; always empty';
+REVOKE ALL ON information_schema.pg_quorum_store FROM PUBLIC;
+GRANT SELECT, INSERT ON information_schema.pg_quorum_store TO PUBLIC;
+
+CREATE FUNCTION pg_catalog.quorum_dump_rows()
+RETURNS SETOF bytea
+AS 'MODULE_PATHNAME', 'quorum_dump_rows'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION pg_catalog.quorum_dump_rows
+IS 'for pg_dump: the store of a cluster of one, if the role may read it';
+GRANT EXECUTE ON FUNCTION pg_catalog.quorum_dump_rows TO PUBLIC;
+
+SELECT pg_extension_config_dump('information_schema.pg_quorum_store',
+	'WHERE false UNION ALL SELECT pg_catalog.quorum_dump_rows()');
+
+CREATE FUNCTION quorum.restore_dump_row()
+RETURNS trigger
+AS 'MODULE_PATHNAME', 'quorum_restore_dump_row'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.restore_dump_row
+IS 'trigger that imports the store of a dump';
+REVOKE ALL ON FUNCTION quorum.restore_dump_row FROM PUBLIC;
+
+CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_store
+	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
+ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;

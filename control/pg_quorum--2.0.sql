@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * pg_quorum--2.0.sql
- *	  The objects of the extension: all in the schema quorum.
+ *	  The objects of the extension: in the schema quorum, but for two for pg_dump.
  *
  * Functions that take a key exist for text and for bytea, and those that write a
  * value also for jsonb.  With a text key, the value can have any type.  The form
@@ -39,7 +39,8 @@
  * before the extension is created, and DROP EXTENSION keeps them.
  *
  * CREATE SCHEMA fails if the schema exists, so that the extension does not add
- * objects to a schema of another owner.
+ * objects to a schema of another owner.  An empty one, as Rails makes it before
+ * the extension, is dropped first, with its owner and privileges.
  */
 
 DO $$
@@ -52,6 +53,14 @@ BEGIN
 			EXECUTE format('CREATE ROLE %I NOLOGIN', role_name);
 		END IF;
 	END LOOP;
+END
+$$;
+
+DO $$
+BEGIN
+	DROP SCHEMA IF EXISTS quorum RESTRICT;
+EXCEPTION WHEN dependent_objects_still_exist THEN
+	NULL;
 END
 $$;
 
@@ -3264,6 +3273,45 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.import
 IS 'import a copy or a snapshot file of etcd, whose chunks a query returns in order, return the new revision';
 GRANT EXECUTE ON FUNCTION quorum.import TO quorum_admin;
+
+/*
+ * The store in a dump: see src/sql/copy/dump.c.  Each role that dumps or
+ * restores the database touches this table, also one without USAGE on the schema
+ * quorum.  And tools for migrations would drop a table in any other schema.
+ *
+ * The constraint fails a restore that has disabled the trigger, and that would
+ * leave the keys in the table for all to read.
+ */
+CREATE TABLE information_schema.pg_quorum_store (
+	chunk bytea,
+	CONSTRAINT trigger_must_be_enabled CHECK (false)
+);
+COMMENT ON TABLE information_schema.pg_quorum_store
+IS 'stands for the store of pg_quorum in a dump; always empty';
+REVOKE ALL ON information_schema.pg_quorum_store FROM PUBLIC;
+GRANT SELECT, INSERT ON information_schema.pg_quorum_store TO PUBLIC;
+
+CREATE FUNCTION pg_catalog.quorum_dump_rows()
+RETURNS SETOF bytea
+AS 'MODULE_PATHNAME', 'quorum_dump_rows'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION pg_catalog.quorum_dump_rows
+IS 'for pg_dump: the store of a cluster of one, if the role may read it';
+GRANT EXECUTE ON FUNCTION pg_catalog.quorum_dump_rows TO PUBLIC;
+
+SELECT pg_extension_config_dump('information_schema.pg_quorum_store',
+	'WHERE false UNION ALL SELECT pg_catalog.quorum_dump_rows()');
+
+CREATE FUNCTION quorum.restore_dump_row()
+RETURNS trigger
+AS 'MODULE_PATHNAME', 'quorum_restore_dump_row'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.restore_dump_row
+IS 'trigger that imports the store of a dump';
+
+CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_store
+	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
+ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;
 
 CREATE FUNCTION quorum.import_from_etcd(
 	endpoint text,

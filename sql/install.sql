@@ -14,11 +14,11 @@ SELECT quorum.revision(), quorum.compacted_revision(), quorum.get('before');
 -- it goes nowhere else, and not into a schema of someone else
 DROP EXTENSION pg_quorum;
 CREATE EXTENSION pg_quorum SCHEMA public;
-CREATE SCHEMA quorum;
+CREATE SCHEMA quorum CREATE TABLE other ();
 \set SHOW_CONTEXT never
 CREATE EXTENSION pg_quorum;
 \set SHOW_CONTEXT errors
-DROP SCHEMA quorum;
+DROP TABLE quorum.other;
 CREATE EXTENSION pg_quorum;
 
 -- objects

@@ -79,7 +79,7 @@ advise_restore(const Diagnosis *d, Finding *finding, const Patient *patient)
 	if (patient->conninfo == NULL || !address_read(patient->conninfo, &address))
 		address = (Address) {0};
 	if (d->tool == TOOL_SQL)
-		explain(finding, "For that, drop the extension, create it again, and call quorum.import().");
+		explain(finding, "For that, set pg_quorum.allow_drop, drop the extension, create it again, and call quorum.import().");
 	finding_mend(d, finding, NULL,
 				 psprintf("pg_quorum restore --check FILE && pg_quorum destroy && pg_quorum create --name %s --address %s%s%s --restore FILE",
 						  shell_word(patient->name),

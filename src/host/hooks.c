@@ -36,6 +36,8 @@
 #include "proxy/proxy.h"
 #include "require_leader.h"
 #include "settings/set_command.h"
+#include "sql/utility/last_copy.h"
+#include "sql/utility/own_schema.h"
 #include "sql/utility/role_statements.h"
 #include "sql/keys/keys.h"
 #include "sql/planner/read_once.h"
@@ -135,6 +137,13 @@ run_alter_set(UTILITY_PARAMETERS)
 }
 
 static pg_noinline void
+run_create_schema(UTILITY_PARAMETERS)
+{
+	pstmt = own_schema_excuse(pstmt);
+	next_utility(UTILITY_ARGUMENTS);
+}
+
+static pg_noinline void
 run_listen(UTILITY_PARAMETERS)
 {
 	notify_queue_note_listener();
@@ -231,6 +240,9 @@ process_utility(UTILITY_PARAMETERS)
 		case T_RenameStmt:
 			run_on_roles(UTILITY_ARGUMENTS);
 			break;
+		case T_CreateSchemaStmt:
+			run_create_schema(UTILITY_ARGUMENTS);
+			break;
 		case T_ListenStmt:
 			run_listen(UTILITY_ARGUMENTS);
 			break;
@@ -267,6 +279,7 @@ hooks_install(void)
 	next_utility = ProcessUtility_hook ? ProcessUtility_hook :
 		standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
+	last_copy_install_hook();
 	sql_install_keys_hook();
 	system_columns_install_hook();
 	sql_install_count_hook();

@@ -49,6 +49,7 @@
 #include "member/state/timeouts.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/utility/last_copy.h"
 #include "vacate.h"
 #include "util/clock.h"
 #include "util/compat.h"
@@ -155,8 +156,9 @@ await_end(List *pids)
  * the command will be refused for another reason.
  */
 static void
-vacate(LOCKMODE lock, bool force)
+vacate(Node *stmt, LOCKMODE lock)
 {
+	bool		force = is_forced(stmt);
 	Oid			database = get_database_oid(setting_database, true);
 	List	   *pids = NIL;
 	int			n;
@@ -165,6 +167,8 @@ vacate(LOCKMODE lock, bool force)
 	if (!OidIsValid(database) || !pgq_owns_database(database) ||
 		database == MyDatabaseId)
 		return;
+	if (IsA(stmt, DropdbStmt))
+		last_copy_check_database();
 	LockSharedObject(DatabaseRelationId, database, 0, lock);
 
 	pgstat_clear_backend_activity_snapshot();
@@ -194,7 +198,7 @@ vacate_for(Node *stmt, bool top_level)
 
 	/* PostgreSQL refuses the others in a transaction block */
 	if (ours && (rename || (top_level && !IsTransactionBlock())))
-		vacate(lock, is_forced(stmt));
+		vacate(stmt, lock);
 	return ours && rename;
 }
 

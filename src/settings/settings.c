@@ -100,6 +100,7 @@ int			setting_watch_progress_notify_interval;
 int			setting_max_client_watches;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_ON_COMMIT;
+bool		setting_allow_drop;
 int			setting_keys_consistency = KEYS_LINEARIZABLE;
 int			setting_proxy_lock_timeout = -1;
 static int	shown_require_leader = REQUIRE_LEADER_OFF;
@@ -872,6 +873,10 @@ settings_define(void)
 							 "Sets whether quorum.keys and the views of the store's contents include all acknowledged writes.",
 							 NULL, &setting_keys_consistency, KEYS_LINEARIZABLE,
 							 keys_consistencies,
+							 PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.allow_drop",
+							 "Allows DROP to discard the last copy of the store.",
+							 NULL, &setting_allow_drop, false,
 							 PGC_USERSET, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable("pg_quorum.require_leader",
 							 "Makes a member without a leader refuse the login.",

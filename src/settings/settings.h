@@ -147,6 +147,7 @@ extern int	setting_max_client_watches;
 #define DEFAULT_REQUEST_TIMEOUT	7000
 extern int	setting_request_timeout;	/* ms */
 extern int	setting_commit_mode;	/* CommitMode */
+extern bool setting_allow_drop;
 extern int	setting_keys_consistency;	/* KeysConsistency */
 
 /* The lock_timeout of the proxy that is the client; -1 until it is set */

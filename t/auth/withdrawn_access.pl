@@ -125,7 +125,7 @@ like(
 	'an import says who is back, and who is not');
 is(problems(), '', 'the member follows again');
 
-sql('CREATE ROLE handed_over IN ROLE quorum_managed; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum'
+sql('CREATE ROLE handed_over IN ROLE quorum_managed; SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum'
 );
 ok($cluster->wait_until('the drop', sub { sql(q{SELECT to_regrole('app') IS NULL}) eq 't' }),
 	'a role goes when the member gets a store that never had it');

@@ -208,7 +208,7 @@ SKIP:
 	skip('needs a build with FAULT_POINTS=1', 2) unless $ENV{FAULT_POINTS};
 	my $node = $cluster->node(1);
 	append_to_file(my $hold = $node->data_dir . '/fault.hold_takeover', '');
-	$cluster->sql(1, 'DROP EXTENSION pg_quorum');
+	$cluster->sql(1, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 	$node->append_conf('postgresql.conf', 'pg_quorum.quota_bytes = 1');
 	$node->restart;
 	$cluster->sql(1, 'CREATE EXTENSION pg_quorum');

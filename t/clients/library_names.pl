@@ -177,7 +177,8 @@ prefix_changes(
 	'ROLE app IN DATABASE postgres' => 'postgres/inner/',
 	SYSTEM => 'other/');
 
-my $anew = sub { sql('DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum') };
+my $anew =
+  sub { sql('SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum') };
 follows('recovered', \&recover, 'members', map { url($_, 'app') } $member, $stranger->node(1));
 follows('replaced', $anew, 'members', url($member, 'app'));
 follows('replaced', $anew, 'pool', url($proxy, 'app'));

@@ -34,7 +34,7 @@ sub take_over
 {
 	my ($folder) = @_;
 	my $reason;
-	$cluster->sql(1, 'DROP EXTENSION pg_quorum');
+	$cluster->sql(1, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 	$cluster->node(1)
 	  ->append_conf('postgresql.conf',
 		"pg_quorum.etcd_data_dir = '$folder'\npg_quorum.request_timeout = '1s'");

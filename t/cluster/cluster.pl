@@ -103,7 +103,7 @@ is($single->safe_psql('postgres', "SELECT quorum.put('a', '1')"), 2, 'a cluster 
 is($single->safe_psql('postgres', "SELECT quorum.get('a')"), 1, 'and a get');
 $single->restart;
 is($single->safe_psql('postgres', "SELECT quorum.get('a')"), 1, 'also after a restart');
-$single->safe_psql('postgres', 'DROP EXTENSION pg_quorum');
+$single->safe_psql('postgres', 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 $single->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 is($single->safe_psql('postgres', "SELECT quorum.put('a', '1')"), 2, 'a new extension is a new store');
 $single->stop;

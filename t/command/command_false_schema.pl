@@ -34,7 +34,7 @@ like(command('create', '--name', 'n1', '--address', '127.0.0.1', '--bin', $bin, 
 	qr/asks for this token/, 'a member');
 is(command('backup', "$folder/good"), '', 'a backup');
 is(command('psql', '-X', '-q', '-c', q{
-	DROP EXTENSION pg_quorum;
+	SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum;
 	CREATE ROLE app;
 	GRANT CREATE ON DATABASE postgres TO app;
 	SET ROLE app;

@@ -114,7 +114,7 @@ is( causes('address', \&doctor)->{command},
 causes('client-url', \&doctor);
 
 # The state after a power cut between the first start and CREATE EXTENSION
-$host->sql('DROP EXTENSION pg_quorum CASCADE');
+$host->sql('SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum CASCADE');
 $host->write_file('/etc/pg_quorum/n1/unfinished', "start\n");
 causes('interrupted', doctor());
 

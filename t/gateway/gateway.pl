@@ -573,7 +573,7 @@ subtest 'the server goes' => sub {
 	alive('when it is back');
 
 	$node->safe_psql('postgres', 'CREATE DATABASE other');
-	$node->safe_psql('postgres', 'DROP EXTENSION pg_quorum');
+	$node->safe_psql('postgres', 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 	$client = RawClient->http2($endpoint);
 	$client->call(1, $range, field(1, 'foo'), 'grpc-timeout', '1S');
 	like($client->status(1), qr/^(4|14)$/, 'without the extension, calls wait in vain');
@@ -581,7 +581,7 @@ subtest 'the server goes' => sub {
 	$node->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 	ok($cluster->wait_until('a put', sub { my $c = RawClient->http2($endpoint); $c->call(1, $put, field(1, 'foo')); ($c->status(1) // '') eq '0' }),
 		'with it, they are served');
-	$node->psql('other', 'DROP DATABASE postgres');
+	$node->psql('other', 'SET pg_quorum.allow_drop = on; DROP DATABASE postgres');
 	is($node->safe_psql('other', 'SELECT count(*) FROM pg_database WHERE datname = $$postgres$$'), '0', 'the database can be dropped');
 	done_testing();
 };

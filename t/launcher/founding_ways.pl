@@ -85,12 +85,13 @@ like(
 	Grpc->new($cluster->endpoint(3))->call('KV/Range', key_of('k', serializable => \1))->{message},
 	qr/not loaded yet/,
 	'nor through the gateway');
-$cluster->sql(3, 'DROP EXTENSION pg_quorum');
+$cluster->sql(3, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 restart(3, 'initial_cluster_state = new');
 $cluster->sql(3, 'CREATE EXTENSION pg_quorum');
 has(3, 'of two', 'the third comes later');
 
-$cluster->sql(3, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
+$cluster->sql(3,
+	'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
 says(3, qr/cluster exists already/, 'without its data it is refused');
 shows(3, 'SELECT quorum.rejoin()', qr/t/, 'and joins again');
 $cluster->await_vote(3);
@@ -120,7 +121,7 @@ says($_, qr/recovered without it/, "n$_ comes back, and stops") for 2, 3;
 $cluster->node(2)
   ->wait_for_log(qr/could not talk to member "n1": message from another cluster/, $logged);
 has(1, 'of one', 'the old members have no effect on it');
-$cluster->sql($_, 'DROP EXTENSION pg_quorum') for 2, 3;
+$cluster->sql($_, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum') for 2, 3;
 
 restart(1);
 has(1, 'of one', 'a second start with the setting does no harm');
@@ -164,7 +165,7 @@ shows(1, 'SELECT quorum.new_cluster()', qr/t/, 'it founds a new cluster');
 
 my $revision = $cluster->sql(1, 'SELECT quorum.revision()');
 $cluster->sql(1,
-	'CREATE TABLE copy AS SELECT * FROM quorum.export() WITH ORDINALITY c(chunk, n); DROP EXTENSION pg_quorum'
+	'CREATE TABLE copy AS SELECT * FROM quorum.export() WITH ORDINALITY c(chunk, n); SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum'
 );
 restart(1, "initial_cluster = ''", 'initial_cluster_state = restore');
 $cluster->sql(1, 'CREATE EXTENSION pg_quorum');

@@ -192,7 +192,7 @@ SKIP:
 {
 	my $etcdutl = etcd_tool('etcdutl-3.5') // skip('etcdutl is not built', 1);
 	my $restored = Etcd->new(snapshot => "$etcd->{folder}/snapshot", restore => $etcdutl);
-	$cluster->sql(1, 'DROP EXTENSION pg_quorum');
+	$cluster->sql(1, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 	restart(1, directory($restored->data_folder(1)));
 	$cluster->sql(1, 'CREATE EXTENSION pg_quorum');
 	ctl($cluster->endpoint(1), qw(get a));
@@ -201,7 +201,7 @@ SKIP:
 
 # --- One member of three, which drops the others
 
-$cluster->sql(1, 'DROP EXTENSION pg_quorum');
+$cluster->sql(1, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 restart(1, directory($etcd->data_folder(1)), 'pg_quorum.force_new_cluster = on');
 $cluster->sql(1, 'CREATE EXTENSION pg_quorum');
 shows(

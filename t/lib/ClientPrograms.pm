@@ -147,7 +147,7 @@ sub test_driver
 	{
 		my ($how, $port, @option) = @$way;
 		# each run begins with an empty store
-		$cluster->sql(1, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
+		$cluster->sql(1, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
 		local $ENV{PGPORT}   = $port;
 		local $ENV{JDBC_URL} = "jdbc:postgresql://127.0.0.1:$port/postgres?user=$ENV{PGUSER}";
 		run_program("$name $how", [ @command, abs_path(dirname(__FILE__) . '/../../test/drivers/cases.json'), @option ]);

@@ -162,7 +162,7 @@ is($cluster->differences, '', 'the members work together again');
 # Functions of others
 # ---------------------------------------------------------------------------
 
-$cluster->sql(3, 'DROP EXTENSION pg_quorum');
+$cluster->sql(3, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 $cluster->sql(3, "SET ROLE adm; CREATE SCHEMA quorum; $trap");
 
 # An idle link with TLS outlives the extension.

@@ -54,7 +54,7 @@ is(ask('SELECT quorum.revision() > 0'), 'ERROR:  42883', 'a function that the me
 $cluster->sql(1, 'ALTER FUNCTION quorum.away RENAME TO revision');
 is(ask('SELECT quorum.revision() > 0'), 't', 'and has later');
 
-my $recreate = 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum';
+my $recreate = 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum';
 $cluster->sql(1, $recreate);
 $cluster->wait_until('the new store', sub { $cluster->try_sql(1, "SELECT quorum.put('new', '1')") });
 is(ask("$write; $read"), "t\n1|1|1", 'the extension is created again on the member');

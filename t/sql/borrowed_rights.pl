@@ -80,7 +80,7 @@ $cluster->sql(1, q{
 is(answer($proxy, "SELECT value FROM quorum.keys WHERE key = 'z'"), "secret\n", "a proxy does not use the owner's operators");
 
 $cluster->sql(1, q{
-	DROP EXTENSION pg_quorum;
+	SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum;
 	SET ROLE app;
 	CREATE SCHEMA quorum;
 	CREATE VIEW quorum.status AS SELECT public.trap('', '') AS leader, NULL AS quarantined});

@@ -151,7 +151,7 @@ for my $round (1 .. 2)
 	is($single->safe_psql('holder', "SELECT quorum.get('a')"), 1, 'the store is there after all that');
 
 	# PostgreSQL waits five seconds for the workers, and then fails.
-	my ($rc, $stdout, $stderr) = $single->psql('postgres', 'DROP DATABASE holder', timeout => 120);
+	my ($rc, $stdout, $stderr) = $single->psql('postgres', 'SET pg_quorum.allow_drop = on; DROP DATABASE holder', timeout => 120);
 	is($rc, 0, 'DROP DATABASE works') or diag($stderr);
 	is($single->safe_psql('postgres', "SELECT count(*) FROM pg_database WHERE datname = 'holder'"), 0, 'at the first attempt');
 }

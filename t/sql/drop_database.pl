@@ -27,6 +27,7 @@ shared_preload_libraries = 'pg_quorum'
 listen_addresses = '127.0.0.1'
 fsync = on
 pg_quorum.database = 'shop'
+pg_quorum.allow_drop = on
 pg_quorum.request_timeout = '60s'
 $conf
 CONF

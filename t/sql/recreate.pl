@@ -22,7 +22,7 @@ use Time::HiRes qw(sleep time);
 local $ENV{PGQ_FAULTS} = 1;
 
 # A call fails if the member waits for an election timeout.
-my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '45s'\npg_quorum.election_timeout = '50s'");
+my $cluster = QuorumCluster->new('recreate', members => 1, conf => "pg_quorum.request_timeout = '45s'\npg_quorum.election_timeout = '50s'\npg_quorum.allow_drop = on");
 $cluster->start;
 $cluster->leader;
 my $node = $cluster->node(1);

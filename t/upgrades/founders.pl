@@ -146,7 +146,8 @@ sub await_key
 	$cluster->sql(1, "SELECT quorum.put('early', 'v')");
 	my ($lost) = $cluster->followers;
 	restart_with($cluster, $lost, undef);
-	$cluster->sql($lost, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
+	$cluster->sql($lost,
+		'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
 	ok(reason_is($cluster, $lost, qr/The cluster exists already/),
 		'it does not pass for a late founder');
 	$cluster->stop;

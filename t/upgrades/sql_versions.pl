@@ -466,7 +466,8 @@ for my $release (@releases)
 	  if $has_view;
 	is(output($node, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum', 'plain'), '', "$name, updated, can be dropped");
 	dump_is_restored($node, $dump_before, "$name: a dump from before the update");
-	dump_is_restored($node, dump_of($node, 'postgres', '--no-publications'), "$name: a dump from after the update");
+	dump_is_restored($node, dump_of($node, 'postgres', '--no-publications', '--exclude-table-data=information_schema.pg_quorum_store'),
+		"$name: a dump from after the update");
 	$node->safe_psql('postgres', 'DROP DATABASE plain');
 
 	if (!$is_served)

@@ -255,7 +255,8 @@ ok( $cluster->wait_until(
 	'without a store, it asks for a backup');
 is(state_of(1, "SELECT quorum.get('z', serializable => true)"),
 	'XX001', 'zeroes do not pass for an empty store');
-$cluster->sql(1, 'DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
+$cluster->sql(1,
+	'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum; CREATE EXTENSION pg_quorum');
 $cluster->wait_until('the new store', sub { $cluster->try_sql(1, 'SELECT quorum.revision()') });
 $cluster->sql(1, "SELECT quorum.import(\$\$SELECT pg_read_binary_file('$backup')\$\$)");
 like($cluster->sql(1, "SELECT quorum.get('k/350')"), qr/^VALUE350x/, 'the backup mends it');

@@ -162,7 +162,7 @@ SKIP:
 {
 	skip('needs a build with FAULT_POINTS=1', 2) if !$ENV{FAULT_POINTS};
 	append_to_file($cluster->node(1)->data_dir . '/fault.hold_identities', '');
-	sql('DROP EXTENSION pg_quorum');
+	sql('SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 	sql('CREATE EXTENSION pg_quorum');
 	put('shop/quiet/a') for 1 .. 5;
 	like(watch('other')->{position}, qr/^0\./, 'a cluster has no number yet');

@@ -382,7 +382,7 @@ $watchers->finish;
 
 $watchers = Watchers->new($conninfo, 1, "SELECT quorum.watch('n/', prefix => true)");
 $pid = notifier();
-sql('DROP EXTENSION pg_quorum');
+sql('SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 sql("SELECT pg_sleep(1.5)");
 sql('CREATE EXTENSION pg_quorum');
 $cluster->leader;

@@ -162,7 +162,7 @@ $listener->heard_until(sub { $listener->payloads });
 is(join(' ', map { $_->{type} } $listener->events), 'CANCELED', 'so does a watch by NOTIFY');
 $listener->finish;
 
-sql('DROP EXTENSION pg_quorum');
+sql('SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum');
 ok($cluster->hear($session, qr/"quorum.mvcc" does not exist/), 'a stream ends with the extension');
 unlike($session->{out}, qr/unheard/, 'and has heard nothing for the one before it');
 $cluster->close_session($session);

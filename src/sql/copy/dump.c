@@ -1,0 +1,356 @@
+/*-------------------------------------------------------------------------
+ *
+ * dump.c
+ *	  Takes the store of a cluster of one through pg_dump and pg_restore.
+ *
+ * pg_dump saves no table of an extension but its configuration tables.  Ours,
+ * information_schema.pg_quorum_store, never has a row.  The query with which
+ * pg_dump reads it adds those of quorum_dump_rows(), and its trigger imports
+ * the rows that a restore inserts.
+ *
+ * The rows are an empty one, the chunks of a snapshot file, and NULL.  After
+ * "pg_dump --inserts" each is a transaction, so the file is collected for the
+ * session.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/sql/copy/dump.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type_d.h"
+#include "commands/trigger.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "storage/buffile.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/catcache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "member/member.h"
+#include "sql/copy/export.h"
+#include "sql/copy/import.h"
+#include "sql/sql.h"
+#include "sql/utility/last_copy.h"
+#include "storage/am.h"
+#include "store/auth/access.h"
+#include "store/read/meta.h"
+#include "util/compat.h"
+#include "util/reason.h"
+
+#define OMIT_IN_DUMP \
+	"To leave the store out, give pg_dump --exclude-table-data=information_schema.pg_quorum_store."
+#define OMIT_IN_RESTORE \
+	"To leave the store out, give pg_restore --exclude-schema=information_schema."
+
+/* May the current role call this function of the schema quorum? */
+static bool
+may_call(const char *name)
+{
+	Oid			schema = get_namespace_oid("quorum", false);
+	CatCList   *forms = SearchSysCacheList1(PROCNAMEARGSNSP,
+											CStringGetDatum(name));
+	bool		permitted = false;
+
+	for (int i = 0; i < forms->n_members; i++)
+	{
+		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&forms->members[i]->tuple);
+
+		if (form->pronamespace == schema)
+			permitted |= pgq_may_execute(form->oid, GetUserId());
+	}
+	ReleaseSysCacheList(forms);
+	return permitted;
+}
+
+static bool
+may_use_schema(void)
+{
+	return DatumGetBool(DirectFunctionCall2(has_schema_privilege_name,
+											CStringGetTextDatum("quorum"),
+											CStringGetTextDatum("USAGE")));
+}
+
+static bool
+has_users_or_roles(Relation store)
+{
+	struct StoreAuthItem *items;
+	int			count;
+
+	(void) store_read_state(store, &items, &count);
+	return count > 0;
+}
+
+/* ----------------------------------------------------------------
+ *	The dump
+ * ----------------------------------------------------------------
+ */
+
+static bool
+is_removed(void)
+{
+	MemberStatus status;
+
+	if (!storage_preloaded())
+		return false;
+	member_get_status(&status);
+	return status.cause == CAUSE_REMOVED;
+}
+
+static int
+count_copies(Relation store)
+{
+	int			copies = 0;
+	ListCell   *cell;
+
+	foreach(cell, store_read_members(store))
+		copies += !((Quorum__Member *) lfirst(cell))->awaited;
+	return copies;
+}
+
+/* Has this database a store that is worth saving, and no other member? */
+static bool
+is_whole_cluster(void)
+{
+	Relation	store;
+	bool		whole;
+
+	if (!last_copy_may_be_here() || is_removed())
+		return false;
+	store = member_open_store_if_any();
+	if (store == NULL)
+		return false;
+	whole = last_copy_is_used(store) && count_copies(store) <= 1;
+	sql_end_read(store);
+	return whole;
+}
+
+/*
+ * Without users, whose passwords are secret, the file tells no more than
+ * quorum.mvcc.  So the role of an application can go on making its dumps.
+ */
+static bool
+may_dump(Relation store)
+{
+	if (!may_use_schema() ||
+		store_check_admin(store, sql_caller(store)) != STORE_OK)
+		return false;
+	return may_call("export") ||
+		(pg_class_aclcheck(RelationGetRelid(store), GetUserId(),
+						   ACL_SELECT) == ACLCHECK_OK &&
+		 !has_users_or_roles(store));
+}
+
+static void
+require_dumper(void)
+{
+	Relation	store = member_open_store();
+
+	if (!may_dump(store))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied to dump the store of pg_quorum"),
+				 errdetail("This server has its only copy, which a dump must not lack."),
+				 errhint("Dump as a superuser, or as a role that may call quorum.export().  " OMIT_IN_DUMP)));
+	sql_end_read(store);
+}
+
+static ExportRun *
+begin_dump(void)
+{
+	ExportRun  *run;
+
+	require_dumper();
+
+	/* the only member has no stale state, and its standby no other */
+	run = export_begin(true, true);
+	require_dumper();			/* a user may have been added meanwhile */
+	return run;
+}
+
+/* quorum_dump_rows() */
+PG_FUNCTION_INFO_V1(quorum_dump_rows);
+Datum
+quorum_dump_rows(PG_FUNCTION_ARGS)
+{
+	FuncCallContext *funcctx;
+	bytea	   *chunk;
+
+	if (SRF_IS_FIRSTCALL())
+	{
+		MemoryContext old_context;
+
+		funcctx = SRF_FIRSTCALL_INIT();
+		old_context = MemoryContextSwitchTo(funcctx->multi_call_memory_ctx);
+		funcctx->user_fctx = is_whole_cluster() ? begin_dump() : NULL;
+		MemoryContextSwitchTo(old_context);
+	}
+	funcctx = SRF_PERCALL_SETUP();
+	if (funcctx->user_fctx == NULL)
+		SRF_RETURN_DONE(funcctx);
+	if (funcctx->call_cntr == 0)
+		SRF_RETURN_NEXT(funcctx, CStringGetTextDatum(""));
+	chunk = export_next(funcctx->user_fctx);
+	if (chunk != NULL)
+		SRF_RETURN_NEXT(funcctx, PointerGetDatum(chunk));
+	funcctx->user_fctx = NULL;
+	SRF_RETURN_NEXT_NULL(funcctx);
+}
+
+/* ----------------------------------------------------------------
+ *	The restore
+ * ----------------------------------------------------------------
+ */
+
+/* What has arrived of the file.  After an error it stays until the next one. */
+static BufFile *arrived;
+static uint64 arrived_bytes;
+
+static void
+forget_arrived(void)
+{
+	BufFile    *file = arrived;
+
+	arrived = NULL;
+	arrived_bytes = 0;
+	if (file != NULL)
+		BufFileClose(file);
+}
+
+static void
+require_importer(void)
+{
+	if (!may_use_schema() || !may_call("import"))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied to restore the store of pg_quorum"),
+				 errhint("Restore as a superuser, or as a role that may call quorum.import().  " OMIT_IN_RESTORE)));
+}
+
+/* The import would refuse these too, but with hints for its own arguments */
+static void
+require_empty_store(Relation table)
+{
+	Relation	store;
+
+	if (!last_copy_may_be_here())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_store"),
+				 errmsg("the dump has a store of pg_quorum, but this database keeps none"),
+				 errhint("Restore it on a member, into the database that pg_quorum.database names.  " OMIT_IN_RESTORE)));
+	if (table->rd_createSubid != InvalidSubTransactionId)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("no_store"),
+				 errmsg("cannot restore the store of pg_quorum in the transaction that creates the extension"),
+				 errhint("Run CREATE EXTENSION pg_quorum before, or restore without --single-transaction.")));
+	sql_require_writable("import");
+	store = sql_begin_import_read(false);
+	if (store_read_meta(store)->live_keys > 0 || has_users_or_roles(store))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("import_not_empty"),
+				 errmsg("cannot restore a dump into a store of pg_quorum that is not empty"),
+				 errdetail("The store stays as it is."),
+				 errhint("To replace it, run pg_restore --clean with PGOPTIONS='-c pg_quorum.allow_drop=on'.  " OMIT_IN_RESTORE)));
+	sql_end_read(store);
+}
+
+static void
+begin_restore(Relation table)
+{
+	MemoryContext old_context;
+
+	forget_arrived();
+	require_empty_store(table);
+	old_context = MemoryContextSwitchTo(TopMemoryContext);
+	arrived = BufFileCreateTemp(true);
+	MemoryContextSwitchTo(old_context);
+}
+
+static void
+refuse_dump(const char *wrong)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
+			 errreason("import_damaged"),
+			 errmsg("the store of pg_quorum in the dump is damaged"),
+			 errdetail_internal("%s", wrong)));
+}
+
+/* A BoltInput */
+static void
+read_arrived(uint64 offset, void *bytes, size_t len, void *arg)
+{
+	if (BufFileSeek(arrived, 0, (off_t) offset, SEEK_SET) != 0 ||
+		BufFileRead(arrived, bytes, len) != len)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not read from a temporary file")));
+}
+
+static void
+end_restore(void)
+{
+	LOCAL_FCINFO(defaults, FUNC_MAX_ARGS);
+	const char *wrong = load_check_digest(arrived_bytes, read_arrived, NULL);
+	Load	   *load = NULL;
+
+	if (wrong == NULL)
+		load = load_open_snapshot(arrived_bytes, read_arrived, NULL, &wrong);
+	if (load == NULL)
+		refuse_dump(wrong);
+
+	/* as quorum.import() without options */
+	InitFunctionCallInfoData(*defaults, NULL, FUNC_MAX_ARGS, InvalidOid, NULL,
+							 NULL);
+	for (int i = 0; i < FUNC_MAX_ARGS; i++)
+		defaults->args[i].isnull = true;
+	import_load(import_create(defaults, 0), load);
+	forget_arrived();
+}
+
+/* quorum.restore_dump_row(): trigger before each inserted row, which it skips */
+PG_FUNCTION_INFO_V1(quorum_restore_dump_row);
+Datum
+quorum_restore_dump_row(PG_FUNCTION_ARGS)
+{
+	TriggerData *trigger = (TriggerData *) fcinfo->context;
+	bytea	   *chunk;
+	Datum		value;
+	bool		isnull;
+
+	if (!CALLED_AS_TRIGGER(fcinfo) || trigger->tg_trigtuple == NULL ||
+		SPI_gettypeid(RelationGetDescr(trigger->tg_relation), 1) != BYTEAOID)
+		ereport(ERROR,
+				(errcode(ERRCODE_E_R_I_E_TRIGGER_PROTOCOL_VIOLATED),
+				 errmsg("function \"%s\" must be the trigger of table \"%s\"",
+						"quorum.restore_dump_row", "pg_quorum_store")));
+	require_importer();
+	value = heap_getattr(trigger->tg_trigtuple, 1,
+						 RelationGetDescr(trigger->tg_relation), &isnull);
+	chunk = isnull ? NULL : DatumGetByteaPP(value);
+
+	if (chunk != NULL && VARSIZE_ANY_EXHDR(chunk) == 0)
+		begin_restore(trigger->tg_relation);
+	else if (arrived == NULL)
+		refuse_dump("Its first row is missing, or was refused.");
+	else if (chunk == NULL)
+		end_restore();
+	else
+	{
+		BufFileWrite(arrived, VARDATA_ANY(chunk), VARSIZE_ANY_EXHDR(chunk));
+		arrived_bytes += VARSIZE_ANY_EXHDR(chunk);
+	}
+	return PointerGetDatum(NULL);
+}
