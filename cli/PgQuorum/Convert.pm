@@ -33,6 +33,7 @@ use POSIX ();
 use PgQuorum::Actions;
 use PgQuorum::Choose;
 use PgQuorum::Common;
+use PgQuorum::Files;
 use PgQuorum::Member;
 use PgQuorum::Migration;
 use PgQuorum::OldLayout;
@@ -136,6 +137,20 @@ sub refuse
 	return fail("the member was not converted: $cause", $hint);
 }
 
+sub require_mounted
+{
+	my ($place) = @_;
+	my ($absent) = PgQuorum::Volume::absent_above($place) or return;
+	return refuse("\"$absent\" is in /etc/fstab, but is not mounted",
+		'Mount it, or remove its line there.');
+}
+
+sub fail_without_instance
+{
+	my ($folder) = @_;
+	return fail("there is no instance in \"$folder\"", 'Mount its disk, and repeat this command.');
+}
+
 # End the command unless the new folder is free, and safe from other users.
 sub require_free_place
 {
@@ -143,8 +158,7 @@ sub require_free_place
 	my $old = $self->{old};
 	my ($place, $source, $folder) = (@$old{qw(place source)}, abs_path($old->file('.')));
 	my $hint = 'Name a folder that does not exist yet with --data.';
-	my ($absent) = PgQuorum::Volume::absent_above($place);
-	refuse("\"$absent\" is in /etc/fstab, but is not mounted", 'Mount it, or remove its line there.') if $absent;
+	require_mounted($place);
 	refuse("\"$place\" is in a folder that the member leaves", $hint)
 	  if any { $place ne $_ && PgQuorum::OldLayout::is_within($place, $_) } $source, $folder, $old->config_folder;
 
@@ -257,22 +271,30 @@ sub plan_for
 	return $self;
 }
 
+# Has the old data folder still all that is in the new one?
+sub has_whole_source
+{
+	my ($self) = @_;
+	my $source = $self->{old}{source};
+	return 0 if $self->{old}{done} > 1 || $self->target eq $source;
+	return !any { !lstat("$source/$_") } files_in($self->target);
+}
+
 # A repeated command may name another folder while the old one has all data, as after a full disk.
 sub change_place
 {
 	my ($self, $option) = @_;
 	my $old = $self->{old};
 	return if !defined $option->{data} || real_path($option->{data}) eq $old->{place};
-	if ($old->{done} > 1 || $old->{done} == 1 && !$self->must_copy)
+	if ($self->is_in_place || !$self->has_whole_source)
 	{
-		fail("member \"$old->{name}\" is on its way to \"$old->{place}\"", 'Repeat this command without --data.');
+		fail("member \"$old->{name}\" is on its way to \"$old->{place}\"",
+			'Repeat this command without --data.');
 	}
-	if ($old->{done} == 1 && -d $self->target)
-	{
-		run(undef, undef, qw(rm -rf), $self->target);
-		sync_paths($old->{place});
-		rmdir($old->{place});    # unchecked: it may be a mount point
-	}
+	$old->{done} = 0;
+	$self->write_journal;
+	run(undef, undef, qw(rm -rf), $self->target);
+	rmdir($old->{place});    # unchecked: it may be a mount point
 	$self->choose_place($option);
 	return;
 }
@@ -336,6 +358,10 @@ sub stop_old
 		rename("$source/PG_VERSION", "$source/${\ HIDDEN_VERSION}")
 		  or fail("could not rename PG_VERSION in \"$old->{source}\": $!");
 	}
+	fail_without_instance($old->{source}) if !-e "$source/${\ HIDDEN_VERSION}";
+
+	# From now on, this folder shows that the new volume is mounted.
+	make_folder($self->target, oct(700));
 	return sync_volume_of($source);
 }
 
@@ -363,7 +389,7 @@ sub carry_identity
 	my $write = sub {
 		my ($out, $draft) = @_;
 		my $lines = sprintf("inode %s\nbirth %s", marks_of($draft));
-		return PgQuorum::Files::write_all($out, $text =~ s/$marks/$lines/r);
+		return write_all($out, $text =~ s/$marks/$lines/r);
 	};
 	return write_file($copy, $write, oct(600));
 }
@@ -374,20 +400,23 @@ sub move_data
 	my ($self) = @_;
 	my ($place, $target) = ($self->{old}{place}, $self->target);
 	my $source = $self->open_source;
-	make_folder($place, oct(755));
 	chown(0, 0, $place) or fail("could not give \"$place\" to root: $!") if $> == 0;
-	make_folder($target, oct(700));
+	fail("\"$target\" is a link") if -l $target;
 	progress("moving the data to \"$target\"");
-	my @left = grep { !rename("$source/$_", "$target/$_") && ($!{EXDEV} || fail("could not move \"$_\" to \"$target\": $!")) }
-	  $self->source_entries;
+	my @left;
+	for my $name ($self->source_entries)
+	{
+		next if rename("$source/$name", "$target/$name");
+		fail("could not move \"$name\" to \"$target\": $!") if !$!{EXDEV};
+		push(@left, $name);
+	}
 	if (@left)
 	{
 		run(undef, undef, qw(rm -rf), map { "$target/$_" } @left);
 		run(undef, undef, qw(cp -a), (map { "$source/$_" } @left), $target);
 		carry_identity("$source/${\ IDENTITY}", "$target/${\ IDENTITY}");
 	}
-	fail("there is no instance in \"$self->{old}{source}\"", 'Mount its disk, if it has one.')
-	  if !-e "$target/${\ HIDDEN_VERSION}";
+	fail_without_instance($self->{old}{source}) if !-e "$target/${\ HIDDEN_VERSION}";
 	return sync_volume_of($target);
 }
 
@@ -491,10 +520,8 @@ sub take_steps
 	my $old = $self->{old};
 
 	# After a reboot, the next step could take an empty mount point for the new folder.
-	if ($old->{done} > 1 && !any { -e $self->target . "/$_" } HIDDEN_VERSION, 'PG_VERSION')
-	{
-		fail('there is no instance in "' . $self->target . '"', 'Mount its disk, and repeat this command.');
-	}
+	require_mounted($old->{place});
+	fail_without_instance($self->target) if $old->{done} > 0 && !-d $self->target;
 	while ($old->{done} < @STEPS)
 	{
 		$self->write_journal;
@@ -566,7 +593,13 @@ sub locked_remains
 	my ($option) = @_;
 	my $remains = PgQuorum::Choose::remains({ name => $option->{name} });
 	my ($name, $member) = @$remains{qw(name member)};
-	PgQuorum::Choose::lock_name($member ? $member->folder : PgQuorum::Member::home(), $name, $member && $member->{user});
+	my $home = $member ? $member->folder : PgQuorum::Member::home();
+
+	# The lock's file changes its owner at another step than the description does.
+	my $lock = PgQuorum::Choose::lock_file($home, $name);
+	my $user = $member && $member->{user};
+	$user = user_name((stat($lock))[STAT_OWNER]) if $remains->{state} eq 'converting' && -e $lock;
+	PgQuorum::Choose::lock_name($home, $name, $user);
 	return PgQuorum::Choose::remains({ name => $name });
 }
 

@@ -131,6 +131,7 @@ sub remove
 {
 	my ($self) = @_;
 	$self->stop;
+	$self->set_stage('destroy') if $self->exists;
 	$self->remove_from_debian if !$self->is_only_named;
 	return $self->SUPER::remove;
 }
