@@ -66,7 +66,8 @@ my @STEPS = qw(stop_old move_data remove_old_data copy_folder link_folder hand_o
 sub new
 {
 	my ($class, $old) = @_;
-	my %fields = (%$old{qw(name home address port version bin)}, user => PgQuorum::Standalone::new_user());
+	my %fields =
+	  (%$old{qw(name home address port version bin)}, user => PgQuorum::Standalone::new_user());
 	my $new = bless \%fields, 'PgQuorum::Member';
 	$new->{data} = $new->file('data');
 	return bless { old => $old, new => $new }, $class;
@@ -113,7 +114,9 @@ sub real_path
 {
 	my ($path) = @_;
 	$path = File::Spec->rel2abs($path);
-	return -e $path ? abs_path($path) : File::Spec->catdir(real_path(dirname($path)), basename($path));
+	return -e $path
+	  ? abs_path($path)
+	  : File::Spec->catdir(real_path(dirname($path)), basename($path));
 }
 
 # Can rename() move files between these folders?  Two mounts of one file system do not permit that.
@@ -160,7 +163,8 @@ sub require_free_place
 	my $hint = 'Name a folder that does not exist yet with --data.';
 	require_mounted($place);
 	refuse("\"$place\" is in a folder that the member leaves", $hint)
-	  if any { $place ne $_ && PgQuorum::OldLayout::is_within($place, $_) } $source, $folder, $old->config_folder;
+	  if any { $place ne $_ && PgQuorum::OldLayout::is_within($place, $_) } $source, $folder,
+	  $old->config_folder;
 
 	my @others = grep { $_ ne 'lost+found' && "$place/$_" ne $source } files_in($place);
 	@others = grep { $_ eq 'data' } @others if $self->is_in_place || $place eq $folder;
@@ -225,7 +229,8 @@ sub require_room
 		refuse("it needs $megabytes[0] MB in \"$volume\", which has $megabytes[1] MB", $hint);
 	}
 	my $free_inodes = PgQuorum::Volume::scarce_inodes($volume, $inodes + SPARE_INODES);
-	refuse("it has $inodes files, and \"$volume\" has room for $free_inodes", $hint) if defined $free_inodes;
+	refuse("it has $inodes files, and \"$volume\" has room for $free_inodes", $hint)
+	  if defined $free_inodes;
 	return;
 }
 
@@ -239,10 +244,15 @@ sub choose_place
 	$self->require_movable_files;
 
 	# The operator may have given the data a faster disk.  In a container, it would be on no volume.
-	if (!defined $option->{data} && $self->must_copy && is_same_mount(existing_part($old->{place}), '/'))
+	if (   !defined $option->{data}
+		&& $self->must_copy
+		&& is_same_mount(existing_part($old->{place}), '/'))
 	{
-		refuse("its data would leave the volume of \"$old->{source}\" for the root file system",
-			'Mount a volume at "' . dirname($old->{place}) . '", or name the new folder with --data.');
+		refuse(
+			"its data would leave the volume of \"$old->{source}\" for the root file system",
+			'Mount a volume at "'
+			  . dirname($old->{place})
+			  . '", or name the new folder with --data.');
 	}
 	$self->require_room;
 	return;
@@ -256,7 +266,8 @@ sub plan_for
 	fail("only $owner can run \"convert\" for member \"$old->{name}\"") if $owner ne user_name($>);
 	if (!$old->is_made)
 	{
-		refuse('it has no whole instance', "Remove it with \"pg_quorum destroy --name $old->{name}\".");
+		refuse('it has no whole instance',
+			"Remove it with \"pg_quorum destroy --name $old->{name}\".");
 	}
 	my $error = $old->configuration_error;
 	refuse("it would not start again: $error", 'Correct its configuration first.') if $error;
@@ -319,7 +330,8 @@ sub open_source
 		sysopen(my $handle, $old->{source}, O_RDONLY | O_DIRECTORY | O_NOFOLLOW)
 		  or fail("could not open \"$old->{source}\": $!", 'Mount its disk, if it has one.');
 		my $owner = user_name((stat($handle))[STAT_OWNER]);
-		fail("\"$old->{source}\" belongs to $owner, not to $old->{user}", 'Mount its disk, if it has one.')
+		fail("\"$old->{source}\" belongs to $owner, not to $old->{user}",
+			'Mount its disk, if it has one.')
 		  if $owner ne $old->{user} && !$self->is_in_place;
 		$self->{source_handle} = $handle;
 	}
@@ -341,7 +353,8 @@ sub lock_source
 	my ($self) = @_;
 	$self->open_source;
 	my $is_decided = sub { flock($self->{source_handle}, LOCK_EX | LOCK_NB) || !$!{EWOULDBLOCK} };
-	refuse("\"$self->{old}{source}\" is in use by another server", 'Stop that first.') if !wait_for(5, $is_decided);
+	refuse("\"$self->{old}{source}\" is in use by another server", 'Stop that first.')
+	  if !wait_for(5, $is_decided);
 	return;
 }
 
@@ -369,7 +382,8 @@ sub stop_old
 sub marks_of
 {
 	my ($path) = @_;
-	my ($inode, $seconds, $fraction) = run(undef, undef, 'stat', '-c', '%i %.9W', $path) =~ /\A(\d+) (\d+)\D?(\d*)/;
+	my ($inode, $seconds, $fraction) =
+	  run(undef, undef, 'stat', '-c', '%i %.9W', $path) =~ /\A(\d+) (\d+)\D?(\d*)/;
 	return (sprintf('%020s', $inode), sprintf('%020s', $seconds ? "$seconds$fraction" : 0));
 }
 
@@ -383,7 +397,8 @@ sub carry_identity
 	my $marks = qr/^inode (\d+)\nbirth (\d+)$/m;
 	my ($inode, $birth) = map { sprintf('%020s', $_) } $text =~ $marks or return;
 	my ($own_inode, $own_birth) = marks_of($original);
-	return if $inode ne $own_inode || $birth ne $own_birth && $birth =~ /[1-9]/ && $own_birth =~ /[1-9]/;
+	return
+	  if $inode ne $own_inode || $birth ne $own_birth && $birth =~ /[1-9]/ && $own_birth =~ /[1-9]/;
 
 	# The new file must have its own marks, which the renaming of a draft keeps.
 	my $write = sub {
@@ -439,7 +454,8 @@ sub copy_folder
 	my ($self) = @_;
 	my ($old, $place) = ($self->{old}, $self->{old}{place});
 	my $folder = abs_path($old->file('.'));
-	my @names = $place eq $folder ? () : grep { !/\A(?:member|data|lost\+found)\z/ } files_in($folder);
+	my @names =
+	  $place eq $folder ? () : grep { !/\A(?:member|data|lost\+found)\z/ } files_in($folder);
 	if (@names)
 	{
 		run(undef, undef, qw(rm -rf), map { "$place/$_" } @names);
@@ -555,7 +571,8 @@ sub await_catching_up
 {
 	my ($member) = @_;
 	return if wait_for(60, sub { defined $member->try_sql('SELECT quorum.revision()') });
-	return fail('the member is converted, but has not caught up within a minute',
+	return fail(
+		'the member is converted, but has not caught up within a minute',
 		'Do not restart another one before "pg_quorum doctor" finds nothing.');
 }
 
@@ -620,7 +637,8 @@ sub require_same_place
 	my ($member, $option) = @_;
 	my $place = abs_path($member->file('.'));
 	return if !defined $option->{data} || real_path($option->{data}) eq $place;
-	return fail("member \"$member->{name}\" has one folder already, \"$place\"", 'Leave --data out.');
+	return fail("member \"$member->{name}\" has one folder already, \"$place\"",
+		'Leave --data out.');
 }
 
 # The command "convert"
@@ -633,7 +651,8 @@ sub convert
 	if ($remains->{state} eq 'converting')
 	{
 		my $home = PgQuorum::Member::home();
-		fail("only root can run \"convert\" for member \"$name\"") if !PgQuorum::OldLayout::is_converting($home, $name);
+		fail("only root can run \"convert\" for member \"$name\"")
+		  if !PgQuorum::OldLayout::is_converting($home, $name);
 		$self = PgQuorum::Convert->from_journal($home, $name);
 		$self->change_place($option);
 		$member = $self->{old};
@@ -651,7 +670,8 @@ sub convert
 		else
 		{
 			require_same_place($member, $option);
-			return say_line("Member \"$name\" has one folder already.") if !-e $member->file(RESUME);
+			return say_line("Member \"$name\" has one folder already.")
+			  if !-e $member->file(RESUME);
 		}
 	}
 
@@ -667,7 +687,9 @@ sub convert
 		end_earlier_turn($member) if $ran;
 	}
 	my $place = abs_path($member->file('.'));
-	return summary("Member \"$name\" now has all its files in \"$place\", and belongs to the user $member->{user}.");
+	return summary(
+		"Member \"$name\" now has all its files in \"$place\", and belongs to the user $member->{user}."
+	);
 }
 
 1;

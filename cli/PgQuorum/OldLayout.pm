@@ -46,7 +46,8 @@ my %IS_DEBIANS = map { ($_ => 1) } qw(data_directory hba_file ident_file externa
 my $DEBIANS_DIRECTIVE = qr/Exec(?:Start|Stop|Reload)|Type|PIDFile|User|Group/;
 
 # A line that sets something, with the name and the value without its quotes
-my $SETTING = qr/^\h*(?<name>[\w.]+)\h*=?\h*(?:'(?<value>(?:[^'\\\n]|\\.|'')*)'|(?<value>[^\s#']+)).*/m;
+my $SETTING =
+  qr/^\h*(?<name>[\w.]+)\h*=?\h*(?:'(?<value>(?:[^'\\\n]|\\.|'')*)'|(?<value>[^\s#']+)).*/m;
 
 # Make a PgQuorum::Member one of this class if it has an old layout.  A user's member with the
 # default place for its data always had one folder.
@@ -153,7 +154,7 @@ sub remove_from_debian
 	my @others = glob('/etc/postgresql/*/quorum_*/pg_quorum.conf');
 	remove_shared_files() if !@others;
 	return if !PgQuorum::Unit::can_use_systemd();
-	capture(undef, undef, qw(systemctl reset-failed), $self->{unit});    # unchecked: it may be unknown
+	capture(undef, undef, qw(systemctl reset-failed), $self->{unit}); # unchecked: it may be unknown
 	PgQuorum::Unit::systemctl('daemon-reload');
 	return;
 }
@@ -320,10 +321,14 @@ sub require_access
 	for my $setting (@last{ sort keys %last }, @files)
 	{
 		my ($name, $path) = @$setting{qw(name value)};
-		next if $path !~ m{\A/} || $self->new_path($new, $path) || is_within($path, $self->file('tls'));
+		next
+		  if $path !~ m{\A/}
+		  || $self->new_path($new, $path)
+		  || is_within($path, $self->file('tls'));
 		my $test = -d $path && $name !~ /\Ainclude/ ? '-w' : '-r';
 		next if !may($self->{user}, $test, $path) || may($new->{user}, $test, $path);
-		fail("the user $new->{user} could not use \"$path\", which \"$name\" names in the member's settings",
+		fail(
+			"the user $new->{user} could not use \"$path\", which \"$name\" names in the member's settings",
 			'Give that user access to it, or change the setting.');
 	}
 	return;
@@ -337,14 +342,16 @@ sub require_convertible_settings
 	my %value = map { ($_->{name} => $_->{value}) } @settings;
 	if (defined $value{data_directory} && !is_same_file($value{data_directory}, $self->{data}))
 	{
-		fail("the member's settings have the data in \"$value{data_directory}\", but its description in \"$self->{data}\"",
+		fail(
+			"the member's settings have the data in \"$value{data_directory}\", but its description in \"$self->{data}\"",
 			'Correct "data" in "' . $self->file('member') . '".');
 	}
 	for my $file (grep { !$self->new_path($new, $_) } uniq(map { $_->{file} } @settings))
 	{
 		my $text = $self->text_of($file);
 		next if $self->converted_text($new, $file, $text) eq $text;
-		fail("\"$file\" names places that the member leaves, and may be for other servers too",
+		fail(
+			"\"$file\" names places that the member leaves, and may be for other servers too",
 			'Move those settings into "' . $self->config_folder . '/postgresql.conf".');
 	}
 	$self->require_access($new, @settings);

@@ -67,8 +67,7 @@ $n1->power_cut;
 shell("pg_ctl -D $data -m immediate stop; rsync -a --checksum --inplace --delete backup/ $data/");
 
 # The server recovers, and loses power before the raft worker has ever run.
-shell(
-	"pg_ctl -D $data -l plain.log -o '-c max_worker_processes=0' start;"
+shell(  "pg_ctl -D $data -l plain.log -o '-c max_worker_processes=0' start;"
 	  . " rm $data/backup_label.old; sync -f .");
 $n2->power_cut;
 $n2->power_on;

@@ -28,7 +28,11 @@ my $socket = $host->sql('SHOW unix_socket_directories');
 sub shell
 {
 	my ($command) = @_;
-	return $host->must("set -e; cd /srv; $command", user => $host->server_user, env => { PGUSER => 'postgres' }, timeout => 300);
+	return $host->must(
+		"set -e; cd /srv; $command",
+		user => $host->server_user,
+		env => { PGUSER => 'postgres' },
+		timeout => 300);
 }
 sub crash { return shell("pg_ctl -D $data -m immediate stop") }
 
@@ -84,7 +88,8 @@ sub copy_running { return shell("rsync -a $data/ backup/ || [ \$? = 24 ]") }
 sub has { my ($program) = @_; return ($host->run("command -v $program"))[0] == 0 }
 
 plan skip_all => 'rsync is not installed' unless has('rsync');
-$host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer map=owner\n");
+$host->append_file($host->config_dir . '/pg_hba.conf',
+	"local replication postgres peer map=owner\n");
 $host->append_conf(
 	"archive_mode = on\narchive_command = 'true'\npg_quorum.request_timeout = '2min'");
 
@@ -97,7 +102,7 @@ $bed->leader;
 my $rsync = "rsync -a --modify-window=-1 --delete backup/ $data/";
 my $by_content = "rsync -a --checksum --delete backup/ $data/";
 my $without_library =
-  "pg_ctl -D $data -l /srv/plain.log -o '-c shared_preload_libraries=' start;"
+	"pg_ctl -D $data -l /srv/plain.log -o '-c shared_preload_libraries=' start;"
   . " pg_ctl -D $data stop";
 
 check_tool('pg_basebackup', backup => \&base_backup, restore => $by_content);

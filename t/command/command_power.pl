@@ -254,8 +254,7 @@ sub shares
 	for my $case (grep { !$all || $_->[0] =~ /$all/ } @cases)
 	{
 		my $parts = defined $round ? $ROUNDS{ $case->[0] } // 1 : 1;
-		push @shares, { case => $case, part => $_, parts => $parts }
-		  for 0 .. $parts - 1;
+		push @shares, { case => $case, part => $_, parts => $parts } for 0 .. $parts - 1;
 	}
 	return @shares;
 }

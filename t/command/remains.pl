@@ -53,11 +53,8 @@ for my $part (@parts)
 	without(
 		$part,
 		sub {
-			like(
-				outcome($host, @$_),
-				qr/^1 .*is not complete.*Mount/s,
-				"no $part: $_->[0]"
-			) for \@create, ['start'], [qw(renew --authority --yes)];
+			like(outcome($host, @$_), qr/^1 .*is not complete.*Mount/s, "no $part: $_->[0]")
+			  for \@create, ['start'], [qw(renew --authority --yes)];
 			my $doctor = ($host->run('pg_quorum doctor --json'))[1];
 			like(causes('cannot-start', $doctor)->{text}, qr/Mount.*replace n1/, 'the doctor');
 		});
@@ -117,8 +114,13 @@ $other->must('sed -i /LABEL=quorum/d /etc/fstab');
 
 # ---- A new disk for the data
 
-my @join = ('pg_quorum', 'join', qw(--name n2 --address), $other->address, qw(--bin /srv/failing), $host->address);
-$other->must('mkdir /srv/failing && cp -s ' . Hosts::Member::bin() . '/* /srv/failing && ln -sf /bin/false /srv/failing/initdb');
+my @join = (
+	'pg_quorum', 'join', qw(--name n2 --address),
+	$other->address, qw(--bin /srv/failing),
+	$host->address);
+$other->must('mkdir /srv/failing && cp -s '
+	  . Hosts::Member::bin()
+	  . '/* /srv/failing && ln -sf /bin/false /srv/failing/initdb');
 like(
 	join(' ', $other->run([ @join, '--learner' ], stdin => $host->token)),
 	qr/^1 .*initdb" failed/s,

@@ -26,7 +26,8 @@ sub pg_ctl
 {
 	my ($host, $action, @variables) = @_;
 	my $data = $host->data_dir;
-	$host->must([ 'env', @variables, qw(pg_ctl -t 240 -D), $data, '-l', "$data/server.log", $action ],
+	$host->must(
+		[ 'env', @variables, qw(pg_ctl -t 240 -D), $data, '-l', "$data/server.log", $action ],
 		user => $host->server_user);
 	return;
 }

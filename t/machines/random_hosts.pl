@@ -92,9 +92,11 @@ sub save
 	my ($host) = @_;
 	$host->must(
 		[
-			'sh', '-c',
+			'sh',
+			'-c',
 			'rm -rf /srv/backup && pg_basebackup -U postgres -h "$0" -p "$1" -D /srv/backup --checkpoint=fast',
-			$host->data_dir, $host->port
+			$host->data_dir,
+			$host->port
 		],
 		user => $host->server_user);
 	return;
@@ -298,7 +300,8 @@ sub episode
 
 for my $host ($bed->members)
 {
-	$host->append_file($host->config_dir . '/pg_hba.conf', "local replication postgres peer map=owner\n");
+	$host->append_file($host->config_dir . '/pg_hba.conf',
+		"local replication postgres peer map=owner\n");
 	$host->sql('SELECT pg_reload_conf()');
 	$host->must([ 'sync', $host->config_dir . '/pg_hba.conf' ]);
 	$bed->wait_until(

@@ -95,7 +95,8 @@ sub cut_after
 {
 	my ($host, $steps, @options) = @_;
 	my @perl = ('perl', "-I$FindBin::RealBin/../lib", "-MCommandSteps=$steps,converting");
-	my $job = $host->start([ @perl, "$cli/pg_quorum", 'convert', @options ], user => $user, stdin => '');
+	my $job =
+	  $host->start([ @perl, "$cli/pg_quorum", 'convert', @options ], user => $user, stdin => '');
 	$bed->wait_until('the step', sub { !$job->is_running || $job->errors =~ /^halted$/m }, 240);
 	if (!$job->is_running)
 	{
@@ -130,8 +131,11 @@ sub is_converted
 	is_deeply([ startable($host) ], ["$place/data"], 'in the new folder alone');
 	is($host->must("find $place/data $place/tls ! -user $owner"), '', "as $owner");
 	unlike($host->must("cat $place/data/server.log"), qr/copied|quarantin/, 'it is no copy');
-	is($host->must("find /etc/postgresql /var/lib/postgresql /etc/pg_quorum -name 'quorum_*' -o -name '*.converting'"),
-		'', 'nothing old is left');
+	is( $host->must(
+			"find /etc/postgresql /var/lib/postgresql /etc/pg_quorum -name 'quorum_*' -o -name '*.converting'"
+		),
+		'',
+		'nothing old is left');
 	return;
 }
 
@@ -156,8 +160,9 @@ sql($n1, "ALTER SYSTEM SET maintenance_work_mem = '11MB'");
 
 like(outcome($n1, @$_), qr/\A0 /, "\"$_->[0]\" works before the conversion")
   for ['status'], [qw(backup /srv/copy)], [qw(stop --yes)], ['start'];
-is(causes('layout', ($n1->run('pg_quorum doctor --json'))[1])->{command},
-	'pg_quorum convert', 'the doctor names the step');
+is( causes('layout', ($n1->run('pg_quorum doctor --json'))[1])->{command},
+	'pg_quorum convert',
+	'the doctor names the step');
 like(outcome($n1, @$_), qr/\A1 .*pg_quorum convert/s, "and so does \"$_->[0]\"")
   for ['restart'], ['renew'], [ 'create', $n1->own_options, '--if-needed' ];
 
@@ -168,11 +173,21 @@ mkdir /srv/small /srv/papers /srv/shop && touch /srv/papers/thesis && chown post
 mount -n -t tmpfs -o mode=755,size=20m small /srv/small
 install -m 600 -o postgres /dev/null /srv/private.crl
 SHELL
-like(outcome($n1, qw(convert --data /srv/small)), qr/\A1 .*it needs \d+ MB/s, 'a small volume is refused');
-like(outcome($n1, qw(convert --data /srv/papers)), qr/\A1 .*is not empty/s, 'so is a folder in use');
-like(outcome($n1, qw(convert --data /srv/shop/n1)), qr/\A1 .*other users than root/s, 'one of another user');
+like(
+	outcome($n1, qw(convert --data /srv/small)),
+	qr/\A1 .*it needs \d+ MB/s,
+	'a small volume is refused');
+like(outcome($n1, qw(convert --data /srv/papers)), qr/\A1 .*is not empty/s,
+	'so is a folder in use');
+like(
+	outcome($n1, qw(convert --data /srv/shop/n1)),
+	qr/\A1 .*other users than root/s,
+	'one of another user');
 $n1->write_file("$SETTINGS/conf.d/private.conf", "ssl_crl_file = '/srv/private.crl'\n");
-like(outcome($n1, 'convert'), qr/\A1 .*could not use "\S+private.crl"/s, 'and a file that only postgres reads');
+like(
+	outcome($n1, 'convert'),
+	qr/\A1 .*could not use "\S+private.crl"/s,
+	'and a file that only postgres reads');
 $n1->must("rm $SETTINGS/conf.d/private.conf");
 is(sql($n1, 'SELECT pg_postmaster_start_time()'), $server, 'the server has run on');
 
@@ -181,11 +196,13 @@ is_converted($n1, '/var/lib/pg_quorum/n1', $identity);
 my @settings = qw(work_mem temp_buffers lock_timeout deadlock_timeout maintenance_work_mem);
 is(sql($n1, 'SELECT ' . join(', ', map { "current_setting('$_')" } @settings)),
 	'5MB|9MB|7min|3s|11MB', "it has the operator's settings");
-is(sql($n1, "SELECT auth_method FROM pg_hba_file_rules WHERE database = '{shop}'"), 'reject', 'and rules');
+is(sql($n1, "SELECT auth_method FROM pg_hba_file_rules WHERE database = '{shop}'"),
+	'reject', 'and rules');
 is($n1->read_file('/etc/pg_quorum/n1/tls/ca.key'), $key, 'and its authority');
 isnt(($n1->run("cat /etc/pg_quorum/n1/$_", user => 'postgres'))[0], 0, "postgres cannot read $_")
   for qw(tls/ca.key data/PG_VERSION);
-unlike($n1->read_file('/etc/postgresql-common/user_clusters'), qr/pg_quorum/, "Debian's rule has gone");
+unlike($n1->read_file('/etc/postgresql-common/user_clusters'),
+	qr/pg_quorum/, "Debian's rule has gone");
 $server = sql($n1, 'SELECT pg_postmaster_start_time()');
 like(outcome($n1, 'convert'), qr/\A0 .*already/, 'a second conversion');
 like(outcome($n1, qw(convert --if-needed)), qr/\A0 unchanged/, 'changes nothing');
@@ -228,7 +245,10 @@ my %identity = map { ($_->name => identity($_)) } @hosts;
 
 $n3->pg_quorum(qw(stop --yes));
 $bed->wait_until('the absence of n3', sub { outcome($n1, 'status') =~ /unreachable/ });
-like(outcome($n1, 'convert'), qr/\A1 .*nothing was changed.*majority/s, 'the majority is not put at risk');
+like(
+	outcome($n1, 'convert'),
+	qr/\A1 .*nothing was changed.*majority/s,
+	'the majority is not put at risk');
 like(outcome($n3, qw(convert --data /srv/member)), qr/\A0 /, 'a stopped member is converted');
 ok(!runs($n3), 'and stays stopped');
 $n3->pg_quorum('start');
@@ -236,7 +256,10 @@ is_converted($n3, '/srv/member', $identity{n3});
 
 convert_with_cuts($n1, 'one of three', qw(--data /srv/member));
 is_converted($n1, '/srv/member', $identity{n1});
-like(outcome($n2, 'convert'), qr/\A0 (?!.*Waiting for the restart)/s, 'the last has its turn at once');
+like(
+	outcome($n2, 'convert'),
+	qr/\A0 (?!.*Waiting for the restart)/s,
+	'the last has its turn at once');
 is_converted($n2, '/var/lib/pg_quorum/n2', $identity{n2});
 ok($bed->wait_until('a sound cluster', sub { outcome($n2, 'status') =~ /works, and survives/ }),
 	'all three take part');

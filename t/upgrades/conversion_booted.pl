@@ -28,7 +28,10 @@ $host->must('mkdir /root/old /root/new');
 Hosts::Debian::provide_packages($host->path('/root/old'), $release->{source});
 Hosts::Debian::provide_packages($host->path('/root/new'));
 
-sub value { return $host->must(q{pg_quorum psql -XAtc "SELECT quorum.get_kv('kept'), quorum.revision()"}) }
+sub value
+{
+	return $host->must(q{pg_quorum psql -XAtc "SELECT quorum.get_kv('kept'), quorum.revision()"});
+}
 sub runs { return ($host->run('pg_isready -h 127.0.0.1 -p 5440'))[0] == 0 }
 sub unit_is { my ($question) = @_; return ($host->run("systemctl is-$question $unit"))[1] }
 
@@ -51,21 +54,25 @@ is(value(), $before, 'a member of the release starts with the machine after the 
 
 # The power fails when the data has moved.
 my @perl = ('perl', "-I$FindBin::RealBin/../lib", '-MCommandSteps=1,write /var/lib/pg_quorum');
-my $job = $host->start([ @perl, (Hosts::Member::folders())[0] . '/pg_quorum', 'convert' ], stdin => '');
+my $job =
+  $host->start([ @perl, (Hosts::Member::folders())[0] . '/pg_quorum', 'convert' ], stdin => '');
 $bed->wait_until('the step', sub { !$job->is_running || $job->errors =~ /^halted$/m }, 240);
 ok($job->is_running, 'the conversion is halted') or diag($job->errors);
 $host->power_cut;
 $host->power_on;
 ok(!runs(), 'half a member does not start');
-like(($host->run("pg_quorum $_"))[ $_ eq 'doctor' ? 1 : 2 ], qr/pg_quorum convert --name n1" again/, "\"$_\" says why")
-  for qw(start doctor);
+like(
+	($host->run("pg_quorum $_"))[ $_ eq 'doctor' ? 1 : 2 ],
+	qr/pg_quorum convert --name n1" again/,
+	"\"$_\" says why") for qw(start doctor);
 
 $host->pg_quorum('convert');
 is(value(), $before, 'the repeated command starts it, with its data');
 is(unit_is('active') . ' ' . unit_is('enabled'), 'active enabled', "in today's unit");
 is($host->must("systemctl show --value -p LimitNOFILE -p ExecReload $unit") =~ s/\s//gr,
 	777, 'with what is not about Debian in the drop-in');
-is($host->must("find /etc/systemd /etc/postgresql -name '*quorum_n1*' -o -name pg_quorum"), '', 'the old unit has gone');
+is($host->must("find /etc/systemd /etc/postgresql -name '*quorum_n1*' -o -name pg_quorum"),
+	'', 'the old unit has gone');
 unlike(($host->run('pg_quorum doctor --json'))[1], qr/"(?:unit|layout)"/, 'the doctor is content');
 $host->reboot;
 is(value(), $before, 'it starts with the machine');
@@ -73,7 +80,9 @@ $host->pg_quorum(qw(destroy --yes));
 
 $before = make_old_member();
 $host->must("pg_quorum stop --yes && systemctl disable $old_unit && pg_quorum convert");
-is(unit_is('active') . ' ' . unit_is('enabled'), 'inactive disabled', 'a member stays stopped and disabled');
+is( unit_is('active') . ' ' . unit_is('enabled'),
+	'inactive disabled',
+	'a member stays stopped and disabled');
 $host->pg_quorum('start');
 is(unit_is('active') . ' ' . value(), "active $before", 'and can be started');
 $host->pg_quorum(qw(destroy --yes));
@@ -81,7 +90,8 @@ $host->pg_quorum(qw(destroy --yes));
 $host->must([ qw(ln -s), Hosts::Member::bin(), '/srv/bin' ]);
 $before = make_old_member(qw(--bin /srv/bin --data /srv/data));
 $host->pg_quorum('convert');
-is(unit_is('active') . ' ' . value(), "active $before", "one without Debian's tools keeps its unit");
+is(unit_is('active') . ' ' . value(), "active $before",
+	"one without Debian's tools keeps its unit");
 is($host->must('readlink /etc/pg_quorum/n1'), '/srv/data', 'and its volume');
 
 done_testing();

@@ -65,12 +65,7 @@ sub options_for
 {
 	my ($self, $machine) = @_;
 	return join(' ',
-		'--name',
-		$machine->name,
-		'--address',
-		$machine->address,
-		'--bin',
-		Hosts::Member::bin(),
+		'--name', $machine->name, '--address', $machine->address, '--bin', Hosts::Member::bin(),
 		$self->{gateway} ? '--client-url https://' . $machine->address . ':2379' : ());
 }
 

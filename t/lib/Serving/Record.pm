@@ -34,7 +34,9 @@ sub new
 {
 	my ($class, $host, $log, @arguments) = @_;
 	return bless {
-		job => $host->start([ $client, @arguments ], user => $host->{member} ? $host->server_user : 'postgres'),
+		job => $host->start(
+			[ $client, @arguments ],
+			user => $host->{member} ? $host->server_user : 'postgres'),
 		log => $log,
 		offset => 0,
 		calls => [],

@@ -43,7 +43,10 @@ my %FAULT = (
 
 	# A round trip between two such hosts takes the amount.
 	far => [ sub { $_[1]->delay($_[2] / 4) }, sub { $_[1]->delay(0) } ],
-	down => [ sub { $_[1]->kill_processes_of($_[1]{member} ? $_[1]->server_user : 'postgres') }, sub { $_[0]{servers}->start($_[1]) } ],
+	down => [
+		sub { $_[1]->kill_processes_of($_[1]{member} ? $_[1]->server_user : 'postgres') },
+		sub { $_[0]{servers}->start($_[1]) }
+	],
 	reset => [ \&reset_connection, sub { } ],
 	move => [ \&move_leader, sub { } ]);
 

@@ -96,7 +96,8 @@ sub sql
 		[
 			qw(setpriv --reuid=pg_quorum --regid=pg_quorum --clear-groups),
 			Hosts::Member::bin() . '/psql',
-			qw(-XqAtw -v ON_ERROR_STOP=1 -p 5440 -U postgres -h), $self->data_folder($name)
+			qw(-XqAtw -v ON_ERROR_STOP=1 -p 5440 -U postgres -h),
+			$self->data_folder($name)
 		],
 		stdin => $sql);
 	return $status == 0 ? $output : undef;
