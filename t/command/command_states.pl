@@ -252,7 +252,8 @@ shell(n1 => 'pg_quorum backup first');
 $said = in_state('removed', n2 => <<"TABLE");
 start                                                ! 0 ! warning: .*was removed
 token, restore --replace blank, join NEW FIRST       ! 1 ! was removed
-backup first                                         ! 0 ! has a later state, so it is kept
+backup first                                         ! 1 ! may lack writes
+backup first --stale                                 ! 0 ! has a later state, so it is kept
 destroy --yes                                        ! 0 ! $first
 TABLE
 like(contents(copy_in($said)), qr/\A$first/, 'its copy');
