@@ -20,6 +20,7 @@ use PgQuorum::Certificates;
 use PgQuorum::Common;
 use PgQuorum::Control;
 use PgQuorum::Files;
+use PgQuorum::Listen;
 use PgQuorum::Migration;
 use PgQuorum::Nameless;
 use PgQuorum::ServerLog;
@@ -320,7 +321,7 @@ sub configure
 	my %all = (
 		$self->basic_settings, PgQuorum::Sizes::for_clients(), %own,
 		port             => $self->{port},
-		listen_addresses => '*',
+		listen_addresses => PgQuorum::Listen::setting_for($self->{address}),
 		ssl_ca_file      => $self->file('tls/ca.crt'),
 		ssl_cert_file    => $self->file('tls/member.crt'),
 		ssl_key_file     => $self->file('tls/member.key'),

@@ -18,8 +18,10 @@ package PgQuorum::Migration;
 use strict;
 use warnings;
 use List::Util qw(any first);
+use PgQuorum::Address;
 use PgQuorum::Common;
 use PgQuorum::Error;
+use PgQuorum::Listen;
 
 # ---------------------------------------------------------------------------
 # Stored data
@@ -53,6 +55,12 @@ my @FORMS = (
 		until => '1.0.1',
 		mark => \&may_lack_certificate_rule,
 		step => \&add_certificate_rule,
+	},
+	{
+		part => 'settings',
+		until => '1.4.0',
+		mark => \&listens_beyond_loopback,
+		step => \&listen_on_loopback,
 	},
 	{
 		part => 'catalog',
@@ -126,6 +134,21 @@ sub add_certificate_rule
 		return $text;
 	};
 	$member->edit_settings($add_rules, $member->config_folder . '/pg_hba.conf');
+	return $member;
+}
+
+# No name is looked up, since this runs before each start.
+sub listens_beyond_loopback
+{
+	my ($member) = @_;
+	return PgQuorum::Address::is_loopback($member->{address} // '')
+	  && PgQuorum::Listen::present_setting($member) eq PgQuorum::Listen::EVERYWHERE;
+}
+
+sub listen_on_loopback
+{
+	my ($member) = @_;
+	PgQuorum::Listen::at($member, $member->{address});
 	return $member;
 }
 
