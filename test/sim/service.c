@@ -18,6 +18,7 @@
 
 #include "member/reports/serving.h"
 #include "member/state/timeouts.h"
+#include "member/worker/flush.h"
 #include "server.h"
 #include "service.h"
 
@@ -93,15 +94,35 @@ check_writer(SimServer *server, ClockTime steady_since)
 			  server->name, (int) (limit / MS));
 }
 
+/*
+ * Does its own flush keep a member from following this leader?  The leader
+ * hears of a later term only when that is on the disk.  And the apply goes
+ * ahead of a flush only while the WAL buffers have room.
+ */
+static bool
+waits_for_own_disk(SimServer *server, const SimServer *leader)
+{
+	SimServer  *old;
+	bool		waits;
+
+	if (!server->up || server->worker == NULL || server->worker->raft == NULL)
+		return false;
+	old = sim_enter(server);
+	waits = worker->meta.term > leader->worker->meta.term ||
+		flush_delays_apply();
+	sim_enter(old);
+	return waits;
+}
+
 /* A leader whose own link or disk is slow may keep the others waiting */
 static bool
-must_serve(const SimServer *server, const Demands *demands,
-		   ClockTime steady_since)
+must_serve(SimServer *server, const Demands *demands, ClockTime steady_since)
 {
 	SimServer  *leader = progress_leader();
 
 	return (set_of(server) & demands->serving) != 0 && leader != NULL &&
 		(set_of(leader) & demands->laggard) == 0 &&
+		!waits_for_own_disk(server, leader) &&
 		sim.now - Max(steady_since, stood_still_at) > SERVES_FOR_MS * MS;
 }
 
