@@ -42,7 +42,7 @@ sub command
 my %formats = (
 	etcd => {
 		save => sub { command('backup', $file) },
-		restore => sub { command('restore', $file, '--replace') }
+		restore => sub { command('restore', $file, qw(--replace --yes)) }
 	},
 	copy => {
 		save => sub {

@@ -3,7 +3,8 @@
 # The cluster stores the PostgreSQL roles for applications, and the revocations of clients'
 # certificates.  Each member applies them to its own instance, some time after the commit.
 # "role", "revoke" and "restore" wait here until the members have done so, and warn about those
-# that have not.  Warnings go to the standard error, since scripts read the output of "role".
+# that have not; a withdrawal then fails.  Warnings go to the standard error, since scripts read the
+# output of "role".
 #
 # A member answers with a list of "problems".  Each has the "name" of a role, unless it concerns
 # all, and one of these words in "problem":
@@ -29,6 +30,7 @@ use List::Util 'any';
 use PgQuorum::Child;
 use PgQuorum::Common;
 use PgQuorum::Files;
+use PgQuorum::Judge;
 use PgQuorum::Peers;
 
 # Warnings about a role, by problem.  %s is the name of the member.
@@ -181,13 +183,11 @@ sub warn_of_changes_not_copied
 }
 
 # Wait until all members have applied what the cluster stores for a role, or for all roles if it
-# is undef, and warn about those that have not.  Returns the names of the members that serve
-# etcd's API without authentication.  A member that does not answer is no failure.
+# is undef, and warn about those that have not.  Returns what ask_members() does.
 sub verify_members
 {
 	my ($member, $role) = @_;
 	my %answer_of = ask_members($member);
-	my @unprotected;
 	for my $member_name (sort keys %answer_of)
 	{
 		my $answer = $answer_of{$member_name};
@@ -205,9 +205,19 @@ sub verify_members
 		}
 
 		warn_of_roles($member_name, \%ROLE_WARNING, @problems);
-		push(@unprotected, $member_name) if has_problem(\@problems, 'anonymous');
 	}
-	return @unprotected;
+	return %answer_of;
+}
+
+# May the member with this name and answer still serve the client $role?  One that is down or cut
+# off serves no current data, and gets the change when it comes back.
+sub may_still_admit
+{
+	my ($member, $member_name, $answer, $role) = @_;
+	my @problems = problems_of_role($answer, $role);
+	return any { has_problem(\@problems, $_) } qw(pending unmanaged) if !defined $answer->{failure};
+	my $assessment = PgQuorum::Judge::ask_once($member, 'stop', $member_name);
+	return ($assessment->{standing} // 'works') =~ /\A(?:works|fresh)\z/ ? 1 : 0;
 }
 
 # verify_members() after a restore, which may have changed any role.  Does nothing for a member
@@ -219,12 +229,22 @@ sub verify_restore
 	return;
 }
 
-# verify_members() after a client's role was dropped or its certificates were revoked.  Also
-# warns about the ways in that the client still has.  $facts is what auth_facts() returned before.
+# verify_members() after a client's role was dropped or its certificates were revoked.  Ends the
+# command if a member that works has not followed, and warns about the other ways in that the client
+# still has.  $facts is what auth_facts() returned before.
 sub verify_shut_out
 {
 	my ($member, $name, $facts) = @_;
-	my @unprotected = verify_members($member, $name);
+	my %answer_of = verify_members($member, $name);
+	my @members = sort keys %answer_of;
+	if (my @open = grep { may_still_admit($member, $_, $answer_of{$_}, $name) } @members)
+	{
+		fail("the cluster has the change, but \"$name\" may still get in on " . join(', ', @open),
+			'Run "pg_quorum doctor" there, and repeat this command.');
+	}
+
+	my @unprotected =
+	  grep { has_problem([ problems_of_role($answer_of{$_}, $name) ], 'anonymous') } @members;
 	if (@unprotected)
 	{
 		my $names = join(', ', @unprotected);

@@ -157,40 +157,27 @@ sub start
 }
 
 # Returns a sentence on the harm that "stop" or "destroy" would do to the cluster, or nothing.
-# Both commands must work whatever the server answers, so an answer that is not valid is ignored.
 sub harm_of
 {
 	my ($member, $step) = @_;
-	my $assessment = eval { PgQuorum::Judge::ask_once($member, $step) };
-	return if !defined $assessment;
+	my $assessment = PgQuorum::Judge::ask_once($member, $step);
 	return $assessment->{cause} if PgQuorum::Judge::is_refusal($assessment);
 
 	# With two voters the step is not refused, but it leaves the other without a majority.
 	return if $assessment->{reason} ne 'too_few_voters';
-	my $has_other_voter =
-	  $member->try_sql('SELECT true FROM quorum.members WHERE NOT is_learner AND NOT is_self');
-	return if !$has_other_voter;
+	my $other_voters =
+	  $member->try_sql('SELECT count(*) FROM quorum.members WHERE NOT is_learner AND NOT is_self');
+	return if defined $other_voters && $other_voters == 0;
 	return $assessment->{cause};
 }
 
-# The command "stop".  If that harms the cluster, a person who has typed the command is asked.  A
-# script gets only a warning, also at a terminal, since scripts stop all members on purpose.
+# The command "stop".  It needs a yes if it harms the cluster, or if the member cannot tell.
 sub stop
 {
 	my ($member, $option) = @_;
 	my $harm = PgQuorum::Unit::runs_inside_unit($member) ? undef : harm_of($member, 'stop');
-	if (defined $harm)
-	{
-		if (!$option->{yes} && is_typed())
-		{
-			plan($harm);
-			confirm($option, optional => 1, otherwise => 'the member was not stopped');
-		}
-		else
-		{
-			warning(lcfirst($harm));
-		}
-	}
+	PgQuorum::Judge::confirm_harm($option, $harm, otherwise => 'the member was not stopped')
+	  if defined $harm;
 	$member->stop;
 	return;
 }
@@ -231,12 +218,13 @@ sub restart
 	PgQuorum::Unit::install($member);
 	PgQuorum::Restart::restart($member, $option);
 	my ($status, $output) = $member->execute('SELECT quorum.apply_logins()');
+	PgQuorum::Peers::install_extension($member);
 	if ($status != 0)
 	{
 		my $cause = PgQuorum::Peers::error_in_one_line($output);
-		warning("the member may not have all roles of the cluster yet: $cause");
+		fail("the member has restarted, but may not have all roles of the cluster: $cause",
+			'See "pg_quorum doctor".');
 	}
-	PgQuorum::Peers::install_extension($member);
 	PgQuorum::Access::warn_of_own_changes($member);
 	return;
 }
@@ -254,8 +242,8 @@ sub destroy
 		push(@plan,
 				'It still belongs to a cluster, '
 			  . 'whose other members will count it until it is removed there.');
-		push(@plan, harm_of($member, 'destroy'));
 	}
+	push(@plan, harm_of($member, 'destroy')) if $other_members // $member->is_made;
 	PgQuorum::Discard::announce(
 		$member, $option,
 		plan => \@plan,

@@ -95,7 +95,7 @@ sub warn_of_roles_without_user
 	return;
 }
 
-# Name whom authentication would shut out, and let a person stop the command.  No client can log
+# Name whom authentication would shut out, and ask if that may be anybody.  No client can log
 # in while it is off, so nobody knows which of them have a password.
 sub announce_enabling
 {
@@ -105,7 +105,7 @@ SELECT encode(convert_to(name, getdatabaseencoding()), 'hex') FROM (SELECT name 
 WHERE current_setting('pg_quorum.client_cert_auth')::boolean OR current_setting('pg_quorum.listen_client_urls') = ''
 SQL
 	my %is_user = map { ($_ => 1) } printable_names($names);
-	my $clients = PgQuorum::Connected::announce(
+	my $has_clients = PgQuorum::Connected::announce(
 		PgQuorum::Connected::of_cluster($member),
 		'These clients will be shut out, unless they log in with a password:',
 		sub { $_[0]{interface} eq 'etcd' && !$is_user{ $_[0]{name} // '' } });
@@ -113,7 +113,7 @@ SQL
 	my $roles = join(', ', map { "\"$_\"" } roles_without_user($member));
 	plan("These roles have no user in the store, so their calls will be refused: $roles.")
 	  if $roles ne '';
-	confirm($option, optional => 1, if_typed => 1) if $clients || $roles ne '';
+	confirm($option, otherwise => UNCHANGED) if $has_clients || $roles ne '';
 	return;
 }
 

@@ -93,7 +93,7 @@ sub what_to_copy
 }
 
 # Name the clients of these peers whose authority ends: each that the command has made, except the
-# certificates in @$staying.  Returns their number.
+# certificates in @$staying.  Returns whether there may be any.
 sub announce_clients
 {
 	my ($staying, @peers) = @_;
@@ -129,7 +129,8 @@ sub announce_change
 	{
 		# A member that was left out may still serve clients of an authority that has ended.
 		my @staying = ($root, $rollover->all_noted('trusts'));
-		announce_clients(\@staying, grep { $_->{was_left_out} } $rollover->present);
+		confirm($option)
+		  if announce_clients(\@staying, grep { $_->{was_left_out} } $rollover->present);
 		return;
 	}
 
@@ -154,10 +155,7 @@ sub announce_change
 		plan('For a routine change, --keep-clients gives them time.');
 	}
 	announce_clients([ $kind eq 'revoke' ? () : $root ], $rollover->present, $rollover->absent);
-
-	# Scripts may run "renew --authority" without --yes.  "revoke" needs an answer.
-	my $is_renew = $option->{authority};
-	confirm($option, optional => $is_renew, if_typed => $is_renew);
+	confirm($option);
 	return;
 }
 
@@ -367,14 +365,6 @@ sub report_change
 # If the other members cannot take files from this command, only this member gets a new authority
 # (a "local change"), and the operator copies it.
 
-# Announce a local change to a person at the terminal.  Returns whether that person stops it.
-sub is_local_change_declined
-{
-	my ($cause) = @_;
-	return is_stopped_by_person('Only this member would get a new authority, '
-		  . "which cuts it off until the others have a copy ($cause).");
-}
-
 # Why the change can only be local; empty if it is to be tried on all members
 sub cause_of_local_change
 {
@@ -393,13 +383,10 @@ sub cause_of_local_change
 
 	my $unable =
 	  first { ($_->{reason} // '') eq 'foreign_certificates' } survey_members($own)->absent;
-	return '' if !$unable;
-	my $cause = "$unable->{name}: $unable->{problem}";
-	return '' if is_local_change_declined($cause);
-	return $cause;
+	return $unable ? "$unable->{name}: $unable->{problem}" : '';
 }
 
-# Give only this member a new authority, unless the options or a person forbid that.
+# Give only this member a new authority, after a yes.
 sub change_locally
 {
 	my ($own, $option, $cause) = @_;
@@ -416,12 +403,12 @@ sub change_locally
 		  . what_to_copy($member);
 	}
 	fail($problem, $hint) if $option->{'keep-clients'} && !$option->{force};
+	plan(ucfirst("$problem."),
+		'Only its own will be changed, which cuts it off until they have a copy.')
+	  if !$is_alone;
+	plan('All certificates of its old authority will end there, also those of clients.');
 	announce_clients([], $own);
-	fail($problem, $hint) if !$option->{force} && !$is_alone && is_local_change_declined($cause);
-	if (!$is_alone)
-	{
-		warning("$problem\nOnly its own is changed, which cuts it off until they have a copy.");
-	}
+	confirm($option);
 	PgQuorum::Move::renew($member, $option);
 	return;
 }
@@ -457,11 +444,11 @@ sub renew
 	my ($member, $option) = @_;
 	if (!$option->{authority})
 	{
-		fail('--keep-clients needs --authority') if $option->{'keep-clients'};
 		PgQuorum::Move::renew($member, $option);
 		return;
 	}
 
+	PgQuorum::Move::require_same_port($member, $option);
 	$member->start;
 	my $own = PgQuorum::Peers->own($member);
 	my $has_new_hosts = defined $option->{address} || defined $option->{'client-url'};
@@ -475,15 +462,14 @@ sub renew
 	}
 
 	# The change keeps the hosts of each member's certificate, so new ones must be in it before.
+	# The question comes first, or a no would leave the member moved.
+	my $kind = $option->{'keep-clients'} ? 'routine' : 'revoke';
 	if ($has_new_hosts)
 	{
+		announce_change(survey_members($own), $option, $kind) if !$option->{yes};
 		PgQuorum::Move::renew($member, { %$option, authority => 0 });
+		$option = { %$option, yes => 1 } if $kind eq 'revoke';
 	}
-	else
-	{
-		PgQuorum::Move::warn_of_other_port($member, $option);
-	}
-	my $kind = $option->{'keep-clients'} ? 'routine' : 'revoke';
 	my $rollover = change_authority($own, $option, $kind);
 	report_change($rollover, $rollover->absent);
 	return;

@@ -42,26 +42,16 @@ sub fits_name
 sub find_launched
 {
 	my ($option) = @_;
-	my $has_created_member = any { fits_name($option, $_) } PgQuorum::Member::names();
-	my $data = $option->{data};
-	if (defined $data)
+	if (defined(my $data = $option->{data}))
 	{
-		my $member = PgQuorum::Launcher::Instance->described(File::Spec->rel2abs($data));
-		if ($member)
-		{
-			if (!fits_name($option, $member->{name}))
-			{
-				fail("the member in \"$data\" has the name \"$member->{name}\"");
-			}
-			return $member;
-		}
-		if (!$has_created_member)
-		{
-			fail("\"pg_quorum etcd\" has no member in \"$data\", or this user may not read it");
-		}
-		warning('--data is not used: it has no member of "pg_quorum etcd"');
+		my $member = PgQuorum::Launcher::Instance->described(File::Spec->rel2abs($data))
+		  // fail("\"pg_quorum etcd\" has no member in \"$data\", or this user may not read it",
+			'Choose a member of "create" or "join" with --name.');
+		fail("the member in \"$data\" has the name \"$member->{name}\"")
+		  if !fits_name($option, $member->{name});
+		return $member;
 	}
-	return if $has_created_member;
+	return if any { fits_name($option, $_) } PgQuorum::Member::names();
 
 	my @running = grep { fits_name($option, $_->{name}) } PgQuorum::Launcher::Instance->running;
 	if (@running > 1)
@@ -130,7 +120,8 @@ sub require_converted
 {
 	my ($member) = @_;
 	return if !$member->has_old_layout;
-	return fail("member \"$member->{name}\" does not have its files in one folder",
+	return fail(
+		"member \"$member->{name}\" does not have its files in one folder",
 		"Run \"pg_quorum convert --name $member->{name}\" first, which restarts it.");
 }
 

@@ -31,11 +31,10 @@ use PgQuorum::Member;
 use PgQuorum::Roles;
 use PgQuorum::Trust;
 
-# An empty prefix would stand for all keys, so it counts as none.
 sub prefixes_of
 {
 	my ($option) = @_;
-	return grep { $_ ne '' } @{ $option->{prefix} // [] };
+	return @{ $option->{prefix} // [] };
 }
 
 sub check_request
@@ -165,6 +164,26 @@ sub require_no_password
 		'Give each machine its own name, or copy the folder. --new-password ends the old one.');
 }
 
+# Before the user gets $password in place of another one: name its clients, and ask if there may be
+# any.  While authentication is off, only a password that is $is_new is known to be another one.
+sub confirm_password
+{
+	my ($member, $option, $name, $password, $is_new) = @_;
+	my $secret = PgQuorum::Member::quote($password);
+	my $differs = 'CASE WHEN has_password AND (quorum.auth_status()).enabled '
+	  . "THEN NOT quorum.user_check_password('$name', $secret) ELSE false END";
+	my $condition = $is_new ? 'has_password' : $differs;
+	return
+	  if run_secretly($member, "SELECT $condition FROM quorum.users WHERE name = '$name'") ne 't';
+
+	my $ask = sub {
+		plan("The user \"$name\" will get another password, and its present one will end.");
+		my $heading = 'These clients will need the new password, if they log in with one:';
+		confirm($option) if PgQuorum::Connected::announce_name($member, $name, $heading);
+	};
+	return keep_stdout_for_data($ask);
+}
+
 # With $sets_password, the user gets the password even if it seems to have it.
 sub set_up_user
 {
@@ -175,8 +194,6 @@ sub set_up_user
 	my $is_right = run_secretly($member, join('', @steps, "SELECT $has_password")) =~ /^t\z/m;
 	return if $is_right && !$sets_password;
 	run_secretly($member, "SELECT quorum.$change_password");
-	warning("the password of \"$name\" has changed: a client with another one is locked out")
-	  if !$is_right;
 	return;
 }
 
@@ -299,11 +316,7 @@ sub command
 	my $kept = $replaces_password ? undef : kept_password($option, $name);
 	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
 	my $password = $kept // PgQuorum::Trust::random_word();
-	if (!defined $kept && $option->{'new-password'})
-	{
-		my $heading = 'These clients will need the new password, if they log in with one:';
-		keep_stdout_for_data(sub { PgQuorum::Connected::announce_name($member, $name, $heading) });
-	}
+	confirm_password($member, $option, $name, $password, !defined $kept);
 
 	if (!PgQuorum::ClientCertificate::stays($member, $option, $name))
 	{

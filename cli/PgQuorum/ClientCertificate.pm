@@ -197,18 +197,14 @@ sub was_made_for
 	  && !$lasts_beyond->($expected_end + $tolerance);
 }
 
-# is_current(), for a command that then leaves the files alone.  Warns if --days asks for others.
+# Has the folder a certificate that is_current(), and that lasts as --days says?
 sub stays
 {
 	my ($member, $option, $name) = @_;
 	return 0 if !is_current($member, $option, $name);
-	my $path = folder_of($option, $name) . "/$name.crt";
-	if (defined $option->{days} && !was_made_for($path, $option->{days}))
-	{
-		warning("--days is not used: \"$path\" stays, and ends at another time\n"
-			  . "Hint: \"pg_quorum client-certificate $name\" with --out and --days replaces it.");
-	}
-	return 1;
+	my $days = $option->{days} // return 1;
+	my $folder = folder_of($option, $name);
+	return was_made_for("$folder/$name.crt", $days);
 }
 
 # After check_request(): write the three files, and keep earlier ones of that name.  Ends the

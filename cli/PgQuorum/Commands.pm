@@ -23,13 +23,11 @@ use constant VERSION_OF_RELEASE => '2.0.0';    # written by scripts/version
 #              The shell completes FILE, FOLDER and MEMBER.
 #   choices    the only values that it takes
 #   repeats    it may be given several times, and its value is an array
-#   if_empty   what an empty value means, if the commands take one
 #   help       what it does
 our %OPTIONS = (
 	name => { value => 'MEMBER', help => 'which member, if this machine has several' },
 	data => {
 		value => 'FOLDER',
-		if_empty => 'it is not used',
 		help => 'choose a member of "pg_quorum etcd" by its --data-dir'
 	},
 	address => {
@@ -40,12 +38,10 @@ our %OPTIONS = (
 	port => { value => 'PORT', help => 'port of PostgreSQL (default: 5440)' },
 	'client-url' => {
 		value => 'URL',
-		if_empty => "etcd's API is not served",
 		help => "where to serve etcd's API, such as http://127.0.0.1:2379"
 	},
 	bin => {
 		value => 'FOLDER',
-		if_empty => 'it is not used',
 		help => "folder of PostgreSQL's programs (default: the newest version with pg_quorum)"
 	},
 	standalone => { help => 'keep all in one folder, with a user of its own (the default)' },
@@ -56,7 +52,6 @@ our %OPTIONS = (
 	},
 	others => {
 		value => 'HOSTS',
-		if_empty => 'no other machine is asked',
 		help => 'found a cluster only if these machines, given with commas, have no member'
 	},
 	authority =>
@@ -66,7 +61,7 @@ our %OPTIONS = (
 	member => { value => 'MEMBER', help => 'shut out the machine of this lost member' },
 	'earlier-authorities' => { help => 'revoke the certificates that --keep-clients has kept' },
 	learner => { help => 'receive the data, but have no vote until "pg_quorum promote"' },
-	yes => { help => 'do not ask for confirmation' },
+	yes => { help => 'answer each question with yes; without a terminal, the answer is no' },
 	'if-needed' =>
 	  { help => 'do nothing if all is as asked; the last line is "changed" or "unchanged"' },
 	force => { help => 'go on even if that costs the majority, or takes a working member out' },
@@ -86,14 +81,12 @@ our %OPTIONS = (
 	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
 	out => {
 		value => 'FOLDER',
-		if_empty => 'the files are in the current folder',
 		help => 'where to write the files (default: the folder NAME)'
 	},
 	user => { value => 'USER', help => 'the user of this machine who is to own the files' },
 	prefix => {
 		value => 'PREFIX',
 		repeats => 1,
-		if_empty => 'it is not used',
 		help => 'a prefix of the keys that the client may read and write; can be repeated'
 	},
 	days => { value => 'N', help => 'for how many days the certificate is valid (default: 3650)' },
@@ -129,7 +122,7 @@ my $where_it_listens =
   "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
 
-# The next functions are conditions for the fields "looks" and "ignores" below.
+# The next functions are conditions for the fields "looks" and "refuses" below.
 
 sub has_no_arguments
 {
@@ -196,7 +189,7 @@ my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonym
 #   about      more, for "pg_quorum help COMMAND" and the manual page
 #   arguments  their names; an optional one is in brackets, and "..." allows any number
 #   options    the names of those besides --name and --data; see options_of()
-#   ignores    when some of these have no effect, which gets a warning.  Each entry has a function
+#   refuses    when some of these would have no effect, which is an error.  Each entry has a function
 #              as for "looks", the same condition in words, and the names of the options.
 #   help       texts for options, in place of the general ones
 #   statuses   what exit statuses mean, if not only 0 for success and 1 for failure
@@ -206,8 +199,8 @@ my $anonymous_needs_url = [ \&has_no_client_url, 'without --client-url', 'anonym
 #                "new"         it makes the member
 #                "none"        it needs none, or chooses it itself
 #                "to change"   it needs none if it only looks
-#   acts_here  unless it only looks, it acts on the member of this machine.  A word beyond its
-#              arguments could be meant for another member (Named.pm).
+#   acts_here  it acts on the member of this machine, so a word beyond its arguments may be meant
+#              for another member.  The error says so.
 #   clears     it also goes on if parts of the member are missing (Remains.pm)
 #   any_server an upgrade needs it, so it is not refused for the running server's version
 #              (Migration.pm)
@@ -228,7 +221,7 @@ our @COMMANDS = (
 			qw(address port client-url anonymous bin standalone foreground token-file others),
 			qw(restore bump revision if-needed)
 		],
-		ignores => [ $anonymous_needs_url, $foreground_has_no_end ],
+		refuses => [ $anonymous_needs_url, $foreground_has_no_end ],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::create',
@@ -243,7 +236,7 @@ our @COMMANDS = (
 			qw(address port client-url anonymous bin standalone foreground token-file),
 			qw(learner if-needed)
 		],
-		ignores => [ $anonymous_needs_url, $foreground_has_no_end ],
+		refuses => [ $anonymous_needs_url, $foreground_has_no_end ],
 		help => \%help_for_new_member,
 		member => 'new',
 		run => 'Create::join_cluster',
@@ -309,7 +302,7 @@ our @COMMANDS = (
 		summary => 'start the member',
 		not_etcd => $hint_to_run_as_etcd,
 		options => [qw(foreground if-needed)],
-		ignores => [$foreground_has_no_end],
+		refuses => [$foreground_has_no_end],
 		acts_here => 1,
 		any_server => 1,
 		any_layout => 1,
@@ -373,7 +366,7 @@ our @COMMANDS = (
 		  . 'also compressed or in a tar archive; '
 		  . '"-" is the standard input.',
 		options => [qw(replace bump revision check yes)],
-		ignores => [ [ \&only_checks_backup, 'with --check', qw(replace bump revision yes) ] ],
+		refuses => [ [ \&only_checks_backup, 'with --check', qw(replace bump revision yes) ] ],
 		member => 'to change',
 		looks => \&only_checks_backup,
 		run => 'Restore::restore',
@@ -385,7 +378,7 @@ our @COMMANDS = (
 		  . 'revisions", or "all".',
 		arguments => ['[AMOUNT...]'],
 		options => [qw(yes if-needed)],
-		ignores => [ [ \&has_no_arguments, 'without an amount', 'yes' ] ],
+		refuses => [ [ \&has_no_arguments, 'without an amount', 'yes' ] ],
 		looks => \&has_no_arguments,
 		run => 'History::command',
 	},
@@ -398,7 +391,7 @@ our @COMMANDS = (
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(privileges password new-password certificate driver drop yes if-needed)],
-		ignores => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
+		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
 		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
 		looks => \&has_no_arguments,
@@ -411,10 +404,10 @@ our @COMMANDS = (
 		  . '"off". The member restarts as soon as no other member is restarting. '
 		  . 'Without URL, the command shows what is served.',
 		arguments => ['[URL]'],
-		options => [qw(anonymous force if-needed)],
-		ignores => [
+		options => [qw(anonymous yes force if-needed)],
+		refuses => [
 			[ \&serves_nothing, 'without a URL', 'anonymous' ],
-			[ \&has_no_arguments, 'without a URL', 'force' ]
+			[ \&has_no_arguments, 'without a URL', qw(yes force) ]
 		],
 		not_etcd =>
 		  'Use its flags --listen-client-urls, --cert-file, --key-file and --trusted-ca-file.',
@@ -428,8 +421,9 @@ our @COMMANDS = (
 		about => 'STATE is "on" or "off". Without STATE, the command shows it. '
 		  . 'If the user root has no password, "on" gives it a random one, and keeps that in a file.',
 		arguments => ['[STATE]'],
+		options => [qw(yes if-needed)],
+		refuses => [ [ \&has_no_arguments, 'without a state', 'yes' ] ],
 		looks => \&has_no_arguments,
-		options => ['if-needed'],
 		run => 'Auth::command',
 	},
 	{
@@ -438,7 +432,7 @@ our @COMMANDS = (
 		about => 'Makes what is missing, and prints the section "etcd3" for the configuration '
 		  . 'of Patroni. Other clients of etcd take the same values.',
 		arguments => ['NAME'],
-		options => [qw(prefix out user days new-password if-needed)],
+		options => [qw(prefix out user days new-password yes if-needed)],
 		not_etcd => 'Make users with "etcdctl user add".',
 		run => 'Client::command',
 	},
@@ -459,9 +453,9 @@ our @COMMANDS = (
 		  . 'Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(member earlier-authorities force yes if-needed)],
-		ignores => [
+		refuses => [
 			[ \&only_lists_revocations, 'for the list', qw(force yes) ],
-			[ \&revokes_earlier_authorities, 'with --earlier-authorities', 'member' ]
+			[ \&revokes_earlier_authorities, 'with --earlier-authorities', qw(member force) ]
 		],
 		help => {
 			force => 'go on even if NAME is that of a member; with --member, even if that is '
@@ -477,12 +471,12 @@ our @COMMANDS = (
 		summary => 'make a new certificate for the member, and restart it',
 		options =>
 		  [qw(address port client-url anonymous authority keep-clients yes force if-needed)],
-		ignores =>
+		refuses =>
 		  [ $anonymous_needs_url, [ \&keeps_authority, 'without --authority', 'keep-clients' ] ],
 		help => {
 			address => 'move the member to this address',
 			port => 'the present port of the member; it cannot be changed',
-			yes => 'move even if that stops the cluster'
+			yes => 'go on even if that shuts clients out, or costs the majority'
 		},
 		not_etcd =>
 		  'Replace its certificate files, or change its address with "etcdctl member update".',
@@ -550,7 +544,7 @@ our @COMMANDS = (
 		help => {
 			address => 'the new address',
 			port => 'the present port of the member; it cannot be changed',
-			yes => 'move even if that stops the cluster'
+			yes => 'go on even if that shuts clients out, or costs the majority'
 		},
 		not_etcd => 'Change its address with "etcdctl member update".',
 		acts_here => 1,

@@ -20,7 +20,7 @@ use PgQuorum::Child;
 use PgQuorum::Files;
 use PgQuorum::Terminal;
 
-our @EXPORT = qw(say_text say_line warning relay fail plan read_answer is_typed is_stopped_by_person confirm progress summary keep_stdout_for_data keep_stdin_for_data close_output
+our @EXPORT = qw(say_text say_line warning relay fail plan read_answer confirm progress summary keep_stdout_for_data keep_stdin_for_data close_output
   as_user exec_interactive run capture read_file plain_text write_file sync_paths make_folder files_in is_same_file link_file remove_file remove_folder
   wait_for user_name REQUIRE_EXTENSION);
 
@@ -120,19 +120,9 @@ sub terminal
 	return POSIX::tcgetpgrp(fileno($terminal)) == getpgrp() ? ($terminal, -t STDIN ? \*STDIN : $terminal) : ();
 }
 
-# A terminal does not show that a person is there: "ssh -t" and Ansible make one too.  So each
-# question ends after so many seconds, and the command then does what it does without a terminal.
-our $SILENCE_TO_GO_ON   = 30;
+# A terminal does not show that a person is there: "ssh -t" and Ansible make one too.  So after so
+# many seconds without an answer, the answer is no.
 our $SILENCE_TO_GIVE_UP = 300;
-
-# For so many seconds a question stays the last output, since programs that answer it look for that.
-use constant NOTICE_AFTER => 2;
-
-# Has a question been left without an answer?
-my $is_unattended;
-
-# May a person have typed this very command?  Then it leads its process group, unlike one in a script.
-sub is_typed { return !$is_unattended && getpgrp() == $$ && !!terminal() }
 
 sub to_terminal
 {
@@ -158,33 +148,6 @@ sub typed_line
 	return $line;
 }
 
-# The answer to a question that needs none, or undef.  The end of the input is no answer: a
-# terminal whose input comes from /dev/null has that at once.
-sub optional_answer
-{
-	my ($screen, $keyboard) = @_;
-	my $line = typed_line($keyboard, NOTICE_AFTER);
-	return $line if length($line);
-	to_terminal($screen, "\nWithout an answer, the command goes on in $SILENCE_TO_GO_ON seconds; \"no\" or Ctrl-C stops it.\n");
-	my $end = now() + $SILENCE_TO_GO_ON;
-	wait_for($SILENCE_TO_GO_ON, sub { length($line = typed_line($keyboard, $end - now())) });
-	return $line if length($line);
-	$is_unattended = 1;
-	return;
-}
-
-# For a step that is refused to a person, but that scripts may take: say what speaks
-# against it, and return whether anybody reacts.
-sub is_stopped_by_person
-{
-	my ($objection) = @_;
-	return 0 if !is_typed();
-	my ($screen, $keyboard) = terminal();
-	to_terminal($screen, "$objection\nThe command goes on in $SILENCE_TO_GO_ON seconds all the same. Press Enter to stop it.\n");
-	$is_unattended = !defined typed_line($keyboard, $SILENCE_TO_GO_ON);
-	return !$is_unattended;
-}
-
 # What has gone to a file or a pipe is shown again with the question.
 my $unseen = '';
 
@@ -206,28 +169,24 @@ sub read_answer
 	return (<STDIN> // '') =~ s/^\s+|\s+\z//gr;
 }
 
-# After plan(): ask before data is discarded, unless the options have --yes.  Returns only if the
-# command may go on.
+# After plan(): ask before a step that discards data, shuts clients out or costs the majority.
+# Returns only after a yes, which the option --yes gives in advance.
 #
 #   name       the member's name, if the person must type that in place of "yes"
 #   from_pipe  take the answer from the standard input even if that is no terminal
-#   optional   go on if nobody answers at a terminal, or all output goes to files
-#   if_typed   go on in a script, also at a terminal
 #   otherwise  the message if the command may not go on
 sub confirm
 {
 	my ($option, %how) = @_;
-	return if $option->{yes} || $how{if_typed} && !is_typed();
+	return if $option->{yes};
 	my $refusal = $how{otherwise} // 'nothing was changed';
 	my ($screen, $keyboard) = terminal();
-	my $is_seen = $screen && grep { -t $_ || -p $_ || -S $_ } \*STDOUT, \*STDERR;
-	return if $how{optional} && ($is_unattended || !$is_seen);
 	my $hint   = 'Add --yes to go on without the question.';
 	my $answer = '';
 	if ($screen)
 	{
 		to_terminal($screen, $unseen . (defined $how{name} ? 'Type its name to go on: ' : 'Type "yes" to go on: '));
-		$answer = $how{optional} ? optional_answer($screen, $keyboard) // 'yes' : typed_line($keyboard, $SILENCE_TO_GIVE_UP);
+		$answer = typed_line($keyboard, $SILENCE_TO_GIVE_UP);
 		fail("$refusal: nobody has answered", $hint) if !defined $answer;
 	}
 	elsif ($how{from_pipe} && !-t STDIN)

@@ -90,8 +90,8 @@ sub lines_about
 	return @lines;
 }
 
-# Add these clients to the plan, below $heading, and say which members cannot tell.  Returns the
-# number of the clients.
+# Add these clients to the plan, below $heading, and say which members cannot tell.  Returns whether
+# the step may shut out anybody: one of these clients, or one that is not known.
 sub announce
 {
 	my ($lists, $heading, $is_affected) = @_;
@@ -104,7 +104,7 @@ sub announce
 	my $unlisted = sum0(map { $_ ? $_->{unlisted} : () } values %$lists);
 	plan("The members have too many clients to list all. Connections left out: $unlisted.")
 	  if $unlisted;
-	return scalar @lines;
+	return @lines || $unknown ne '' || $unlisted ? 1 : 0;
 }
 
 # announce() for all in the cluster who show a certificate for $name

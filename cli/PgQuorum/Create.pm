@@ -196,10 +196,11 @@ sub create
 		fail("member \"$name\" exists already", 'See "pg_quorum status", or add --if-needed.')
 		  if !$option->{'if-needed'};
 		check_gateway_settings($member, $option);
-		for my $unused (grep { defined $option->{$_} } qw(restore bump revision))
-		{
-			warning("--$unused is not used: member \"$name\" exists already");
-		}
+		fail(
+			"member \"$name\" exists already, and was made without --restore",
+			'"pg_quorum restore" loads a backup into its cluster.')
+		  if defined $option->{restore}
+		  && written_setting($member, 'pg_quorum.initial_cluster_state') ne 'restore';
 		PgQuorum::Actions::start($member);
 		return fail_if_not_served($member, url_problem($member, $option));
 	}

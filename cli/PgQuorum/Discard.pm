@@ -222,7 +222,7 @@ sub announce
 	# The copy comes after the question, since clients write while the person thinks.  If it fails,
 	# ask again: the answer may have counted on it.
 	return if keep_copy($member, $store, $how{spared}, $how{series});
-	confirm($option, optional => 1, if_typed => $how{if_typed}, otherwise => $how{otherwise});
+	confirm($option, otherwise => $how{otherwise});
 	return;
 }
 

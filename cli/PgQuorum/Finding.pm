@@ -30,9 +30,9 @@ sub finding
 # "pg_quorum etcd".
 sub restart_remedy
 {
-	my ($member) = @_;
+	my ($member, @options) = @_;
 	return if $member->is_launched;
-	return ('pg_quorum restart', $member->{name});
+	return (join(' ', 'pg_quorum restart', @options), $member->{name});
 }
 
 1;

@@ -39,7 +39,6 @@ use PgQuorum::Launcher::Procfs;
 use PgQuorum::Launcher::Systemd;
 use PgQuorum::Making;
 use PgQuorum::Member;
-use PgQuorum::Named;
 use PgQuorum::ServerLog;
 use PgQuorum::Unit;
 
@@ -79,7 +78,6 @@ sub new
 	if ($command eq 'start')
 	{
 		my $member = member_to_start($option);
-		PgQuorum::Named::check($member, $option, $command);
 		$self->{name} = $member->{name};
 		$self->{is_wanted} = 1;
 	}

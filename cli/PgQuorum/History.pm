@@ -135,8 +135,6 @@ sub change_retention
 			$member, $option,
 			plan => \@plan,
 			series => 'history',
-			optional => 1,
-			if_typed => 1,
 			otherwise => UNCHANGED);
 	}
 	set_retention($member, $retention);
@@ -167,8 +165,12 @@ sub command
 	my $own_setting = $member->sql('SHOW pg_quorum.auto_compaction_retention');
 	if ($own_setting =~ /[1-9]/)
 	{
-		warning('while this member leads, its own setting pg_quorum.auto_compaction_retention = '
-			  . "'$own_setting' counts instead of the cluster's choice");
+		my $problem =
+			'while this member leads, its own setting pg_quorum.auto_compaction_retention '
+		  . "= '$own_setting' counts instead of the cluster's choice";
+		fail(UNCHANGED . ": $problem", 'Change that setting, or set it to 0 on all members.')
+		  if defined $retention;
+		warning($problem);
 	}
 	change_retention($member, $option, $retention) if defined $retention;
 	my $present =

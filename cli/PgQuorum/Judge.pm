@@ -4,7 +4,8 @@
 # docs/reference/membership.md lists the steps.  Its result is an "assessment", a hash with:
 #
 #   safe       whether the step does no harm
-#   reason     a word such as "ok" or "costs_majority"; "unknown" if the server cannot tell
+#   reason     a word such as "ok" or "costs_majority".  It is "unknown" if the member takes no
+#              part in a cluster, and "no_answer" if its server runs, but could not be asked.
 #   cause      the same as sentences for the operator
 #   standing   how well the member in question works, if the server knows it
 #
@@ -23,6 +24,7 @@ use warnings;
 use JSON::PP;
 use PgQuorum::Common;
 use PgQuorum::Member;
+use PgQuorum::Peers;
 
 # How long members that have just connected may take to count as working
 use constant SETTLE_SECONDS => 30;
@@ -30,23 +32,31 @@ use constant SETTLE_SECONDS => 30;
 # How long a member may take to hear of another's start, or of an election
 use constant RECHECK_SECONDS => 3;
 
-# The reasons that let a step go on.  If the member cannot tell, the step may be what mends it.  And
-# a cluster of one or two voters can never spare one, so it could never be restarted.
+# The reasons that let a step go on.  No majority depends on a member that takes no part, and the
+# step may be what mends it.  A cluster of one or two voters can never spare one, so it could never
+# be restarted.
 my %ALLOWS_STEP = map { ($_ => 1) } qw(ok unknown too_few_voters);
 
-sub cannot_tell
+# The assessment after a query has failed with $error.  A server that refuses this command's
+# session may well be working for its cluster.
+sub without_answer
 {
-	my ($member) = @_;
-	return { safe => 0, reason => 'unknown', cause => "Member \"$member->{name}\" cannot tell." };
+	my ($member, $error) = @_;
+	my $who = "Member \"$member->{name}\"";
+	return { safe => 0, reason => 'unknown', cause => "$who does not run." }
+	  if !$member->is_running;
+	my $line = PgQuorum::Peers::error_in_one_line($error);
+	my $cause = "$who runs, but does not tell whether the cluster can spare it: $line.";
+	return { safe => 0, reason => 'no_answer', cause => $cause };
 }
 
-# Returns the assessment of this moment.  If the query fails, its reason is "unknown".
+# Returns the assessment of this moment.
 sub ask_once
 {
 	my ($member, $step, $target) = @_;
 	my $literal = defined $target ? PgQuorum::Member::quote($target) : 'NULL';
 	my ($status, $output) = $member->ask_if_current("SELECT quorum.assess('$step', $literal)");
-	return cannot_tell($member) if $status != 0;
+	return without_answer($member, $output) if $status != 0;
 
 	# The server puts two spaces between sentences, and the command one.
 	my $assessment = JSON::PP->new->decode($output);
@@ -76,19 +86,20 @@ sub is_refusal
 	return !$ALLOWS_STEP{ $assessment->{reason} };
 }
 
-sub is_overruled
+# Say what harm a step does, and return only after a yes.  %how is for confirm().
+sub confirm_harm
 {
-	my ($assessment, $option) = @_;
-	return 1 if $option->{force} || $option->{insists};
-	return $option->{if_typed} && !is_stopped_by_person($assessment->{cause});
+	my ($option, $harm, %how) = @_;
+	return warning(lcfirst($harm)) if $option->{yes};
+	plan($harm);
+	return confirm($option, %how);
 }
 
 # End the command if a step is refused, and otherwise return the assessment.  These keys of $option
-# turn a refusal into a warning, except that of the last voter's removal:
+# overrule a refusal, except that of the last voter's removal:
 #
-#   force      at once
-#   insists    after a member that is coming back has had its time
-#   if_typed   the same, unless a person at the terminal stops the command
+#   force   at once
+#   asks    with a yes, after a member that is coming back has had its time
 sub require_safe
 {
 	my ($member, $option, $step, $target) = @_;
@@ -108,11 +119,11 @@ sub require_safe
 	{
 		fail($message, 'To end the cluster, run "pg_quorum destroy".');
 	}
-	if (!is_overruled($assessment, $option))
+	if (!$option->{force} && !$option->{asks})
 	{
 		fail($message, 'See "pg_quorum doctor". To go on all the same, add --force.');
 	}
-	warning(lcfirst($assessment->{cause}));
+	confirm_harm({ yes => $option->{force} || $option->{yes} }, $assessment->{cause});
 	return $assessment;
 }
 

@@ -322,11 +322,12 @@ sub require_servable_urls
 	return @tried == @urls;
 }
 
-# Warn of each client URL that the gateway does not serve.  One with the member's new address
+# HOST:PORT of each client URL that the gateway does not serve.  One with the member's new address
 # also counts as served if it answers at the former host.
-sub warn_of_unserved_urls
+sub unserved_urls
 {
 	my ($member, $former_host) = @_;
+	my @unserved;
 	for my $url (grep { defined $_->{host} } PgQuorum::Gateway::running_urls($member))
 	{
 		my ($host, $port) = @$url{qw(host port)};
@@ -338,11 +339,9 @@ sub warn_of_unserved_urls
 		my $local_host = first { PgQuorum::Address::is_on_this_machine($_) } @possible_hosts;
 		my $answers = sub { !defined PgQuorum::Address::connection_problem($local_host, $port) };
 		next if $local_host && wait_for(PgQuorum::Gateway::START_SECONDS, $answers);
-
-		my $host_and_port = PgQuorum::Address::with_port($host, $port);
-		warning("etcd's API is not served at $host_and_port; see \"pg_quorum doctor\"");
+		push(@unserved, PgQuorum::Address::with_port($host, $port));
 	}
-	return;
+	return @unserved;
 }
 
 # Repeat update_record() until the cluster accepts the member's address, or end the command.
@@ -404,7 +403,12 @@ sub finish_move
 		fail($message, $way_back);
 	}
 
-	warn_of_unserved_urls($member, $former_host);
+	if (my $unserved = join(', ', unserved_urls($member, $former_host)))
+	{
+		my $problem = "etcd's API is not served at $unserved";
+		fail("the member has moved, but $problem", 'See "pg_quorum doctor".') if $move->{is_here};
+		warning("$problem; see \"pg_quorum doctor\"");
+	}
 	if ($has_arrived)
 	{
 		say_line("Member \"$member->{name}\" has moved to $host_and_port.");
@@ -441,7 +445,10 @@ sub renew_and_restart
 	my $can_try_urls = require_servable_urls($member, $option, $move, $urls);
 	my %gateway_settings = new_gateway_settings($member, $option);
 	PgQuorum::Gateway::require_own_settings($member, %gateway_settings);
-	PgQuorum::Serve::announce_clients($member, $urls) if defined $option->{'client-url'};
+
+	# Until the machine has the new address, the gateway keeps its former one.
+	my $ends_urls = defined $option->{'client-url'} || $move->{is_here};
+	confirm($option) if $ends_urls && PgQuorum::Serve::announce_clients($member, $urls);
 	PgQuorum::Trust::withdraw_token($member);
 
 	# To reach a majority for the change of its record, the member may need the old certificate
@@ -499,8 +506,8 @@ sub renew_and_restart
 	return;
 }
 
-# If --address is a new address that this machine lacks, warn, and ask a person who is there.
-sub confirm_foreign_address
+# Warn if --address is a new address that this machine lacks.  The former one then stays in use.
+sub warn_of_foreign_address
 {
 	my ($member, $option) = @_;
 	my $address = $option->{address};
@@ -511,16 +518,16 @@ sub confirm_foreign_address
 
 	warning("this machine does not have the address $address; "
 		  . 'that is right only behind NAT, or if the address comes later');
-	confirm({ yes => $option->{yes} || $option->{force} }, optional => 1, if_typed => 1);
 	return;
 }
 
-sub warn_of_other_port
+sub require_same_port
 {
 	my ($member, $option) = @_;
 	return if ($option->{port} // $member->{port}) == $member->{port};
-	warning("the port cannot be changed; the member keeps $member->{port}");
-	return;
+	return fail(
+		"the port cannot be changed; the member has $member->{port}",
+		'For another port, let it leave, destroy it, and let it join again.');
 }
 
 # "pg_quorum renew": give the member a new certificate, and restart it when the cluster can spare
@@ -530,15 +537,15 @@ sub warn_of_other_port
 sub renew
 {
 	my ($member, $option) = @_;
-	warn_of_other_port($member, $option);
-	confirm_foreign_address($member, $option);
+	require_same_port($member, $option);
+	warn_of_foreign_address($member, $option);
 	$member->start;
 
 	# Members whose certificates do not fit each other meet again only if each restarts without
 	# waiting for the others.
 	my $is_urgent = $option->{authority} || PgQuorum::Certificates::verification_error($member);
 	my %restart_option =
-	  (force => $option->{force} || $is_urgent, insists => $option->{yes}, if_typed => 1);
+	  (force => $option->{force} || $is_urgent, yes => $option->{yes}, asks => 1);
 	PgQuorum::Restart::in_turn($member, \%restart_option,
 		sub { renew_and_restart($member, $option) });
 

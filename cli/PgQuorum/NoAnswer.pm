@@ -61,8 +61,11 @@ sub explain
 
 	my $step = advise($member, $error);
 	return finding('no-answer', 'critical', "$error. $step") if defined $step;
-	my $text = "$error. If that lasts, read the server's log, and restart the member.";
-	return finding('no-answer', 'critical', $text, restart_remedy($member));
+
+	# A server that does not answer cannot tell "restart" whether the others go on.
+	my $text = "$error. If that lasts, read the server's log, and restart the member "
+	  . 'when the others work.';
+	return finding('no-answer', 'critical', $text, restart_remedy($member, '--force'));
 }
 
 1;

@@ -1,8 +1,8 @@
 # PgQuorum::Options - reading and checking the command line, by the tables of Commands.pm.
 #
 # $command is an entry of its table of commands.  A "word" is an element of the command line.
-# A mistake in the line ends the program with a message.  A word that has no effect gets a warning,
-# and is no error: scripts pass the same options to several commands, and override their defaults.
+# A mistake in the line ends the program with a message.  A word that would have no effect is such a
+# mistake: without its --check or --prefix, a command would do more than the person has meant.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -20,6 +20,8 @@ use PgQuorum::ClientUrl;
 use PgQuorum::Commands;
 use PgQuorum::Common;
 
+use constant UNSET_VARIABLE => 'It may come from a variable that is not set.';
+
 # Options that stand for a command
 my %COMMAND_OF_OPTION = ('--help' => 'help', '--version' => 'version');
 
@@ -31,7 +33,7 @@ sub definition_of
 }
 
 # The specifications for Getopt::Long, such as "port=s@".  They cover the options of all commands,
-# so that one which this command does not use is no error.
+# so that one of another command gets a better message than a mistyped one.
 sub getopt_specifications
 {
 	my %definitions = (%PgQuorum::Commands::OPTIONS, help => {});
@@ -63,26 +65,19 @@ sub split_line
 	return ($name, @leading_options, @words);
 }
 
-# Each option that takes a value comes with an array of all that were given.  Keep the last one,
-# unless the option repeats.
+# Each option that takes a value comes with an array of all that were given.  Only an option that
+# repeats may have several.
 sub choose_values
 {
 	my ($option) = @_;
 	for my $name (grep { ref $option->{$_} } sort keys %$option)
 	{
-		my $definition = definition_of($name);
-		my @values = @{ $option->{$name} };
-		@values = ($values[-1]) if uniq(@values) == 1;
-		if (@values > 1 && !$definition->{repeats})
-		{
-			warning("--$name is given more than once; only \"$values[-1]\" is used");
-			@values = ($values[-1]);
-		}
-		if (any { !/\S/ } @values)
-		{
-			warning(join(', so ', "--$name is empty", $definition->{if_empty} // ()));
-		}
-		$option->{$name} = $definition->{repeats} ? [ uniq(@values) ] : $values[-1];
+		my $repeats = definition_of($name)->{repeats};
+		my @values = uniq(@{ $option->{$name} });
+		fail("--$name is empty", UNSET_VARIABLE) if any { !/\S/ } @values;
+		fail("--$name is given more than once: \"$values[0]\" and \"$values[1]\"", 'Choose one.')
+		  if @values > 1 && !$repeats;
+		$option->{$name} = $repeats ? \@values : $values[0];
 	}
 	return;
 }
@@ -131,76 +126,56 @@ sub extract_options
 	return (\%option, @words);
 }
 
-# Delete the options that the command does not use, with a warning.
-sub drop_unused_options
+# End the program at an option that only other commands have.
+sub refuse_foreign_options
 {
-	my ($command, $option) = @_;
-	my %is_used = map { ($_ => 1) } PgQuorum::Commands::options_of($command);
-	for my $name (sort keys %$option)
+	my ($command, $hint, $option) = @_;
+	my %is_own = map { ($_ => 1) } PgQuorum::Commands::options_of($command);
+	for my $name (grep { !$is_own{$_} } sort keys %$option)
 	{
-		next if $is_used{$name};
-		fail("\"$command->{name}\" does not take --if-needed") if $name eq 'if-needed';
-		warning("\"$command->{name}\" does not use --$name");
-		delete $option->{$name};
+		fail("\"$command->{name}\" does not take --$name", $hint);
 	}
 	return;
 }
 
-# Warn of the options that the command has, but does not use beside the other words.
-sub warn_of_ignored_options
+# End the program at an option that the command has, but would not use beside the other words.
+sub refuse_idle_options
 {
-	my ($command, $option, @arguments) = @_;
-	for my $entry (@{ $command->{ignores} // [] })
+	my ($command, $hint, $option, @arguments) = @_;
+	for my $entry (@{ $command->{refuses} // [] })
 	{
 		my ($applies, $when, @names) = @$entry;
 		next if !$applies->($option, @arguments);
-		warning("\"$command->{name}\" does not use --$_ $when")
+		fail("\"$command->{name}\" does not take --$_ $when", $hint)
 		  for grep { exists $option->{$_} } @names;
 	}
 	return;
 }
 
-# Remove the words that may be meant as a member from an array of arguments, and return them.
-sub take_member_words
-{
-	my ($command, $option, $arguments) = @_;
-	my $count = @{ $command->{arguments} // [] };
-	return if !$command->{acts_here} || @$arguments <= $count;
-	return if PgQuorum::Commands::only_looks($command, $option, @$arguments);
-
-	my @further = splice(@$arguments, $count);
-	push(@$arguments, grep { $_ eq '' } @further);
-	return grep { $_ ne '' } @further;
-}
-
-# Returns those of @arguments that the command uses.  Warns of the others, and refuses too few.
-sub checked_arguments
+# End the program if there are too many arguments, too few, or an empty one.
+sub check_arguments
 {
 	my ($command, $hint, @arguments) = @_;
+	fail('an argument is empty', UNSET_VARIABLE) if any { $_ eq '' } @arguments;
 
 	# In the table, "[NAME]" is optional, and "NAME..." stands for any number of arguments.
 	my @names = @{ $command->{arguments} // [] };
-	my $takes_any_number = any { /\.\.\./ } @names;
-	if (@arguments > @names && !$takes_any_number)
+	if (@arguments > @names && !any { /\.\.\./ } @names)
 	{
-		my @unused = splice(@arguments, scalar @names);
-		warning("\"$command->{name}\" does not use the argument \"$_\"") for @unused;
+		my $which = 'It acts on the member of this machine; --name chooses among several there.';
+		fail("\"$command->{name}\" does not take the argument \"$arguments[@names]\"",
+			$command->{acts_here} ? "$which $hint" : $hint);
 	}
-
-	warning('the argument "" may come from a variable that is not set')
-	  if any { $_ eq '' } @arguments;
-
-	my @names_without_value = @names[ scalar(@arguments) .. $#names ];
-	for my $name (@names_without_value)
+	for my $name (@names[ scalar(@arguments) .. $#names ])
 	{
 		fail("the argument $name is missing", $hint) if $name !~ /^\[/;
 	}
-	return @arguments;
+	return;
 }
 
 # Read the words that split_line() has returned after the command's name.  Returns a hash of the
 # options by their full names, and then the arguments.  If the hash has "help", nothing else has
-# been checked.  Its entry "named" has the words for Named::check(), if there are any.
+# been checked.
 sub parse
 {
 	my ($command, @words) = @_;
@@ -210,13 +185,11 @@ sub parse
 	my ($option, @arguments) = extract_options($hint, @words);
 	return $option if $option->{help};
 
-	drop_unused_options($command, $option);
+	refuse_foreign_options($command, $hint, $option);
 	choose_values($option);
-	my @named = take_member_words($command, $option, \@arguments);
-	@arguments = checked_arguments($command, $hint, @arguments);
 	check_values($option);
-	$option->{named} = \@named if @named;
-	warn_of_ignored_options($command, $option, @arguments);
+	check_arguments($command, $hint, @arguments);
+	refuse_idle_options($command, $hint, $option, @arguments);
 	return ($option, @arguments);
 }
 

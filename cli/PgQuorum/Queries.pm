@@ -43,8 +43,9 @@ SQL
 sub interactive_psql
 {
 	my ($self, @options) = @_;
-	my @connection =
-	  ('-h', $self->socket_folder, '-p', $self->{port}, '-U', 'postgres', '-d', 'postgres');
+
+	# The database has the user's name.  Beside -d, psql would ignore an argument such as "n2".
+	my @connection = ('-h', $self->socket_folder, '-p', $self->{port}, '-U', 'postgres');
 	return ("$self->{bin}/psql", @connection, @options);
 }
 

@@ -27,9 +27,10 @@ use constant ANSWER_SECONDS => 60;
 # The exit status of the program "timeout" when the time is over
 use constant TIMED_OUT => 124;
 
-# In place of these files, libpq would take those in ~/.postgresql.  They are for other servers, and
-# it fails if that folder is closed to this user.  It goes on without a file that cannot exist.
-use constant NO_FILES_OF_HOME => 'sslcert=/dev/null/none sslcrl=/dev/null/none';
+# In place of these files, libpq would take ~/.pgpass and those in ~/.postgresql.  They are for other
+# servers, and it fails if that folder is closed to this user.  It goes on without a file that cannot
+# exist.
+use constant NO_FILES_OF_HOME => join(' ', map { "$_=/dev/null/none" } qw(sslcert sslcrl passfile));
 
 # Returns a reference to an array of the certificates that the PostgreSQL server at this
 # IP address and port shows.  If it is empty, a second value says why.  Nothing is verified, so

@@ -82,7 +82,7 @@ END
 }
 
 # Call a function that takes the member down for a while, when no other member does so and the
-# cluster can spare it.  "insists" overrules the judge; --force does not wait for the turn either.
+# cluster can spare it.  With "asks", a yes overrules the judge; --force does not wait for the turn either.
 sub in_turn
 {
 	my ($member, $option, $function) = @_;
@@ -94,7 +94,8 @@ sub in_turn
 	if (!$turn && !$option->{force} && $ruling->{reason} ne 'too_few_voters' && $member->has_leader && defined $member->try_sql('SELECT quorum.revision()'))
 	{
 		my $problem = 'the cluster works, but refuses the lease with which members take turns';
-		$option->{needs_turn} ? fail($problem, 'See "pg_quorum status", or add --force.') : warning("$problem; restart no other member meanwhile");
+		fail($problem, 'See "pg_quorum status", or add --force.') if !$option->{asks};
+		PgQuorum::Judge::confirm_harm($option, ucfirst("$problem, so another one may restart at the same time."));
 	}
 	$function->();
 	note_turn($member) if !$turn;    # that of an interrupted command
@@ -115,7 +116,7 @@ sub restart
 {
 	my ($member, $option) = @_;
 	require_valid_configuration($member, $option);
-	in_turn($member, { %$option, needs_turn => 1 }, sub {
+	in_turn($member, $option, sub {
 			$member->pause;
 			$member->start;
 			my $was_locked = $member->try_sql(q{SELECT true FROM pg_roles WHERE rolname = 'quorum_peer' AND NOT rolcanlogin});

@@ -261,7 +261,6 @@ sub restore
 			$member, $option,
 			store => $store,
 			spared => $name,
-			optional => 1,
 			otherwise => $outcome,
 			plan => [ $sentence, describe_lease_holders($member) ]);
 		return;

@@ -98,9 +98,9 @@ sub revoke_client
 	plan(
 		"All certificates made for \"$name\" so far will be refused on all members, and its connections will end."
 	);
-	my $is_connected =
+	my $may_be_connected =
 	  PgQuorum::Connected::announce_name($member, $name, 'These clients will be shut out:');
-	if (!$is_known_client && !$is_connected)
+	if (!$is_known_client && !$may_be_connected)
 	{
 		plan(
 			'No role or user has this name, and the cluster keeps no list of certificates, so check the spelling.'

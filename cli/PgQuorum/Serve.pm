@@ -213,6 +213,7 @@ sub try_settings
 }
 
 # Name the member's clients of etcd's API if one of its URLs goes.  Which they use is not known.
+# Returns whether there may be any.
 sub announce_clients
 {
 	my ($member, $urls) = @_;
@@ -220,14 +221,26 @@ sub announce_clients
 	my @present = PgQuorum::ClientUrl::split_list($running{'pg_quorum.listen_client_urls'});
 	my %stays = map { ($_ => 1) } PgQuorum::ClientUrl::split_list($urls);
 	my @ending = grep { !$stays{$_} } @present;
-	return if !@ending;
+	return 0 if !@ending;
 	my $heading =
 	  @ending == @present
 	  ? 'These clients will lose the URL that they use:'
 	  : 'These clients will be shut out if they use ' . join(' or ', @ending) . ':';
-	PgQuorum::Connected::announce(PgQuorum::Connected::of_member($member),
+	return PgQuorum::Connected::announce(PgQuorum::Connected::of_member($member),
 		$heading, sub { $_[0]{interface} eq 'etcd' });
-	return;
+}
+
+# The same for the clients without a certificate, if the settings %wanted begin to demand one
+sub announce_clients_without_certificate
+{
+	my ($member, %wanted) = @_;
+	my %running = running_settings($member);
+	return 0 if $running{'pg_quorum.trusted_ca_file'} || !$wanted{'pg_quorum.trusted_ca_file'};
+	return 0 if !uses_tls($running{'pg_quorum.listen_client_urls'});
+	return PgQuorum::Connected::announce(
+		PgQuorum::Connected::of_member($member),
+		'These clients will be shut out until they have a certificate:',
+		sub { $_[0]{interface} eq 'etcd' && !$_[0]{proven} });
 }
 
 # "pg_quorum serve [URLS|off]": let the member serve etcd's API at these URLs, or without an
@@ -271,7 +284,8 @@ sub serve
 	my $change = $urls eq '' ? "no longer serve etcd's API" : "serve etcd's API at $urls";
 	plan("Member \"$member->{name}\" will restart, and $change.");
 	plan(describe_effect_on_clients($member, %wanted));
-	announce_clients($member, $urls);
+	confirm($option)
+	  if announce_clients($member, $urls) || announce_clients_without_certificate($member, %wanted);
 
 	# The files change only once the restart is allowed, so that a command that is refused leaves
 	# nothing for the next start.  The restart also ends the connections that the earlier settings

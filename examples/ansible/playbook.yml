@@ -125,14 +125,14 @@
       changed_when: result.stdout_lines[-1:] == ['changed']
 
     - name: Switch authentication on
-      ansible.builtin.command: pg_quorum auth --if-needed on
+      ansible.builtin.command: pg_quorum auth --if-needed --yes on
       when: inventory_hostname == first
       register: result
       changed_when: result.stdout_lines[-1:] == ['changed']
 
     - name: Give Patroni its user and its certificate
       ansible.builtin.command: >-
-        pg_quorum client --if-needed patroni-{{ inventory_hostname }} --new-password
+        pg_quorum client --if-needed --yes patroni-{{ inventory_hostname }} --new-password
         --prefix /service/{{ scope | quote }}/ --out /etc/patroni/quorum --user postgres
       register: client
       changed_when: client.stdout_lines[-1:] == ['changed']

@@ -411,7 +411,7 @@ like(
 	'a drop names what it has not ended');
 is(level_in_sql($keys[0], 'other'), '', 'a role that owns a table is out');
 like(
-	output_of('', $program, qw(serve --name other), "http://$api{other}"),
+	output_of('', $program, qw(serve --yes --name other), "http://$api{other}"),
 	qr{no longer serve https://\Q$api{other}\E},
 	'serve names a URL that it ends') if $ENV{PGQ_SOAK};
 output_of('', "$bin/pg_ctl", qw(stop -m immediate -D), "$folder/home/other/data");
@@ -474,7 +474,7 @@ if ($ENV{PGQ_SOAK})
 	# A member that is behind makes certificates, but replaces no better one.
 	stop('n3');
 	await_followers();
-	like(output_of('', $program, qw(serve off --name n1)),
+	like(output_of('', $program, qw(serve --yes off --name n1)),
 		qr/majority.*--force/s, 'serve does not cost the majority');
 	like(slurp_file("$folder/home/n1/data/pg_quorum.conf"),
 		qr/\Q$api{n1}/, 'and then leaves the settings alone');

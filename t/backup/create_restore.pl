@@ -104,19 +104,19 @@ like(
 	said('backup', "$folder/locked"),
 	qr/"root" has no password.*pg_quorum auth on/s,
 	'a backup says that nobody could manage it in etcd');
-my $told = said(qw(auth on --if-needed));
+my $told = said(qw(auth on --yes --if-needed));
 like($told, qr/^changed$/m, '"auth on" mends that');
-like(said(qw(auth on --if-needed)), qr/\Aunchanged\s*\z/, 'once');
+like(said(qw(auth on --yes --if-needed)), qr/\Aunchanged\s*\z/, 'once');
 my ($password_file) = $told =~ /password in "(.*)"/;
 is((stat($password_file))[2] & oct(777), oct(600), 'only its user can read the password');
 
 remove_users();
-like(said(qw(auth on)), qr/\Q$password_file/, 'a new root gets it too');
+like(said(qw(auth on --yes)), qr/\Q$password_file/, 'a new root gets it too');
 unlike(said('backup', "$folder/back"), qr/password/, 'then a backup has no objection');
 
 remove_users();
 etcdctl($endpoint, @$_) for [qw(user add root --no-password)], [qw(user grant-role root root)];
-unlike(said(qw(auth on)) . said('backup', "$folder/certified"),
+unlike(said(qw(auth on --yes)) . said('backup', "$folder/certified"),
 	qr/"root".*password/, 'a root that is meant to have a certificate is left alone');
 destroy();
 

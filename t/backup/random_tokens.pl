@@ -123,7 +123,7 @@ sub begin_anew
 {
 	my ($load) = @_;
 	my $backup = $dice->one_of(@backups);
-	command('stop');
+	command(qw(stop --yes));
 	($name, $files) = ("n$serial", undef);
 	$load->($backup->{file});
 	is(contents(), $backup->{contents}, 'the new cluster has the keys of the backup');
@@ -150,7 +150,7 @@ sub script_into_empty
 
 sub copy_files
 {
-	command('stop');
+	command(qw(stop --yes));
 	$files = { folder => "$folder/files$serial" };
 	system_or_bail(qw(cp -a), data_folder(), $files->{folder});
 	command('start');
@@ -168,7 +168,7 @@ sub put_back
 		copy_files();
 		check_token('copy');
 	}
-	command('stop');
+	command(qw(stop --yes));
 	system_or_bail(qw(rm -r), data_folder());
 	system_or_bail(qw(cp -a), $files->{folder}, data_folder());
 	$start->();
@@ -293,7 +293,7 @@ sub test_kept_revisions
 	my $state = 'SELECT quorum.revision(), quorum.compacted_revision()';
 	command('psql', '-Xc', 'SELECT quorum.lease_revoke(id) FROM quorum.leases');
 	my $before = sql($state);
-	command('stop');
+	command(qw(stop --yes));
 	start_with('force_new_cluster');
 	await_leader();
 	is(sql($state), $before, 'force_new_cluster leaves the revisions of the only member alone');

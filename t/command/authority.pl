@@ -231,7 +231,7 @@ like(
 	on($n1, 'pg_quorum revoke --member n4 --yes'),
 	qr/^1: .*no member "n4"/s,
 	'nor does a mistyped name end any certificate');
-$n3->pg_quorum('stop');
+$n3->pg_quorum(qw(stop --yes));
 my $before = file($n1, 'ca.key');
 like(
 	on($n1, 'pg_quorum renew --authority --keep-clients --yes'),
@@ -244,7 +244,7 @@ like(
 is(file($n1, 'ca.key'), $before, 'before anything is changed');
 
 like(
-	on($n1, 'pg_quorum renew --authority'),
+	on($n1, 'pg_quorum renew --authority --yes'),
 	qr/^0: .*No certificate of an earlier.*"n3" was left out/s,
 	'unless it is to end the old authority');
 eventually('which ends all certificates', sub { doors($n2, '/srv/app', 'app') eq '' });
@@ -334,7 +334,7 @@ $n2->must('chmod 700 ' . tls($n2));
 eventually('the running member renews it',
 	sub { shows_fresh($n2, 5440) && shows_fresh($n2, 2379) });
 
-$_->pg_quorum('stop') for $n1, $n2;
+$_->pg_quorum(qw(stop --yes)) for $n1, $n2;
 for my $host ($n1, $n2)
 {
 	age($host, $_, -1) for qw(member ca);
@@ -351,18 +351,22 @@ have_new_authority('expired', $n1, $n2);
 
 # ---- A member without a leader changes only its own, and the operator copies the files
 
-$n2->pg_quorum('stop');
-$n1->pg_quorum($_) for qw(stop start);
+$n2->pg_quorum(qw(stop --yes));
+$n1->pg_quorum(@$_) for [qw(stop --yes)], ['start'];
 like(
 	on($n1, 'pg_quorum renew --authority'),
-	qr/^0: Copy ca.crt.*no leader/s,
-	'a script changes one member');
+	qr/^1: (?=.*cuts it off).*no terminal/s,
+	'one member alone is not changed without a yes');
+like(
+	on($n1, 'pg_quorum renew --authority --yes'),
+	qr/^0: .*no leader.*Copy ca.crt/s,
+	'but with one');
 $n2->write_file(tls($n2) . "/$_", file($n1, $_)) for qw(ca.crt ca.key);
 $n2->pg_quorum('renew');
 have_new_authority('no leader', $n1, $n2);
 link_anew('no leader', $n1, $n2);
 
-$n3->pg_quorum('stop');
+$n3->pg_quorum(qw(stop --yes));
 $n3->must(
 	join(
 		' && ',

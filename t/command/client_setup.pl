@@ -46,7 +46,7 @@ my (undef, $lines, $messages) = $host->run(\@client);
 my $config = Load($lines)->{etcd3};
 is_deeply($config->{hosts}, [$endpoint], 'the output is YAML, and has the members');
 like($messages, qr/auth on/, 'the command says that the prefix is not enforced yet');
-$host->pg_quorum(qw(auth on));
+$host->pg_quorum(qw(auth on --yes));
 is($host->must(\@client), $lines, 'a repetition prints the same');
 
 sub etcdctl
@@ -70,7 +70,7 @@ $host->write_file("$folder/app.password", "\xEF\xBB\xBF$config->{password}\r\n")
 like(($host->run(\@client))[2], qr/password .* has changed/, 'a change of the password is told');
 like(etcdctl('get', $prefix), qr/^0/, 'a repetition restores the password');
 unlike($host->server_log, qr/\Q$config->{password}/, 'which is not in the log');
-my $next = Load($host->must([ @client, '--new-password' ]))->{etcd3};
+my $next = Load($host->must([ @client, qw(--new-password --yes) ]))->{etcd3};
 like(etcdctl('get', $prefix), qr/authentication failed/, '--new-password ends it');
 $config = $next;
 ($messages) = ($host->run([ map { $_ eq $prefix ? 'more/' : $_ } @client ]))[2];

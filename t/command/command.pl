@@ -242,7 +242,7 @@ for my $i (1 .. 3)
 works('backup', 'backup', '--name', 'n2', "$folder/copy");
 is((stat("$folder/copy"))[2] & 0777, 0600, 'nobody else can read it');
 sql(1, "SELECT quorum.put('a', '2')");
-works('restore', 'restore', '--name', 'n3', '--replace', "$folder/copy");
+works('restore', 'restore', '--name', 'n3', '--replace', '--yes', "$folder/copy");
 is(sql(1, "SELECT quorum.get('a')"), 1, 'the copy is back');
 
 # An import may take longer than other calls.
@@ -251,7 +251,7 @@ sql(1, "SET pg_quorum.commit_mode = immediate;
 works('backup of many keys', 'backup', '--name', 'n2', "$folder/many");
 sql(3, "ALTER SYSTEM SET pg_quorum.request_timeout = '10ms'");
 sql(3, 'SELECT pg_reload_conf()');
-like(works('restore of many keys', 'restore', '--name', 'n3', '--replace', "$folder/many"), qr/^the store is at revision \d+$/, 'tells the revision');
+like(works('restore of many keys', 'restore', '--name', 'n3', '--replace', '--yes', "$folder/many"), qr/^the store is at revision \d+$/, 'tells the revision');
 sql(3, 'ALTER SYSTEM RESET pg_quorum.request_timeout');
 sql(3, 'SELECT pg_reload_conf()');
 
@@ -263,7 +263,7 @@ $locker->pump until $answer =~ /locked/;
 for my $end ('pg_cancel_backend', 'pg_terminate_backend')
 {
 	$report = '';
-	my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
+	my $restore = IPC::Run::start([ $program, 'restore', '--name', 'n3', '--replace', '--yes', "$folder/many" ], '2>', \$report, IPC::Run::timeout(120));
 	QuorumCluster->wait_until('the import', sub { holds(3, "SELECT $end(pid) FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT.*quorum.import' AND pid <> pg_backend_pid()") });
 	$restore->finish;
 	like($report, qr/it is not known whether the store was restored/, "a restore says so after $end()");
@@ -330,7 +330,7 @@ like($token_sql->('SELECT session_user'), qr/^quorum_join$/m, 'it is valid');
 my $tls = "$folder/home/n1/tls";
 system_or_bail(qw(openssl x509 -days 1 -in), "$folder/stolen/ca.crt", '-signkey', "$tls/ca.key", '-out', "$tls/ca.crt");
 like((command('', 'doctor', '--name', 'n1'))[1], qr/authority .* within \d days?.*\n +pg_quorum renew --name n1 --authority/, 'the doctor warns before the authority expires');
-works('a new authority', 'renew', '--name', 'n1', '--authority');
+works('a new authority', 'renew', '--name', 'n1', '--authority', '--yes');
 like($token_sql->('SELECT session_user'), qr/authentication failed/, 'the old token gives nobody the new keys');
 for my $i (2, 3)
 {

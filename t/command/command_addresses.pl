@@ -131,13 +131,8 @@ like(
 	qr/\A\Q${\ $n3->ipv6}\E /,
 	'the first address of a name is silent');
 like(
-	join_as($n4, $token =~ s/...\z/aaa/r, $n4->ipv4, '--name', 'a', 'n3.test:5440'),
+	join_as($n4, $token =~ s/...\z/aaa/r, $n4->ipv4, 'n3.test:5440'),
 	qr/did not admit this one\n.*Make a new one/,
 	'the member is reached at the second');
-
-like(
-	command($n2, '', qw(status --address db1 --yes more)),
-	qr/^0: .*not use --address\n.*not use --yes\n.*not use the argument "more"/,
-	'what a command does not use gets a warning');
 
 done_testing();

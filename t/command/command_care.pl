@@ -101,14 +101,14 @@ like(
 	qr/\A1: pg_quorum: .*up to a year/s,
 	'and has a limit, which is checked before the plan');
 like(
-	on(qw(n1 history 10 revisions)),
+	on(qw(n1 history 10 revisions --yes)),
 	qr/^0: .*keeps the history of the last 10 revisions/s,
 	'it can be a number');
 sql('n1', q{SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('counter', n::text)) FROM generate_series(1, 1020) n});
 eventually('the leader follows it',
 	sub { sql('n1', 'SELECT quorum.compacted_revision() >= 1000') eq 't' });
-like(on(qw(n1 history 2w)), qr/last 14 days/, 'or a time');
+like(on(qw(n1 history 2w --yes)), qr/last 14 days/, 'or a time');
 
 # Roles
 my ($password) = on(qw(n1 role app)) =~ /^0: .*^  (\S+)\nRole "app" may read and write/ms;
@@ -207,7 +207,7 @@ sql('n1',
 	quorum.user_add('bob', (SELECT rolpassword FROM pg_authid WHERE rolname = 'app')),
 	quorum.user_map('one', 'alice'), quorum.user_map('two', 'alice'), quorum.user_map('three', 'bob')}
 );
-on(qw(n2 stop));
+on(qw(n2 stop --yes));
 like(
 	on('n1', 'backup', "$folder/survivor"),
 	qr/^0: WARNING: .*reaches no majority.*revision \d+/,
@@ -228,7 +228,7 @@ eventually('and a vote',
 # From here on, a pause of one member does not look like the loss of the majority.
 sql($_, q{ALTER SYSTEM SET pg_quorum.election_timeout = '4s'; SELECT pg_reload_conf()})
   for qw(n1 n2 n3);
-on(qw(n3 stop));
+on(qw(n3 stop --yes));
 eventually('the others go on', sub { sql('n1', q{SELECT quorum.put('a', '1')}) =~ /\A\d+\z/ });
 
 # This session keeps the worker of n2 waiting.
@@ -310,7 +310,9 @@ outcome('', "$bin/pg_ctl", qw(stop -m immediate -D), $_) for glob("$folder/home/
 # A new cluster from the survivor's backup
 rename("$folder/home", "$folder/old") or croak("could not move the members: $!");
 like(
-	shell('gzip <survivor | pg_quorum create --name n1 --restore - --revision keep ' . join(' ', new_member('n1'))),
+	shell(
+		'gzip <survivor | pg_quorum create --name n1 --restore - --revision keep '
+		  . join(' ', new_member('n1'))),
 	qr/^0: the store is at revision.*last 14 days/s,
 	'a cluster is made from a compressed pipe, with its amount of history');
 eventually('and its roles', sub { as_role('n1', "user=app password=$password") eq "0: app\n" });
@@ -327,7 +329,7 @@ is( sql('n1',
 is(sql('n1', q{ALTER DATABASE postgres SET quorum.prefix = 'all/'}),
 	'', 'a single member does not warn of a prefix');
 like(
-	on('n1', 'serve', "https://127.0.0.2:$port{api}", '--anonymous'),
+	on('n1', 'serve', "https://127.0.0.2:$port{api}", qw(--anonymous --yes)),
 	qr/^0: .*will restart.*is for all programs/s,
 	'it restarts in spite of it, and begins to serve');
 sql('n1', 'ALTER DATABASE postgres RESET quorum.prefix');
@@ -337,7 +339,7 @@ like(
 		"$folder/home/n1/tls/ca.crt", "https://127.0.0.2:$port{api}/version"),
 	qr/etcdserver/,
 	'anonymous clients, with a certificate for that address');
-like(on(qw(n1 renew --client-url), $url), qr/^0: /, 'it gets another URL');
+like(on(qw(n1 renew --yes --client-url), $url), qr/^0: /, 'it gets another URL');
 like(
 	on(qw(n1 serve)),
 	qr/^0: etcd's API at \Q$url\E is for all programs/,
@@ -394,7 +396,7 @@ like(etcdctl($etcd->endpoint(1), qw(get a))->{out}, qr/^a\n1$/, 'etcd restores t
 $etcd->shut_down;
 shell('tar -czf member.tgz -C ' . $etcd->data_folder(1) . ' member');
 like(
-	shell("pg_quorum restore --replace $_ 2>plan"),
+	shell("pg_quorum restore --replace --yes $_ 2>plan"),
 	qr/^0: the store is at revision/,
 	"etcd's folder is restored: $_") for $etcd->data_folder(1) . '/member', 'member.tgz';
 is(sql('n1', $users), $mapped, 'etcd has kept the user map');
@@ -431,7 +433,7 @@ SKIP:
 	sql('n1', q{SELECT quorum.put('a', 'newest')});
 	my ($restore, $said);
 	my $start = sub {
-		$restore = IPC::Run::start([ $program, qw(restore --replace), "$folder/piped" ],
+		$restore = IPC::Run::start([ $program, qw(restore --replace --yes), "$folder/piped" ],
 			'<', \undef, '>&', \$said);
 	};
 	my $backend = start_and_stop($start);
@@ -457,7 +459,7 @@ SKIP:
 	unlink($fault);
 	append_to_file("$folder/home/n1/data/fault.import_policy", 'error');
 	like(
-		shell('pg_quorum restore --replace piped'),
+		shell('pg_quorum restore --replace --yes piped'),
 		qr/^1: .*the store was restored, but roles/s,
 		'a failure after the last chunk is told apart');
 	is(sql('n1', q{SELECT quorum.get('a')}), '1', 'since it has changed the store');

@@ -235,7 +235,7 @@ try_failures(
 
 system_or_bail('tar', '-C', $folder, '-czf', "$folder/backup.tgz", 'backup');
 try_failures(
-	[ qw(restore --replace), "$folder/backup.tgz" ],
+	[ qw(restore --replace --yes), "$folder/backup.tgz" ],
 	kinds => 3,
 	before => sub { sql(q{SELECT quorum.delete('large')}) },
 	done => sub { sql(q{SELECT length(quorum.get('large'))}) eq '300000' });

@@ -268,40 +268,38 @@ is( command(
 	'subscriptions get their workers');
 
 my $other = $name =~ s/13/14/r;
-for my $line (
-	"start $other",
-	"start --foreground $other",
-	"restart $other",
-	"stop $other",
-	"stop $name $other",
-	'stop 127.0.0.1:1',
-	"stop $other --if-needed",
-	"console $other --mode read",
-	"serve off $other",
-	"renew $other",
-	"move $other --address 127.0.0.2",
-	"rejoin 127.0.0.1:1 $other",
-	"recover $other",
-	"leave $other",
-	"destroy $other --yes")
+my $started = command(qw(psql -XAtc), 'SELECT pg_postmaster_start_time()');
+for my $case (
+	[ "start --foreground $other", 'does not take the argument.*--name chooses' ],
+	[ "stop $other", 'does not take the argument.*--name chooses' ],
+	[ "stop $name", 'does not take the argument' ],
+	[ "serve off $other", 'does not take the argument' ],
+	[ "destroy $other --yes", 'does not take the argument' ],
+	[ 'status now', 'does not take the argument "now"' ],
+	[ 'leave --check', '"leave" does not take --check' ],
+	[ 'role shop --prefix shop/', '"role" does not take --prefix' ],
+	[ 'renew --keep-clients', 'does not take --keep-clients without --authority' ],
+	[ 'renew --port 1', 'the port cannot be changed' ],
+	[ "stop --name $other --name $name", '--name is given more than once' ],
+	[ 'stop --data=', '--data is empty|requires an argument' ],
+	[ "destroy --yes --data $folder", 'has no member in' ],
+	[ "psql $other -c SELECT", qq(database "$other" does not exist) ])
 {
-	my @words = split(' ', $line);
+	my ($line, $cause) = @$case;
 	like(
-		command(@words),
-		qr/^1: pg_quorum: "$words[0]" acts on member "$name" of this machine, not on /,
-		"$line is refused");
+		command(split(' ', $line)),
+		qr/^[12]: .*(?:$cause)/s,
+		$line =~ s/\Q$folder/FOLDER/r . ' is refused');
 }
-like(
-	command(qw(start now)),
-	qr/^0: .*does not use the argument "now"/,
-	'a word that means no member gets a warning');
-is(command(qw(psql -XAtc), 'SELECT role FROM quorum.status'), "0: leader\n", 'the member works on');
-is(command('start', $_), '0: ', "$_ means this member") for $name, '127.0.0.1', (POSIX::uname())[1];
-like(
-	command(qw(status n2)),
-	qr/^0: .*does not use the argument "n2"/,
-	'a command that only looks goes on');
-is(command('stop', $name), '0: ', 'the member stops');
+is(command(qw(psql -XAtc), 'SELECT pg_postmaster_start_time()'), $started, 'the member works on');
+{
+	local @ENV{qw(PGHOSTADDR PGSERVICE PGCHANNELBINDING PGOPTIONS PGAPPNAME)} =
+	  ('127.0.0.1', 'none', 'require', '-c quorum.prefix=shop/', 'mine');
+	like(command('status'), qr/^0: The cluster works/, "the shell's variables do not count");
+	is(command(qw(psql -XAt -c), 'SHOW quorum.prefix', '-c', 'SHOW application_name'),
+		"0: \nmine\n", 'for psql, only those of its looks do');
+}
+is(command('stop'), '0: ', 'the member stops');
 # PostgreSQL says that of its own launcher at each stop
 unlike(
 	slurp_file("$folder/home/$name/data/server.log") =~ s/^.*"logical replication launcher".*//mgr,

@@ -145,20 +145,16 @@ is(move($n1), '0: ', 'that can be repeated');
 $n1->sql(
 	"SET pg_quorum.request_timeout = '2min'; SELECT quorum.member_update('n2', 'host=10.77.0.50 port=5440')"
 );
-$n2->pg_quorum('stop');
+$n2->pg_quorum(qw(stop --yes));
 $n2->{number} = 50;
 $n2->set_addresses;
 like(move($n2), qr/^0: Member "n2" has moved/, 'a stopped member moves after member_update()');
 has_moved($n2, 'and takes part');
 
 like(
-	typed($n3, 'move --address 10.77.0.200'),
-	qr/^1: .*does not have the address.*nothing was changed/s,
-	'a person is asked about an address that the machine lacks');
-like(
 	command($n3, qw(renew --address 10.77.0.200)),
 	qr/^0: (?!.*(?:has moved|not served)).*does not have the address 10.77.0.200.*move --address \Q${\ $n3->address}"/s,
-	'a script gets a warning, and the way back');
+	'an address that the machine lacks gets a warning, and the way back');
 is($n3->sql("SELECT quorum.get('a')"), 'before', 'the member works on at its former address');
 ok(serves($n3), 'so does its gateway');
 like(command($n3, qw(renew --address 10.77.0.100)), qr/^0: .*is set up for/s,
@@ -183,20 +179,18 @@ like(
 	'the record of a member that is heard is not changed for another machine');
 
 # With one of three down
-$n1->pg_quorum('stop');
+$n1->pg_quorum(qw(stop --yes));
 $bed->wait_until('the news',
 	sub { $n2->sql("SELECT quorum.assess('stop')->>'reason'") eq 'costs_majority' });
 like(command($n2, @$_), qr/^1: .*no majority.*"n1".*add --/s, "$_->[0] is refused with the cause")
   for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? [qw(remove n3 --yes)] : ();
-like(
-	typed($n2, 'renew'),
-	qr/^1: .*no majority.*--force/s,
-	'so is a renewal that a person has typed');
+like(typed($n2, 'renew'), qr/^1: .*no majority.*Type "yes"/s, 'a renewal asks');
+like(command($n2, 'renew'), qr/^1: .*no terminal.*no majority/s, 'and does not go on unasked');
 is($n2->sql('SELECT count(*) FROM quorum.leases'), 0, 'a refusal ends the turn');
 like(
-	command($n2, 'renew'),
+	command($n2, qw(renew --yes)),
 	qr/^0: .*warning: the cluster would have no majority/,
-	'a script renews, as with the releases');
+	'but with --yes');
 $n2->{number} = 60;
 $n2->set_addresses;
 $bed->wait_until(
@@ -235,7 +229,7 @@ $n3->write_file('/etc/pg_quorum/n3/member', '');
 like(command($n3, 'start'), qr/^1: .*member" has no line "port/, 'a damaged description is named');
 
 $n1->sql("SELECT quorum.move_leader('n1')");
-$n2->pg_quorum('stop');
+$n2->pg_quorum(qw(stop --yes));
 like(
 	command($n1, qw(remove n3 --yes --force)),
 	qr/^0: .*warning: .*"n2".*"n3" is removed/s,

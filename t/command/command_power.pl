@@ -124,12 +124,12 @@ my @cases = (
 			alone();
 			$host->pg_quorum(qw(backup /srv/copy));
 			sql("SELECT quorum.put('kept', 'no')");
-			qw(restore --replace /srv/copy);
+			qw(restore --replace --yes /srv/copy);
 		},
 		\&has_data
 	],
 	[
-		authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority) },
+		authority => sub { alone(); $before = tls('ca.crt'); qw(renew --authority --yes) },
 		sub { tls('ca.crt') ne $before && is_whole() }
 	],
 	[

@@ -1,4 +1,4 @@
-# Each kind of question ends at a terminal where nobody sits, and follows a person's answer.
+# A question ends at a terminal where nobody sits, and only a yes lets the command go on.
 #
 # Tier: default
 # Needs: nothing
@@ -22,7 +22,7 @@ sub at_terminal
 {
 	my ($code, $seconds, $cue, $keys) = @_;
 	local $ENV{CODE} =
-	  "package PgQuorum::Common; \$SILENCE_TO_GO_ON = \$SILENCE_TO_GIVE_UP = $seconds; $code; say_line('done')";
+	  "package PgQuorum::Common; \$SILENCE_TO_GIVE_UP = $seconds; $code; say_line('done')";
 	my ($input, $screen) = ('', '');
 	my $run =
 	  IPC::Run::start([ qw(script -qec), 'exec perl -MPgQuorum::Common -e "$CODE"', '/dev/null' ],
@@ -37,35 +37,14 @@ sub at_terminal
 	return ($run->full_result(0) >> 8) . ": $screen";
 }
 
-my $optional = 'confirm({}, optional => 1)';
-my $required = 'confirm({})';
-my $objection = 'fail("refused") if is_stopped_by_person("It is risky.")';
-my ($prompt, $notice) = (qr/to go on: /, qr/goes on in/);
+my ($question, $prompt) = ('confirm({})', qr/to go on: /);
 
+like(at_terminal($question, 1), qr/\A1: .*nobody has answered.*--yes/s, 'silence is no consent');
 like(
-	at_terminal("$optional; $optional; $objection", 1),
-	qr/\A0: Type.*\nWithout an answer.*\ndone/,
-	'without an answer the command goes on, and waits only once');
-like(
-	at_terminal($optional, 1, $prompt, "\cD"),
-	qr/\A0: .*$notice/s,
-	'the end of the input is no answer');
-like(at_terminal($optional, 3600, $_, "no\n"), qr/\A1: .*nothing was changed/s, '"no" stops it')
-  for $prompt, $notice;
-like(at_terminal($optional, 3600, $notice, "\n"), qr/\A1: /, 'so does Enter');
-like(at_terminal($optional, 3600, $prompt, "yes\n"), qr/\A0: /, '"yes" ends the wait');
-
-like(
-	at_terminal($required, 1),
-	qr/\A1: .*nobody has answered.*--yes/s,
-	'silence is no consent where the releases asked');
-like(at_terminal($required, 3600, $prompt, "\cD"), qr/\A1: /, 'nor is the end of the input');
-like(at_terminal($required, 3600, $prompt, "yes\n"), qr/\A0: /, 'but "yes"');
-
-like(
-	at_terminal($objection, 1),
-	qr/\A0: It is risky/,
-	'a refusal for persons does not stop a program');
-like(at_terminal($objection, 3600, $notice, "\n"), qr/\A1: .*refused/s, 'but whoever reacts');
+	at_terminal($question, 3600, $prompt, $_->[1]),
+	qr/\A1: .*nothing was changed/s,
+	"nor is $_->[0]") for [ 'the end of the input', "\cD" ], [ 'Enter', "\n" ], [ '"no"', "no\n" ];
+like(at_terminal($question, 3600, $prompt, "yes\n"), qr/\A0: /, 'but "yes"');
+like(at_terminal('confirm({ yes => 1 })', 3600), qr/\A0: done/, 'and --yes saves the question');
 
 done_testing();

@@ -153,13 +153,15 @@ my $own = facts_of('n2');
 shell(n2 => 'cp first nightly; echo precious >thesis');
 my $said = in_state('of another cluster', n2 => <<"TABLE");
 join NEW FIRST <invitation, join --name n2           ! 1 ! has not joined.*destroy
-create NEW --name n3                                 ! 1 ! has the member "n2" already.*cannot be used
+create --name n3 --address 127.0.0.1 --port $port{n2} --bin $bin ! 1 ! has the member "n2" already.*cannot be used
 backup nightly                                       ! 0 ! of another cluster, so it is kept
 backup thesis                                        ! 0 ! is not a backup
 restore --check first                                ! 0 ! $first.*$own.*ANOTHER.*authentication OFF.*go: "ann".*come: "mapped".*password.*"root"
 restore --replace - <first >log                      ! 1 ! $first.*$own.*Type "yes" ! no
 restore --replace first 2>&1 | cat                   ! 0 ! nothing was restored ! no
-restore --replace - <first & wait \$!                ! 0 ! A copy is kept.*the store is at revision ! no
+restore --replace - <first & wait \$!                ! 1 ! nothing was restored: there is no terminal ! yes
+restore --replace first                              ! 1 ! nothing was restored: there is no terminal
+restore --replace --yes - <first                     ! 0 ! A copy is kept.*the store is at revision
 TABLE
 unlike($said, qr/without (?:a|their) password/, 'a user who never had a password has not lost one');
 like(contents(copy_in($said)), qr/\A$own/, 'the copy has what was replaced');
@@ -192,18 +194,17 @@ join NEW FIRST --learner                             ! 0 ! warning: .*not as a l
 join NEW 127.0.0.1:$port{peer}                       ! 1 ! knows no member at
 join NEW FIRST --client-url http://127.0.0.1:2379    ! 1 ! does not serve
 join NEW FIRST --data elsewhere, create NEW          ! 1 ! exists already
-join NEW --port 1, join NEW --address 127.0.0.2      ! 1 ! has the (?:port|address)
+join --name n2 --port 1, join --name n2 --address 127.0.0.2 ! 1 ! has the (?:port|address)
 history 24M                                          ! 1 ! was not changed
 history forever, history 2 weeks                     ! 1 ! is not an amount
 auth enable                                          ! 1 ! is neither
-history 24min                                        ! 0 ! A copy is kept.*last 24 minutes ! no
+history 24min                                        ! 1 ! was not changed: there is no terminal
+history 24min                                        ! 0 ! A copy is kept.*last 24 minutes ! yes
 history 1M                                           ! 0 ! The cluster keeps the history of the last 31 days
 TABLE
 
 # A command that asks holds the lock.
-my $patient =
-  "PERL5LIB=$cli 'PERL5OPT=-MPgQuorum::Common;\$PgQuorum::Common::SILENCE_TO_GO_ON=3600'";
-my $asking = hear(begin(n2 => "exec env $patient pg_quorum history 1m", ''), qr/Type "yes"/);
+my $asking = hear(begin(n2 => "exec pg_quorum history 1m", ''), qr/Type "yes"/);
 my $waiting = hear(begin(n2 => 'pg_quorum start'), qr/Waiting for another command/);
 like(
 	shell(
@@ -220,17 +221,20 @@ like(
 	'less history needs a yes');
 like(outcome($waiting), qr/\A0: /, 'then the next command has its turn');
 like(
-	shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "no\n"),
-	qr/\A0: .*last 2 days\.$/ms,
-	'a job in the background is not asked');
-like(shell(n2 => 'exec pg_quorum history 1d >log 2>&1', "no\n"),
-	qr/\A0: /, 'nor one whose output nobody sees');
+	shell(n2 => 'set -m; pg_quorum history 2d & wait $!', "yes\n"),
+	qr/\A1: .*no terminal/s,
+	'a job in the background cannot be asked');
+like(
+	shell(n2 => 'exec pg_quorum history 1d >log 2>&1', "no\n"),
+	qr/\A1: .*Type "yes"/s,
+	'one whose output goes to a file is');
 like(outcome($_), qr/\A0: (?:Waiting.*\n)?\z/, 'one of two backups to one file')
   for map { begin(n1 => 'pg_quorum backup first') } 1, 2;
 
 in_state('needed for the majority', n2 => <<'TABLE');
 destroy                                              ! 1 ! removed there.\n[^\n]*takes part.*nothing was removed ! no
-stop                                                 ! 0 ! warning: .*no majority
+stop                                                 ! 1 ! no majority.*was not stopped
+stop --yes                                           ! 0 ! warning: .*no majority
 TABLE
 in_state('no majority', n1 => <<"TABLE");
 restore --replace blank, history 1h                  ! 1 ! reaches no majority
@@ -306,7 +310,7 @@ in_state('launched', n1 => <<"TABLE");
 token --data etcd, stop --data etcd, destroy --data etcd ! 1 ! is not for member
 restore --data etcd $last_words                      ! 0 ! $own
 psql --data etcd -c "SELECT quorum.get('last')"      ! 0 ! words
-history --data etcd 1h                               ! 0 ! A copy is kept in "$folder/etcd/
+history --data etcd 1h --yes                               ! 0 ! A copy is kept in "$folder/etcd/
 TABLE
 $launcher->{run}->signal('TERM');
 outcome($launcher);

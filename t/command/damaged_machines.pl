@@ -48,7 +48,7 @@ sub spoil
 	my ($host, $text) = @_;
 	$host->sql('SELECT quorum.read_barrier()');
 	my $file = $host->data_dir . '/' . $host->sql(STORE);
-	$host->must('pg_quorum stop');
+	$host->must('pg_quorum stop --yes');
 	change($host, $file, $text);
 	note($host->run('pg_quorum start'));
 	$host->try_sql("SELECT quorum.get('victim', serializable => true)");
@@ -95,7 +95,7 @@ is_sound($n2, 'also one that cannot read its list of members');
 
 # The settings of the first member name no other one.
 spoil($n1, 'host=');
-$n1->must('pg_quorum stop');
+$n1->must('pg_quorum stop --yes');
 $bed->wait_until('no leader', sub { $n2->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
 $n2->must('pg_quorum recover --yes');
 note($n1->run('pg_quorum start'));

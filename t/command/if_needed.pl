@@ -82,7 +82,7 @@ reaches($n1, 'remove n3 --yes');
 $bed->wait_until('the removal', sub { $n3->sql('SELECT role FROM quorum.status') eq 'removed' });
 reaches($n3, 'rejoin --yes');
 
-$n3->pg_quorum('stop');
+$n3->pg_quorum(qw(stop --yes));
 reaches($n1, $_) for 'replace n3 --yes', 'renew --authority --keep-clients';
 reaches($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --earlier-authorities --yes';
 holds($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --member n3';

@@ -41,7 +41,7 @@ like(
 	'a URL that it has never served is no success');
 
 like($members->join_to(qw(n3 n1 --learner)), qr/\A0: /, 'a third member joins');
-like($members->command(qw(n3 stop)), qr/\A0: /, 'and stops');
+like($members->command(qw(n3 stop --yes)), qr/\A0: /, 'and stops');
 like(
 	$members->command(qw(n2 rejoin --yes), '127.0.0.1:' . $members->port('n3')),
 	qr/\A0: .*needs no new data/s,

@@ -1,4 +1,4 @@
-# No word of a command line is dropped in silence.  The cases come from the table of the commands:
+# No word of a command line is dropped.  The cases come from the table of the commands:
 # random lines for the parser, and each option beside a call that has nothing to do on a real member.
 #
 # Tier: all
@@ -44,26 +44,28 @@ sub values_of
 	return ('one', 'two', $name eq 'address' ? () : '');
 }
 
-# The parser's messages, options and arguments; an empty list if it refuses the line
+# The parser's options and arguments; an empty list if it refuses the line
 sub parse
 {
 	my ($command, @words) = @_;
-	my $said = '';
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
-	local *PgQuorum::Common::to_stderr = sub { $said .= join('', @_) };
+	local *PgQuorum::Common::to_stderr = sub { return };
 	local $PgQuorum::Common::ON_FAILURE = sub { die "refused\n" };
 	my @result = eval { PgQuorum::Options::parse($command, @words) };
-	return @result ? ($said, @result) : ();
+	return @result;
 }
 
-# What a random line for the command loses without a word
-sub silent_losses
+my $accepted_lines = 0;
+
+# What a random line for the command loses, if it is accepted
+sub losses
 {
 	my ($command) = @_;
 	my @own =
 	  grep { !$command->{raw} || /\A(?:name|data)\z/ } PgQuorum::Commands::options_of($command);
-	my @foreign = $command->{raw} ? () : grep { $_ ne 'if-needed' } sort keys %definitions;
-	my @names = map { $dice->one_of(@own, @own, $dice->one_of(@foreign) // ()) } 1 .. 3;
+	my @foreign = $command->{raw} ? () : sort keys %definitions;
+	my @names =
+	  map { $dice->one_of(@own, @own, $dice->one_of(@foreign) // ()) } 1 .. $dice->one_of(1, 2, 3);
 	my @given = map { [ $_, takes_value($_) ? $dice->one_of(values_of($_)) : () ] } @names;
 	my $count = @{ $command->{arguments} // [] } + $dice->one_of(0, 0, 1, 2);
 	my @arguments =
@@ -71,31 +73,33 @@ sub silent_losses
 	my @words = ((map { ("--$_->[0]", @$_[ 1 .. $#$_ ]) } @given), @arguments);
 	my $line = join(' ', $command->{name}, map { $_ eq '' ? "''" : $_ } @words);
 
-	my ($said, $option, @kept) = parse($command, @words);
-	return "$line: refused" if !defined $said;
+	my ($option, @kept) = parse($command, @words);
+	return if !$option;
+	$accepted_lines++;
 	my @losses;
 	for my $pair (@given)
 	{
 		my ($name, $value) = @$pair;
 		my @taken = ref $option->{$name} ? @{ $option->{$name} } : $option->{$name} // ();
 		$value //= 1;
-		next if $said =~ /--$name(?![\w-])/ || ($value ne '' && any { $_ eq $value } @taken);
+		next if $value ne '' && (any { $_ eq $value } @taken) && any { $_ eq $name } @own;
 		push(@losses, "$line: --$name");
 	}
 	for my $argument (@arguments)
 	{
-		next if $argument ne '' && any { $_ eq $argument } @kept, @{ $option->{named} // [] };
-		push(@losses, "$line: \"$argument\"") if $said !~ /argument "$argument"/;
+		next if $argument ne '' && any { $_ eq $argument } @kept;
+		push(@losses, "$line: \"$argument\"");
 	}
 	return @losses;
 }
 
 for my $command (grep { $_->{run} } @PgQuorum::Commands::COMMANDS)
 {
-	my @losses = map { silent_losses($command) } 1 .. ($ENV{PGQ_SHORT} ? 10 : 300);
-	is(scalar @losses, 0, "the parser of \"$command->{name}\" keeps or names each word")
+	my @losses = map { losses($command) } 1 .. ($ENV{PGQ_SHORT} ? 10 : 300);
+	is(scalar @losses, 0, "the parser of \"$command->{name}\" keeps each word, or refuses")
 	  or diag(join("\n", head(3, @losses)));
 }
+ok($accepted_lines, 'it has accepted some lines');
 
 # ---------------------------------------------------------------------------
 # A member
@@ -150,6 +154,7 @@ my %other_value = (
 sub is_fulfilled_anyway
 {
 	my ($name, @call) = @_;
+	return 1 if $name eq 'yes' && $call[0] eq 'client';    # there is nothing to ask
 	return $name =~ /\A(?:yes|force|new-password)\z/ && any { $_ eq '--if-needed' } @call;
 }
 
@@ -179,7 +184,7 @@ for my $case (@cases)
 	my $plain = outcome(@$call);
 	$plain = outcome(@$call) if $plain =~ /^changed$|will be made/m;
 	my $result = outcome(@$call, @option);
-	isnt($result, $plain, "$call->[0] $option[0] has an effect, or says that it has none");
+	isnt($result, $plain, "$call->[0] $option[0] has an effect, or is refused");
 }
 
 # ---------------------------------------------------------------------------
@@ -203,8 +208,10 @@ is(permissions_of('alice'), '/public/', 'and is not widened');
 is(permissions_of('web'), '/a/ /b/', 'the client has both of its prefixes, and no others');
 my $repeated = command(@web, '--if-needed');
 like($repeated, qr/\A0: .*^unchanged$/ms, 'a repetition changes nothing');
-unlike($repeated, qr/--days/, 'and has no objection to the same --days');
-like(command(map { s/\A50\z/$_ * 2/er } @web), qr/\A0: .*--days is not used/s, 'but to other ones');
+like(
+	command(map { s/\A50\z/$_ * 2/er } @web),
+	qr/\A0: .*valid for 100 days/s,
+	'other --days get another certificate');
 
 my @replace = (qw(restore --replace --yes), "$folder/backup");
 unlike(command(@replace), qr/Clients hold/, 'a restore without clients tells of none');

@@ -91,24 +91,28 @@ is($finding->{command}, 'pg_quorum client-certificate brief', 'doctor has the co
 # These restart n1, which no other client uses yet.
 my $local = watch($n1, 'shop');
 my $moved_urls = urls($n1) =~ s/2380/2381/r;
+names("pg_quorum $_", 1, [ "\"shop\" at $from", 'to n1' ])
+  for 'serve off', "renew --client-url $moved_urls";
 like(
-	names("pg_quorum serve $moved_urls", 0, [ "\"shop\" at $from", 'to n1' ]),
+	names("pg_quorum serve $moved_urls --yes", 0, [ "\"shop\" at $from", 'to n1' ]),
 	qr{shut out if they use http://127\.0\.0\.1:2380:},
 	'serve says which URL goes');
 $local->stop;
 $local = watch($n1, 'brief');
-names('pg_quorum renew --client-url ' . urls($n1), 0, [ "\"brief\" at $from", 'to n1' ]);
+names('pg_quorum renew --yes --client-url ' . urls($n1), 0, [ "\"brief\" at $from", 'to n1' ]);
 $local->stop;
 
 unlike(names('pg_quorum revoke brief', 1, $brief), qr/spelling/, 'a connected name is no mistake');
 like(names('pg_quorum revoke breif', 1), qr/spelling/, 'unlike another');
 names('pg_quorum role app --drop', 1, $app);
 names('pg_quorum client shop --prefix shop/', 0);
-names('pg_quorum client shop --prefix shop/ --new-password', 0, $shop);
+names('pg_quorum client shop --prefix shop/ --new-password', 1, $shop);
+names('pg_quorum client shop --prefix shop/ --new-password --yes', 0, $shop);
 
+like(on($n1, 'pg_quorum auth on'), qr/^1: .*no terminal/s, 'auth on needs a yes');
 like(
 	names(
-		'pg_quorum auth on',
+		'pg_quorum auth on --yes',
 		0, $brief, [ 'a client without a certificate at 127.0.0.1', 'to n2' ]),
 	qr/refused: "app"\..*Authentication is on/s,
 	'a role without a user is named first too');
@@ -119,12 +123,13 @@ $n1->must('cd /srv && pg_quorum client-certificate fresh');
 push(@watches, watch($n1, 'fresh'));
 names('pg_quorum revoke --earlier-authorities', 1, $app, $brief, $shop);
 
-$n3->pg_quorum('stop');
+$n3->pg_quorum(qw(stop --yes));
 $brief->[1] = 'to n2';
+like(on($n1, 'pg_quorum renew --authority'), qr/^1: .*no terminal/s, 'so does a new authority');
 like(
-	names('pg_quorum renew --authority', 0, $brief, [ "\"fresh\" at $from", 'to n1' ], $shop),
+	names('pg_quorum renew --authority --yes', 0, $brief, [ "\"fresh\" at $from", 'to n1' ], $shop),
 	qr/The clients of n3 are not known/,
-	'a script goes on, and hears which member cannot tell');
+	'the plan says which member cannot tell');
 
 eventually(
 	'a client that tries again is found',
@@ -141,7 +146,7 @@ $_->stop for $session, @watches;
 
 # ---- n3 has missed that change, and now n2 fails
 
-$n2->pg_quorum('stop');
+$n2->pg_quorum(qw(stop --yes));
 my $copy = qr/copy ca\.crt and ca\.key from/;
 eventually('n1 has no leader', sub { $n1->sql('SELECT leader IS NULL FROM quorum.status') eq 't' });
 like(
@@ -156,7 +161,7 @@ for my $host ($n1, $n3)
 	like($finding->{text}, qr/$copy .*"n1" to that of "n3"/, $host->name . ' names the files');
 	is($finding->{run_on}, 'n1', 'and the member for the command');
 }
-my $output = on($n1, $finding->{command});
+my $output = on($n1, "$finding->{command} --yes");
 like($output, qr/^0: .*members that answer have the new authority/s, 'which needs no leader');
 unlike($output, qr/"n2" was left out/, 'n2 has the authority already');
 eventually('two members of three work', sub { $n3->try_sql("SELECT quorum.put('a', 'b')") });

@@ -281,7 +281,7 @@ $cluster->sql(1, "SELECT quorum.put('many/1', 'changed'), quorum.delete('many/2'
 my ($out, $err) = ('', '');
 isnt(IPC::Run::run([ $restore, "$folder/snapshot", $conninfo ], '>', \$out, '2>', \$err), 1, 'a store with keys is not overwritten');
 like($err, qr/not empty/, 'and says why');
-ok(IPC::Run::run([ $restore, '--replace', '--revision', 'bump', "$folder/snapshot", $conninfo ], '>', \$out, '2>', \$err), 'unless that is wanted') or diag($err);
+ok(IPC::Run::run([ $restore, '--replace', '--yes', '--revision', 'bump', "$folder/snapshot", $conninfo ], '>', \$out, '2>', \$err), 'unless that is wanted') or diag($err);
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 for my $i (@members)
 {

@@ -374,7 +374,7 @@ if ($ENV{PGQ_SOAK})
 
 # Other members use /dev/shm, but not for what they cannot do without.
 $host->pg_quorum('create', $host->own_options);
-$host->pg_quorum('stop');
+$host->pg_quorum(qw(stop --yes));
 $host->must('mount -n -o remount,size=512k /dev/shm');
 $host->pg_quorum('start');
 ok( $bed->wait_until(

@@ -146,7 +146,7 @@ sub gateway_in_use
 my $victim = gateway_in_use();
 if (!$victim)
 {
-	$primary->pg_quorum('stop');
+	$primary->pg_quorum(qw(stop --yes));
 	$victim = $bed->wait_until('Patroni to use another member', \&gateway_in_use, LONG);
 	$primary->pg_quorum('start');
 }

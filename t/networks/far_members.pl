@@ -43,7 +43,7 @@ for my $role ($ENV{PGQ_SOAK} ? qw(follower leader) : 'leader')
 $cluster->withstands(
 	'a member stops while the name server is silent',
 	'follower',
-	sub { my ($host) = @_; $bed->silence_names; $host->pg_quorum('stop') },
+	sub { my ($host) = @_; $bed->silence_names; $host->pg_quorum(qw(stop --yes)) },
 	sub { my ($host) = @_; $bed->answer_names; $host->pg_quorum('start') });
 
 # Followers have nothing to say to each other, until they need a new leader.

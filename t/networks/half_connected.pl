@@ -61,7 +61,7 @@ like(
 $bed->heal;
 like(try_join($n4), qr/\Asuccess: /, 'it succeeds when all do');
 
-$n4->pg_quorum('stop');
+$n4->pg_quorum(qw(stop --yes));
 $bed->drop([ $n1, $n2, $n3 ], $n4, only => 'new');
 $n4->run('pg_quorum start');
 eventually(

@@ -25,7 +25,7 @@ $_->append_file('/etc/hosts', $n2->ipv4 . " n2\n") for $n1, $client;
 $n1->append_file('/etc/hosts', "127.0.1.1 stale.test\n");
 $bed->name('stale.test', $client->ipv4);
 
-sub create { my (@options) = @_; return outcome($n1, 'create', $n1->own_options, @options) }
+sub create { my (@options) = @_; return outcome($n1, 'create', $n1->own_options(@options)) }
 
 sub join_n2
 {
@@ -82,7 +82,7 @@ $plain->switch_off;
 my $urls = 'https://n1:2379,https://api.test:2379,http://127.0.0.1:2379';
 $bed->name('api.test', $n1->ipv4);
 like(
-	outcome($n1, 'serve', $urls, '--anonymous'),
+	outcome($n1, qw(serve --yes), $urls, '--anonymous'),
 	qr/\A0: .*no name server knows "n1"/s,
 	'"serve" corrects it, and says what it could not check');
 ok(is_served($client, 'https://n1:2379'), "the machine's own name is served to others");
@@ -90,7 +90,7 @@ ok(is_served($n1, $_), "and $_ to itself") for 'https://n1:2379', 'http://127.0.
 ok(!is_served($client, 'http://n1:2379'), 'the URL without TLS stays on the loopback');
 
 my $failing = 'https://n1.test:2381,unix:///srv/none/api';
-for my $command ([ 'serve', $failing ], [ qw(renew --client-url), $failing ])
+for my $command ([ qw(serve --yes), $failing ], [ qw(renew --yes --client-url), $failing ])
 {
 	like(
 		outcome($n1, @$command),
@@ -105,7 +105,7 @@ $n1->append_conf("pg_quorum.allow_plain_listen = on");
 $n1->sql('SELECT pg_reload_conf()');
 $bed->wait_until('the reload', sub { $n1->sql('SHOW pg_quorum.allow_plain_listen') eq 'on' });
 like(
-	outcome($n1, qw(serve https://n1:2381)),
+	outcome($n1, qw(serve --yes https://n1:2381)),
 	qr/\A1: .*sets "pg_quorum.allow_plain_listen" otherwise/s,
 	'a setting that overrides the command is named');
 is($n1->sql('SELECT pg_postmaster_start_time()'), $start_time, 'before any restart');
@@ -116,12 +116,12 @@ $n1->must([ qw(sed -i /allow_plain_listen/d), $n1->config_dir . '/postgresql.con
 
 # The command must not depend on this setting.
 $n1->append_conf('track_activities = off');
-$n1->pg_quorum(qw(serve https://api.test:2379 --anonymous));
+$n1->pg_quorum(qw(serve --yes https://api.test:2379 --anonymous));
 $n1->must([ qw(sed -i /track_activities/d), $n1->config_dir . '/postgresql.conf' ]);
 $n1->pg_quorum(qw(console --mode read));
 ok(!is_served($client, 'https://[' . $n1->ipv6 . ']:2379', '--insecure'),
 	'another name is served only at its addresses');
-$n1->pg_quorum('stop');
+$n1->pg_quorum(qw(stop --yes));
 $bed->name('api.test');
 $n1->pg_quorum('start');
 like(
@@ -148,14 +148,17 @@ like(join_n2('--client-url', "$by_ip,https://[::]:2379", '--anonymous'),
 	qr/\A0: /, 'a second member joins');
 ok(is_served($client, 'https://[' . $n2->ipv6 . ']:2379'),
 	'its certificate has the address that clients are told for a wildcard');
-like(outcome($n2, qw(move --address n2)), qr/\A0: .*has moved/s, 'and moves to its own name');
+like(outcome($n2, qw(move --yes --address n2)), qr/\A0: .*has moved/s, 'and moves to its own name');
 ok(is_served($client, $by_ip), 'its URL does not move to the loopback');
 
-$n2->pg_quorum(qw(serve https://n2:2379 --anonymous));
+$n2->pg_quorum(qw(serve --yes https://n2:2379 --anonymous));
 $n2->must('ip address add 10.77.0.99/24 dev eth0');
 ok($bed->wait_until('the address', sub { is_served($client, 'https://10.77.0.99:2379', '-k') }),
 	"the machine's own name has an address that comes later");
-like(outcome($n2, qw(move --address n2.test)), qr/\A0: .*has moved/s, 'it moves to another name');
+like(
+	outcome($n2, qw(move --yes --address n2.test)),
+	qr/\A0: .*has moved/s,
+	'it moves to another name');
 ok(comes_to_serve('https://n2.test:2379'), 'and so does a URL with the former one');
 
 my $rival = occupy($n2, '10.77.0.99', 2379);
@@ -168,7 +171,7 @@ ok(is_served($client, 'https://n2.test:2379'), 'which goes on');
 # ---------------------------------------------------------------------------
 # Addresses that are printed for others
 
-$n2->pg_quorum(qw(serve https://127.0.0.1:2379));
+$n2->pg_quorum(qw(serve --yes https://127.0.0.1:2379));
 $bed->wait_until('the URL',
 	sub { $n1->sql(q{SELECT client_urls FROM quorum.members WHERE name = 'n2'}) =~ /127/ });
 like(

@@ -136,7 +136,7 @@ for my $step (1 .. $ENV{PGQ_FAULT_STEPS} // ($ENV{PGQ_SOAK} ? 80 : 10))
 	my $dice = Dice->new(fault_seed(), "step $step");
 	my @urls = uniq(map { draw_url($dice) } 1 .. $dice->one_of(1, 1, 2));
 	my $list = join(',', @urls);
-	my $said = outcome($n1, 'serve', $list, '--anonymous');
+	my $said = outcome($n1, 'serve', $list, qw(--anonymous --yes));
 	my $is_accepted = $said =~ /\A0:/ ? 1 : 0;
 	$statuses{$is_accepted}++;
 	@working = @urls if $is_accepted;

@@ -189,7 +189,7 @@ sub check_upgraded
 
 	my $files = "$ENV{PG_QUORUM_HOME}_client";
 	like(
-		works('the authority is replaced', on(qw(n1 renew --authority))),
+		works('the authority is replaced', on(qw(n1 renew --authority --yes))),
 		qr/All members have/,
 		'on all members');
 	works('a role is made', on(qw(n1 role app --certificate)));
@@ -207,7 +207,8 @@ sub check_upgraded
 		sub { ($report) = run_command([ on(qw(n1 doctor)) ]); $report =~ $expected });
 	like($report, $expected, 'the doctor finds nothing else');
 
-	works('the backup is restored', on(qw(n2 restore --replace), "$ENV{PG_QUORUM_HOME}.snapshot"));
+	works('the backup is restored',
+		on(qw(n2 restore --replace --yes), "$ENV{PG_QUORUM_HOME}.snapshot"));
 	is(sql($present, 'n1', "SELECT quorum.get('saved'), quorum.get('later')"),
 		'yes|', 'with the keys of that time');
 	return;
@@ -276,7 +277,7 @@ sub check_refusals
 
 	# A member that has come halfway would lose the others.
 	install(last_release()->{postgres} . '/bin', 'n3');
-	works("n3: $_", on('n3', $_)) for qw(stop start);
+	works("n3: $_", on('n3', split)) for 'stop --yes', 'start';
 	sql($present, 'n3', 'ALTER EXTENSION pg_quorum UPDATE');
 	wait_until('news of the others',
 		sub { outcome(on(qw(n3 status --json))) =~ /"older-members"|"version": "1\.[0-3]\./ });
@@ -315,7 +316,7 @@ sub upgrade_at_once
 	check_refusals();
 
 	kill_members('n3');
-	works("$_ stops", on($_, 'stop')) for qw(n1 n2);
+	works("$_ stops", on($_, qw(stop --yes))) for qw(n1 n2);
 	start_and_update($release, qw(n1 n2));
 	is(contents($_), $before, "$_ has the same data, while n3 is dead") for qw(n1 n2);
 	sql($present, 'n2', "SELECT quorum.put('after', 'yes')");

@@ -65,7 +65,7 @@ sub broken_member
 	my ($site, $dice) = @_;
 	my $host = $dice->one_of($site->hosts);
 	my $data = $site->is_standalone($host) ? '/etc/pg_quorum/$NAME/data' : $host->data_dir;
-	$site->type($host, "pg_quorum stop && rm $data/global/pg_control");
+	$site->type($host, "pg_quorum stop --yes && rm $data/global/pg_control");
 	$host->{has_lost_member} = 1;
 	return $site->boot($host);
 }

@@ -54,16 +54,19 @@ sub member_address
 }
 
 # The options that "create" and "join" need.  Later ones override them.
+# @options, after those for this host that they lack
 sub own_options
 {
-	my ($self) = @_;
-	return ('--name', $self->name, '--address', $self->member_address, '--bin', bin());
+	my ($self, @options) = @_;
+	my %usual = ('--name' => $self->name, '--address' => $self->member_address, '--bin' => bin());
+	delete @usual{@options};
+	return (%usual{ sort keys %usual }, @options);
 }
 
 sub create
 {
 	my ($self, @options) = @_;
-	my $output = $self->pg_quorum('create', $self->own_options, @options);
+	my $output = $self->pg_quorum('create', $self->own_options(@options));
 	$self->adopt_member;
 	return $output;
 }
@@ -73,7 +76,7 @@ sub join_cluster
 {
 	my ($self, $other, @options) = @_;
 	my $output = $self->must(
-		[ 'pg_quorum', 'join', $self->own_options, @options, $other->member_file->{address} ],
+		[ 'pg_quorum', 'join', $self->own_options(@options), $other->member_file->{address} ],
 		stdin => $other->token);
 	$self->adopt_member;
 	return $output;

@@ -144,7 +144,7 @@ our %COMMANDS = (
 	destroy => {
 		weight => 2,
 		fits => sub { $_->has_member },
-		forced => [qw(--yes --force)],
+		forced => ['--yes'],
 		holds => sub { !$_->has_member }
 	},
 	rejoin => {

@@ -44,14 +44,10 @@ sub attend
 		$INTERRUPT{ $call->{interrupt} }->($call) if !$call->{interrupted}++;
 	}
 	elsif ($output ne $call->{announced}
-		&& $output =~ /Type (.*) to go on: (?:\s+Without an answer.*\n)?\z/)
+		&& $output =~ /Type (.*) to go on: \z/)
 	{
 		$job->send_line($1 eq 'its name' ? $call->{on}->name : 'yes');
 		$call->{announced} = $output;
-	}
-	elsif ($output =~ /Press Enter to stop it\.\s*\z/)
-	{
-		$job->send_line('');
 	}
 	return 1;
 }

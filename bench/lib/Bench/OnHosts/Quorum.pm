@@ -47,7 +47,7 @@ sub servers
 sub stop_member
 {
 	my ($self, $host) = @_;
-	$host->pg_quorum('stop');
+	$host->pg_quorum(qw(stop --yes));
 	return;
 }
 

@@ -90,7 +90,8 @@ sub follow
 	if (must_recover_alone($world, $asked, $diagnosis)
 		&& $asked->{attempts}{alone}++ < Operator::Doctor::ATTEMPTS)
 	{
-		type($world, $_, 'pg_quorum stop') for grep { $_ != $asked && $_->runs } $world->machines;
+		type($world, $_, 'pg_quorum stop --yes')
+		  for grep { $_ != $asked && $_->runs } $world->machines;
 		type($world, $asked, 'pg_quorum recover');
 		return 1;
 	}
