@@ -286,6 +286,8 @@ try_read(bool is_running)
 		return error_timeout.text;
 	if (member_awaits_contents(call_store()))
 		return errors_of_store(STORE_NOT_LOADED)->text;
+	if (member_awaits_second(call_store()))
+		return errors_of_store(STORE_AWAITS_SECOND)->text;
 	error = store_get(call_store(), NULL, "health", strlen("health"), 0, &kv,
 					  &info);
 	return error == STORE_OK ? NULL : errors_of_store(error)->text;
@@ -309,7 +311,8 @@ check_liveness(void)
 	member_get_status(&status);
 	if (status.role == MEMBER_JOINING || status.cause == CAUSE_DISK_FULL ||
 		(is_running && call_store() != NULL &&
-		 member_awaits_contents(call_store())))
+		 (member_awaits_contents(call_store()) ||
+		  member_awaits_second(call_store()))))
 		return NULL;
 	return try_read(is_running);
 }

@@ -144,6 +144,13 @@ examine_reason(Diagnosis *d, bool stalls)
 			 d->meta->origin != NULL && d->meta->origin->restore)
 		finding_mend(d, finding, NULL, "pg_quorum restore FILE",
 					 "pg_quorum restore FILE");
+	else if (status->trouble == TROUBLE_FOUNDING && d->meta != NULL &&
+			 d->meta->awaits_second)
+	{
+		finding->text = psprintf("%s  Let another machine join.  If the others have a cluster already, give up this member, and let it join theirs.",
+								 finding->text);
+		finding_mend_here(d, finding, NULL, "pg_quorum token", NULL);
+	}
 	else if (status->role == MEMBER_JOINING && status->impaired &&
 			 status->cause != CAUSE_DISK_FULL && d->nmembers > 0 &&
 			 status->leader_id == 0)

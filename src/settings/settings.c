@@ -187,6 +187,7 @@ static const struct config_enum_entry stall_restarts[] = {
 static const struct config_enum_entry founding_quorums[] = {
 	{"all", FOUNDING_ALL, false},
 	{"majority", FOUNDING_MAJORITY, false},
+	{"two", FOUNDING_TWO, false},
 	{NULL, 0, false}
 };
 

@@ -183,7 +183,8 @@ typedef enum InitialClusterState
 typedef enum FoundingQuorum
 {
 	FOUNDING_ALL,
-	FOUNDING_MAJORITY
+	FOUNDING_MAJORITY,
+	FOUNDING_TWO				/* all, and a sole one waits for a second */
 } FoundingQuorum;
 
 extern void settings_define(void);

@@ -568,6 +568,27 @@ apply_leased_batch(Store *store, const Quorum__LeasedBatch *batch)
 	return STORE_OK;
 }
 
+/* Could a client get a key, a lock or a lease by this command? */
+static bool
+serves_client(const Quorum__Command *command)
+{
+	switch (command->op_case)
+	{
+		case QUORUM__COMMAND__OP_PUT:
+		case QUORUM__COMMAND__OP_DELETE_RANGE:
+		case QUORUM__COMMAND__OP_TXN:
+		case QUORUM__COMMAND__OP_INCREMENT:
+		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
+		case QUORUM__COMMAND__OP_LEASED_PUT:
+		case QUORUM__COMMAND__OP_LEASED_DELETE:
+		case QUORUM__COMMAND__OP_LEASED_BATCH:
+		case QUORUM__COMMAND__OP_LEASE_GRANT:
+			return true;
+		default:
+			return false;
+	}
+}
+
 static StoreError
 apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			  Quorum__Result *result)
@@ -588,6 +609,9 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		alarms_forbid(store->meta, command);
 	if (error != STORE_OK && !store->replaying)
 		return error;
+	if (unlikely(store->meta->awaits_second) && !store->replaying &&
+		serves_client(command))
+		return STORE_AWAITS_SECOND;
 	if (command->guard != NULL && !guard_holds(&store->view, command->guard))
 		return STORE_GUARD_FAILED;
 

@@ -67,6 +67,10 @@ store_record_member(Store *store, const Quorum__Member *member)
 	edit->len = len;
 	edit->removed = member->removed;
 	MemoryContextSwitchTo(old_context);
+
+	/* each instance joins as a learner; a founder's own record is none */
+	if (member->is_learner && !member->awaited && !member->removed)
+		store->meta->awaits_second = false;
 }
 
 /*

@@ -73,6 +73,7 @@ store_format(Relation tree, uint64 index, uint64 term,
 	meta.origin = origin;
 	meta.awaits_contents = origin != NULL &&
 		(origin->restore || origin->etcd_cluster != 0);
+	meta.awaits_second = origin != NULL && origin->two && n == 1;
 	meta.applied_index = index;
 	meta.applied_term = term;
 	meta.revision = 1;

@@ -222,6 +222,12 @@ admit_call(Call *call, const ProtobufCMessage *message)
 }
 
 bool
+member_awaits_second(Relation store)
+{
+	return false;
+}
+
+bool
 member_awaits_contents(Relation store)
 {
 	return false;

@@ -162,6 +162,8 @@ static const StoreText store_texts[] = {
 		"etcdserver: request was applied, but its response is too large"}},
 	{STORE_NOT_LOADED, {GRPC_UNAVAILABLE,
 		"etcdserver: the contents of the store are not loaded yet"}},
+	{STORE_AWAITS_SECOND, {GRPC_UNAVAILABLE,
+		"etcdserver: the cluster waits for a second member"}},
 	{STORE_REPLACED, {GRPC_UNAVAILABLE,
 		"etcdserver: store was replaced while it was read"}},
 	{STORE_TXN_TOO_LONG, {GRPC_RESOURCE_EXHAUSTED,

@@ -156,6 +156,7 @@ must_wait(ServerCall *sc)
 		return true;
 	if (gateway_store != NULL &&
 		(member_awaits_contents(gateway_store) ||
+		 member_awaits_second(gateway_store) ||
 		 caller_is_awaited(&sc->caller_wait, &sc->call)))
 		return true;
 	return gateway_store != NULL &&

@@ -136,6 +136,14 @@ member_open_store(void)
 }
 
 bool
+member_awaits_second(Relation store)
+{
+	/* all other members save the look at the meta page */
+	return unlikely(setting_founding_quorum == FOUNDING_TWO) &&
+		store_is_formatted(store) && store_read_meta(store)->awaits_second;
+}
+
+bool
 member_awaits_contents(Relation store)
 {
 	const Quorum__StoreMeta *meta;

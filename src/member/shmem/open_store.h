@@ -39,6 +39,9 @@ extern bool member_store_is_readable(Relation store);
  */
 extern bool member_awaits_contents(Relation store);
 
+/* Does the cluster serve no client, because no second member has joined yet? */
+extern bool member_awaits_second(Relation store);
+
 /* Is it the empty store of an instance that joins? */
 extern bool member_awaits_copy(Relation store);
 

@@ -63,6 +63,7 @@ plan_founding(FirstStart first_start, uint32 cluster_version)
 
 	founding_init_origin(&plan->origin, cluster_version);
 	plan->origin.majority = setting_founding_quorum == FOUNDING_MAJORITY;
+	plan->origin.two = setting_founding_quorum == FOUNDING_TWO;
 	if (first_start == FIRST_ETCD)
 		takeover_plan(plan);
 	else

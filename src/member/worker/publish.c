@@ -230,6 +230,17 @@ name_awaited(MemberStatus *status)
 	name_trouble(status, TROUBLE_CONTENTS);
 }
 
+static void
+name_second_member(MemberStatus *status)
+{
+	if (worker->store == NULL || !store_meta(worker->store)->awaits_second)
+		return;
+	strlcpy(status->reason,
+			"The cluster serves no client until a second member has joined.",
+			sizeof(status->reason));
+	name_trouble(status, TROUBLE_FOUNDING);
+}
+
 /*
  * Damage is named before all else.  A member that applies no entries because of
  * it sends its clients to the others.
@@ -451,6 +462,8 @@ publish_status(void)
 	}
 	if (worker->raft != NULL && status.reason[0] == '\0')
 		name_awaited(&status);
+	if (worker->raft != NULL && status.reason[0] == '\0')
+		name_second_member(&status);
 	status.stays_learner = status.role == MEMBER_LEARNER &&
 		membership_stays_learner();
 	status.impaired = status.reason[0] != '\0';
