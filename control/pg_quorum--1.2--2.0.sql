@@ -146,14 +146,34 @@ COMMENT ON VIEW quorum.watches IS 'named watches, and the watches of this server
 COMMENT ON COLUMN quorum.watches.state IS 'pending (its transaction is open), catching up, or active';
 COMMENT ON COLUMN quorum.watches.told_revision IS 'all changes up to this revision have been reported; for a named watch, the present revision';
 
--- An import gives out no revision or fencing token again, unless it is told to.
+/*
+ * An import gives out no revision or fencing token again, and leaves access and
+ * locks as they are, unless it is told otherwise.  The new argument needs a new
+ * function, which gets the owner, privileges and comment of the old one.
+ */
 DO $$
 DECLARE
-	form oid;
+	old record;
+	granted record;
 BEGIN
-	FOR form IN SELECT oid FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace AND proname IN ('import', 'import_from_etcd')
+	FOR old IN
+		SELECT proname, proowner::regrole AS owner, oid::regprocedure::text AS signature,
+			coalesce(proacl, acldefault('f', proowner)) AS acl,
+			pg_get_functiondef(oid) AS definition, obj_description(oid, 'pg_proc') AS comment
+		FROM pg_proc WHERE pronamespace = 'quorum'::regnamespace AND proname IN ('import', 'import_from_etcd')
 	LOOP
-		EXECUTE replace(pg_get_functiondef(form), 'revision text DEFAULT ''keep''', 'revision text DEFAULT ''bump''');
+		EXECUTE format('DROP FUNCTION %s', old.signature);
+		EXECUTE regexp_replace(replace(old.definition, 'DEFAULT ''keep''', 'DEFAULT ''bump'''),
+			'\)\s+RETURNS', ', everything boolean DEFAULT false) RETURNS');
+		EXECUTE format('ALTER FUNCTION quorum.%I OWNER TO %s', old.proname, old.owner);
+		EXECUTE format('COMMENT ON FUNCTION quorum.%I IS %L', old.proname, old.comment);
+		EXECUTE format('REVOKE ALL ON FUNCTION quorum.%I FROM PUBLIC', old.proname);
+		FOR granted IN SELECT * FROM aclexplode(old.acl)
+		LOOP
+			EXECUTE format('GRANT EXECUTE ON FUNCTION quorum.%I TO %s %s', old.proname,
+				CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END,
+				CASE WHEN granted.is_grantable THEN 'WITH GRANT OPTION' END);
+		END LOOP;
 	END LOOP;
 END
 $$;

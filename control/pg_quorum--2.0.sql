@@ -3265,7 +3265,8 @@ GRANT EXECUTE ON FUNCTION quorum.export TO quorum_admin;
 CREATE FUNCTION quorum.import(
 	query text,
 	revision text DEFAULT 'bump',
-	replace boolean DEFAULT false
+	replace boolean DEFAULT false,
+	everything boolean DEFAULT false
 )
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'quorum_import'
@@ -3321,7 +3322,8 @@ CREATE FUNCTION quorum.import_from_etcd(
 	replace boolean DEFAULT false,
 	ca_file text DEFAULT NULL,
 	cert_file text DEFAULT NULL,
-	key_file text DEFAULT NULL
+	key_file text DEFAULT NULL,
+	everything boolean DEFAULT false
 )
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'quorum_import_from_etcd'

@@ -37,7 +37,7 @@ SELECT quorum.revision();
 -- in the place of what is there
 SELECT quorum.put('later', 'x') AS revision \gset
 SELECT quorum.delete('a') AS deleted;
-SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', revision => '10000', replace => true);
+SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', revision => '10000', replace => true, everything => true);
 SELECT quorum.revision(), quorum.compacted_revision(), quorum.get('later') IS NULL AS replaced;
 SELECT count(*) AS differ
 FROM quorum.range(''::bytea, prefix => true) AS r FULL JOIN before AS b USING (key)
@@ -76,11 +76,15 @@ SELECT quorum.user_map('quorum_writer', 'alice');
 SELECT quorum.auth_enable();
 CREATE TABLE guarded (n int, chunk bytea);
 INSERT INTO guarded SELECT row_number() OVER (), c FROM (SELECT quorum.export() AS c) AS e;
-SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'bump', true) > 0 AS without;
+-- but only if everything is asked for
+SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', replace => true) > 0 AS keys_only;
+SELECT name FROM quorum.users ORDER BY name;
+SELECT enabled FROM quorum.auth_status();
+SELECT quorum.import('SELECT chunk FROM copy ORDER BY n', 'bump', true, true) > 0 AS without;
 SELECT * FROM quorum.users;
 SELECT enabled FROM quorum.auth_status();
 SELECT quorum.import('SELECT chunk FROM guarded ORDER BY n') > 0 AS kept;
-SELECT quorum.import('SELECT chunk FROM guarded ORDER BY n', 'bump', true) > 0 AS guarded;
+SELECT quorum.import('SELECT chunk FROM guarded ORDER BY n', 'bump', true, true) > 0 AS guarded;
 -- the log shows nothing of what a copy contains
 SELECT DISTINCT request->'import'->'items' AS items FROM quorum.raft_log WHERE request ? 'import';
 SELECT name, roles, mapped_roles FROM quorum.users ORDER BY name;

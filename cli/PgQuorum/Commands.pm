@@ -76,7 +76,9 @@ our %OPTIONS = (
 		help => 'the revision after the restore; "keep" keeps those of the backup, and its history'
 	},
 	check => { help => 'only check the backup; this needs no cluster' },
-	replace => { help => 'replace all keys, users and roles of the store' },
+	replace =>
+	  { help => 'replace the keys of the store, except those with a lease, such as locks' },
+	everything => { help => 'also return to the users, roles, locks and leases of the backup' },
 
 	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
 	out => {
@@ -365,7 +367,7 @@ our @COMMANDS = (
 		about => 'FILE is a snapshot file, a copy of quorum.export() or a data folder of etcd, '
 		  . 'also compressed or in a tar archive; '
 		  . '"-" is the standard input.',
-		options => [qw(replace bump revision check yes)],
+		options => [qw(replace everything bump revision check yes)],
 		refuses => [ [ \&only_checks_backup, 'with --check', qw(replace bump revision yes) ] ],
 		member => 'to change',
 		looks => \&only_checks_backup,

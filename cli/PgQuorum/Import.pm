@@ -47,7 +47,10 @@ my $UNCERTAIN_SQLSTATE = qr/^(?:08|57(?!P03))/;
 # the options of a command.
 my %HINT_FOR = (
 	import_not_empty =>
-	  'Add --replace to delete all keys, users and roles and put those of the backup in their place.',
+	  'Add --replace to put the keys of the backup in place of the present ones. '
+	  . 'With --everything, its users, roles and locks come too.',
+	import_scope => '"create --restore" takes it whole. So does --everything, '
+	  . 'which replaces the present users, roles and locks too.',
 	import_revision => 'Omit --revision, or give a greater one, to restore them as later ones.',
 	wrong_clock =>
 	  'Correct the clock, or give --revision a number above all that clients have seen.',
@@ -69,15 +72,19 @@ SQL
 # Only the command uses this function, so the extension does not declare it.
 use constant DECLARE_IMPORT_PATH => <<'SQL';
 SELECT probin FROM pg_proc WHERE prosrc = 'quorum_get_status' AND probin IS NOT NULL LIMIT 1 \gset
-CREATE FUNCTION pg_temp.import_path(path text, revision text, replace boolean) RETURNS bigint
-AS :'probin', 'quorum_import_path' LANGUAGE C;
+CREATE FUNCTION pg_temp.import_path(path text, revision text, replace boolean, everything boolean DEFAULT false)
+RETURNS bigint AS :'probin', 'quorum_import_path' LANGUAGE C;
 SQL
 
 # The end of psql's input.  It prints "begins" before the call, and "ends" with the outcome.
 sub final_script
 {
-	my ($file, $revision, $replace) = @_;
-	my $arguments = "revision => '$revision', replace => " . ($replace ? 'true' : 'false');
+	my ($file, $how) = @_;
+	my $arguments =
+	  "revision => '$how->{revision}', replace => " . ($how->{replace} ? 'true' : 'false');
+
+	# scripts/restore also serves the SQL of version 1.2, which lacks this argument.
+	$arguments .= ', everything => true' if $how->{everything};
 	my $call = "quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments)";
 	if ($file->{staged})
 	{
@@ -190,7 +197,7 @@ sub report_outcome
 	}
 	if ($import->{is_replaced})
 	{
-		fail('the store was restored, but roles for applications may be missing',
+		fail('the store was restored, but roles for applications or named watches may be missing',
 			'"pg_quorum role" lists them.');
 	}
 	my $may_have_sent_all = $import->{has_begun} && !$import->{has_failed_early};
@@ -202,11 +209,12 @@ sub report_outcome
 }
 
 # Load a file of PgQuorum::Snapshot::open_file() into a running cluster, and print the new revision.
-# $revision and $replace are the arguments of quorum.import(), and @psql is a command that ends with
-# psql's options.  A failure ends the command; its message says whether the store was restored.
+# $how has the arguments revision, replace and everything of quorum.import(), and @psql is a command
+# that ends with psql's options.  A failure ends the command; its message says whether the store was
+# restored.
 sub load
 {
-	my ($file, $revision, $replace, @psql) = @_;
+	my ($file, $how, @psql) = @_;
 
 	# Until psql tells the outcome, the connection counts as lost.
 	my $import = { messages => '', sqlstate => CONNECTION_FAILURE };
@@ -231,7 +239,7 @@ sub load
 		errors => $on_line,
 		lines => 1);
 	local @SIG{@SIGNALS} = ($on_signal) x @SIGNALS;
-	send_input($import, $child, $file, final_script($file, $revision, $replace));
+	send_input($import, $child, $file, final_script($file, $how));
 	my $has_sent_input = !$child->error;
 	$child->finish;    # unchecked: what psql has said tells more than its status
 	if ($child->error)

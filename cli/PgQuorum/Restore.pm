@@ -36,7 +36,7 @@ use PgQuorum::Majority;
 use PgQuorum::Snapshot;
 use PgQuorum::Staging;
 
-# The fields of a summary that a restore replaces, what the messages call their entries, and what
+# The fields of a summary that --everything replaces, what the messages call their entries, and what
 # they say that a changed entry gets
 my @REPLACED_ACCESS = (
 	{ field => 'users', label => 'Users', change => 'another password or other roles' },
@@ -84,7 +84,8 @@ sub load
 	my $revision = wanted_revision($option);
 	my @psql = as_user($member->{user}, $member->psql);
 	local $file->{staged} = PgQuorum::Staging::stage($member, $file);
-	PgQuorum::Import::load($file, $revision, $option->{replace}, @psql);
+	PgQuorum::Import::load($file, { %$option{qw(replace everything)}, revision => $revision },
+		@psql);
 	my $size = PgQuorum::Backup::size_in_words($file->{size});
 	PgQuorum::Backup::summary_at_terminal("Restored $size.");
 	return;
@@ -127,7 +128,29 @@ sub list_sentence
 	return "$heading: " . PgQuorum::Contents::listed(@names) . '.';
 }
 
-# Sentences on how a restore changes who may do what
+# Will the restore bring the backup's access and leases?  The server decides that by the same rule
+# (src/sql/copy/import_scope.c), and says what it has left out.
+sub brings_everything
+{
+	my ($option, $store) = @_;
+	return 1 if $option->{everything};
+	return 0 if $store->{unknown} || $store->{revision} != 1;
+	return !grep { %{ $store->{$_} } } qw(users roles logins);
+}
+
+# Sentences on what a restore of the keys alone leaves as it is
+sub describe_what_stays
+{
+	my ($store, $backup) = @_;
+	my @sentences = ('Users, roles and all keys with a lease, such as locks, stay as they are.');
+	if ($backup->{auth} && !$store->{auth})
+	{
+		push(@sentences, 'Authentication stays OFF, although the backup has it on.');
+	}
+	return @sentences;
+}
+
+# Sentences on how a restore of everything changes who may do what
 sub describe_access_changes
 {
 	my ($store, $backup) = @_;
@@ -162,13 +185,13 @@ sub describe_access_changes
 	return @sentences;
 }
 
-# A sentence on the clients that a restore would surprise; an empty list if there are none
+# A sentence on the clients that --everything would surprise; an empty list if there are none
 sub describe_lease_holders
 {
 	my ($member) = @_;
-	my $leases = query_object($member,
-		q{SELECT json_build_object('count', count(*), 'keys', sum(keys)) FROM quorum.leases WHERE keys > 0}
-	);
+	my $leases = JSON::PP->new->decode($member->sql(<<'SQL'));
+SELECT json_build_object('count', count(*), 'keys', sum(keys)) FROM quorum.leases WHERE keys > 0
+SQL
 	return if !$leases->{count};
 	my $count = PgQuorum::Contents::count_in_words($leases->{count}, 'lease');
 	my $keys = PgQuorum::Contents::count_in_words($leases->{keys}, 'key');
@@ -179,7 +202,7 @@ sub describe_lease_holders
 # Sentences that describe the backup, and compare it with the store if that is given
 sub describe_backup
 {
-	my ($backup, $store) = @_;
+	my ($backup, $store, $option) = @_;
 	my @sentences = ('The backup: ' . $backup->in_words . '.');
 	push(@sentences, 'The store:  ' . $store->in_words . '.') if $store;
 	return @sentences if $backup->{unknown};
@@ -191,8 +214,9 @@ sub describe_backup
 		return @sentences;
 	}
 	push(@sentences, 'The backup is of ANOTHER cluster.') if !$backup->has_cluster_of($store);
-	push(@sentences, describe_access_changes($store, $backup));
-	return @sentences;
+	return (@sentences, describe_what_stays($store, $backup))
+	  if !brings_everything($option, $store);
+	return (@sentences, describe_access_changes($store, $backup));
 }
 
 # The output of "restore --check".  Scripts read the standard output, which gets one line.  The
@@ -202,11 +226,20 @@ sub report_check
 	my ($option, $file) = @_;
 	say_line("\"$file->{name}\" $file->{verdict}: $file->{size} bytes");
 
-	# Compare in a child process, because a failure ends its process, and the check must succeed
-	# whatever is wrong with the members of this machine.
-	my $print_comparison = sub {
+	my $compare = sub {
 		my $member = PgQuorum::Choose::member($option)->must_run;
-		plan(describe_backup($file->{contents}, summarize_store($member)));
+		return describe_backup($file->{contents}, summarize_store($member), $option);
+	};
+	if (defined($option->{name} // $option->{data}))
+	{
+		relay(join('', map { "$_\n" } $compare->()));
+		return;
+	}
+
+	# Compare in a child process, because a failure ends its process, and the check must succeed
+	# whatever is wrong with members that nobody has named.
+	my $print_comparison = sub {
+		plan($compare->());
 		return 1;
 	};
 	my ($description, $errors);
@@ -219,12 +252,6 @@ sub report_check
 		$description = join('', map { "$_\n" } describe_backup($file->{contents}));
 	}
 	relay($description);
-
-	# Whoever has named a member learns why that is not the one in the comparison.
-	if (defined($option->{name} // $option->{data}))
-	{
-		warning($_) for $errors =~ /^pg_quorum: (?:warning: )?(.*)/mg;
-	}
 	return;
 }
 
@@ -253,16 +280,17 @@ sub restore
 	my $file = open_and_check($name);
 	my $store = summarize_store($member);
 	my $announce = sub {
-		plan(describe_backup($file->{contents}, $store));
-		return if !$option->{replace};
-		my $sentence =
-		  "All keys, users and roles of the store will be replaced by those in \"$name\", on all members.";
+		plan(describe_backup($file->{contents}, $store, $option));
+		return if !$option->{replace} && !$option->{everything};
+		my $is_full = brings_everything($option, $store);
+		my $what = $is_full ? 'keys, users and roles of the store' : 'keys without a lease';
+		my $sentence = "All $what will be replaced by those in \"$name\", on all members.";
 		PgQuorum::Discard::announce(
 			$member, $option,
 			store => $store,
 			spared => $name,
 			otherwise => $outcome,
-			plan => [ $sentence, describe_lease_holders($member) ]);
+			plan => [ $sentence, $is_full ? describe_lease_holders($member) : () ]);
 		return;
 	};
 

@@ -92,12 +92,27 @@ sub each_chunk
 	return;
 }
 
+# The names of the segments in the folder of etcd's WAL, in their order.  Ends the command if there
+# is none.
+sub wal_names
+{
+	my ($wal) = @_;
+	my $listing;
+	opendir($listing, $wal) or $!{ENOENT} or fail("could not read \"$wal\": $!");
+	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } -d $wal ? readdir($listing) : ();
+	fail("\"$wal\" has no WAL, so the last writes would be missing if etcd has crashed",
+		'If etcd has --wal-dir, make a link to that. To do without these writes, name the file member/snap/db.')
+	  unless @names;
+	return @names;
+}
+
 # Check a file against its digest.  The database of a stopped etcd has none.  Returns what can be
 # said about it, and its facts (Inspect.pm).
 sub check
 {
 	my ($file) = @_;
 	my $facts = PgQuorum::Inspect::facts('check', $file);
+	wal_names($file->{wal}) if defined $file->{wal};
 	return ($facts->{has_digest} ? 'is whole' : 'has no digest', $facts);
 }
 
@@ -106,10 +121,7 @@ sub check
 sub wal_segments
 {
 	my ($wal) = @_;
-	my $listing;
-	opendir($listing, $wal) or $!{ENOENT} or fail("could not read \"$wal\": $!");
-	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } -d $wal ? readdir($listing) : ();
-	warning("\"$wal\" has no WAL, so the last writes are missing if etcd has crashed; if etcd has --wal-dir, make a link to that") unless @names;
+	my @names = wal_names($wal);
 	my @segments;
 	for my $name (@names > 2 ? @names[ -2, -1 ] : @names)
 	{

@@ -66,6 +66,10 @@ static const struct
 	"quorum_get_status() (" STATUS_COLUMNS ", int8, int8)"},
 
 	/* SQL 1.2 */
+	{"quorum_import(text, text, bool) int8",
+	"quorum_import(text, text, bool, bool) int8"},
+	{"quorum_import_from_etcd(text, text, text, text, bool, text, text, text) int8",
+	"quorum_import_from_etcd(text, text, text, text, bool, text, text, text, bool) int8"},
 	SHORT_COUNT("any, bool, int8, bool, interval"),
 	SHORT_COUNT("text, bool, int8, bool, interval"),
 	SHORT_COUNT("text, bool, interval"),

@@ -262,7 +262,7 @@ static const ErrorText error_texts[] = {
 		"import_not_empty",
 		"the store is not empty",
 		DETAIL_NONE,
-	"Pass replace => true to delete all keys, users and roles and put the copy in their place."},
+	"Pass replace => true to put the keys of the copy in place of the present ones."},
 	{STORE_IMPORT_REVISION, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		"import_revision",
 		"the store has gone beyond revisions of the copy",

@@ -53,6 +53,7 @@ static void
 import(List *chunks, int64 planned)
 {
 	Quorum__ImportRequest discard = QUORUM__IMPORT_REQUEST__INIT;
+	bool		keys_only = planned != 0 && sim_one_in(2);
 	ListCell   *cell;
 
 	discard.copy = sim_random() | 1;
@@ -68,6 +69,7 @@ import(List *chunks, int64 planned)
 		request.items.data = (uint8 *) copy_pack(chunk, &len);
 		request.items.len = len;
 		request.planned_revision = chunk->header != NULL ? planned : 0;
+		request.keys_only = chunk->header != NULL && keys_only;
 		request.last = request.replace = chunk->trailer != NULL;
 		request.revision = request.last ? IMPORT_BUMP : 0;
 		if (sim_one_in(give_up_one_in) || !send_request(&request))

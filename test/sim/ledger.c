@@ -45,6 +45,7 @@ typedef struct Entry
 	StoreError	error;
 	Model		model;			/* after it */
 	Model		imported;		/* from the chunks so far */
+	bool		keys_only;		/* of these */
 	uint64		digest;			/* of the store; 0: nobody has paused here */
 	uint64		logins_digest;
 	uint64		watches_digest;
@@ -217,7 +218,12 @@ model_apply(Entry *entry, const Execution *execution,
 			model->auth_enabled = false;
 			break;
 		case QUORUM__COMMAND__OP_IMPORT:
-			if (command->import->last)
+			if (command->import->number == 0 && !command->import->discard)
+				entry->keys_only = command->import->keys_only;
+			if (command->import->last && entry->keys_only)
+				memcpy(model->values, entry->imported.values,
+					   sizeof(model->values));
+			else if (command->import->last)
 				*model = entry->imported;
 			else if (!command->import->discard)
 				model_read(&entry->imported,
@@ -263,6 +269,7 @@ entry_at(Cluster *cluster, uint64 index)
 		{
 			entry->model = ((Entry *) llast(cluster->entries))->model;
 			entry->imported = ((Entry *) llast(cluster->entries))->imported;
+			entry->keys_only = ((Entry *) llast(cluster->entries))->keys_only;
 		}
 		cluster->entries = lappend(cluster->entries, entry);
 	}

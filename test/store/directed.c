@@ -50,6 +50,7 @@ const DirectedTest directed_tests[] = {
 	TEST(import_ahead_last_step),
 	TEST(import_ahead_refusals),
 	TEST(import_ahead_history),
+	TEST(import_keys_only),
 	TEST(import_ahead_crashes),
 	TEST(import_ahead_readers),
 	TEST(sequential_keys),

@@ -79,6 +79,7 @@ extern void test_import_history_crashes(void);
 extern void test_import_ahead_last_step(void);
 extern void test_import_ahead_refusals(void);
 extern void test_import_ahead_history(void);
+extern void test_import_keys_only(void);
 extern void test_import_ahead_crashes(void);
 extern void test_import_ahead_readers(void);
 

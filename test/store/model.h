@@ -62,6 +62,7 @@ typedef struct ModelImport
 	Quorum__CopyChunk *chunks[4096];
 	int			nchunks;
 	int64		planned;		/* revision afterwards; 0: not known yet */
+	bool		keys_only;
 } ModelImport;
 
 typedef struct Model

@@ -18,6 +18,7 @@
 #include "model.h"
 #include "model_auth.h"
 #include "model_int.h"
+#include "util/bytes.h"
 #include "util/pbmem.h"
 
 /* Do two keys of a copy follow each other? */
@@ -82,6 +83,70 @@ is_overtaken(const Model *model, const Quorum__CopyChunk *chunk)
 	return false;
 }
 
+/* A key with a lease, as it was before an import */
+typedef struct HeldKey
+{
+	ModelChange change;
+	ModelKey	key;
+} HeldKey;
+
+static int
+held_key_order(const void *a, const void *b)
+{
+	const HeldKey *x = a;
+	const HeldKey *y = b;
+
+	if (x->change.lease != y->change.lease)
+		return (uint64) x->change.lease < (uint64) y->change.lease ? -1 : 1;
+	return model_compare_bytes(x->key.data, x->key.len, y->key.data,
+							   y->key.len);
+}
+
+static int
+find_held_keys(Model *model, HeldKey *held)
+{
+	int			n = 0;
+
+	for (int i = 0; i < model->nkeys; i++)
+	{
+		const ModelChange *change = model_version(model, i, model->revision);
+
+		if (change != NULL && !change->deleted && change->lease != 0)
+			held[n++] = (HeldKey) {*change, model->keys[i]};
+	}
+	qsort(held, n, sizeof(HeldKey), held_key_order);
+	return n;
+}
+
+/* They are put again, as the last changes of the import */
+static void
+put_held_keys(ModelTxn *txn, const HeldKey *held, int n)
+{
+	for (int i = 0; i < n; i++)
+	{
+		ModelChange *change =
+			model_add_change(txn, bytes_of(held[i].key.data, held[i].key.len));
+
+		change->create_revision = held[i].change.create_revision;
+		change->version = held[i].change.version;
+		change->lease = held[i].change.lease;
+		change->value = held[i].change.value;
+		change->value_len = held[i].change.value_len;
+	}
+}
+
+static bool
+exists_after_all_changes(Model *model, ProtobufCBinaryData key)
+{
+	for (int i = 0; i < model->nkeys; i++)
+	{
+		if (model_compare_bytes(model->keys[i].data, model->keys[i].len,
+								key.data, key.len) == 0)
+			return !model->changes[model->keys[i].newest].deleted;
+	}
+	return false;
+}
+
 /* Apply all chunks, if the store accepts the import */
 static StoreError
 switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
@@ -97,6 +162,9 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 	int64		least = copied;
 	int64		shift;
 	int64		place = 0;
+	int64		last_sub = 0;
+	HeldKey    *held = palloc(model->nkeys * sizeof(HeldKey));
+	int			nheld = import->keys_only ? find_held_keys(model, held) : 0;
 	int			i;
 	size_t		j;
 
@@ -127,13 +195,14 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 	all.key.data = all.range_end.data = zero;
 	all.key.len = all.range_end.len = 1;
 	(void) model_run_delete(txn, &all);
-	model_auth_import(model, import->chunks, import->nchunks);
+	if (!import->keys_only)
+		model_auth_import(model, import->chunks, import->nchunks);
 
 	for (i = 0; i < import->nchunks; i++)
 	{
 		const Quorum__CopyChunk *chunk = import->chunks[i];
 
-		for (j = 0; j < chunk->n_leases; j++)
+		for (j = 0; j < chunk->n_leases && !import->keys_only; j++)
 		{
 			Etcdserverpb__LeaseGrantRequest grant =
 				ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
@@ -147,13 +216,20 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 		{
 			const Quorum__CopyKey *key = chunk->keys[j];
 			ModelLease *lease = model_lease(model, key->lease);
-			ModelChange *change = model_add_change(txn, key->key);
+			bool		gone = key->deleted ||
+				(import->keys_only && key->lease != 0);
+			ModelChange *change;
 
-			change->main = key->mod_revision + shift;
-			change->sub = header->history ? key->sub : place;
 			place++;
-			change->deleted = key->deleted;
-			if (key->deleted)
+			last_sub = key->sub;
+			if (gone && import->keys_only &&
+				!exists_after_all_changes(model, key->key))
+				continue;
+			change = model_add_change(txn, key->key);
+			change->main = key->mod_revision + shift;
+			change->sub = header->history ? key->sub : place - 1;
+			change->deleted = gone;
+			if (gone)
 				continue;
 			change->create_revision = key->create_revision + shift;
 			change->version = key->version;
@@ -166,14 +242,15 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 			change->value_len = key->value.len;
 		}
 	}
-	if (!header->history || shift > 0)
+	if (!header->history || shift > 0 || import->keys_only)
 		model->compacted = copied + shift;
 	else if (header->compacted_revision > 0 &&
 			 (import->planned == 0 ||
 			  header->compacted_revision > model->compacted))
 		model->compacted = header->compacted_revision;
 	txn->begin = copied + shift - 1;
-	txn->sub = 1;
+	txn->sub = 1 + (header->history ? last_sub : place);
+	put_held_keys(txn, held, nheld);
 	import->copy = 0;
 	return STORE_OK;
 }
@@ -228,6 +305,7 @@ model_run_import(ModelTxn *txn, const Quorum__ImportRequest *request)
 			request->planned_revision < chunk->header->revision)
 			return STORE_IMPORT_REVISION;
 		import->planned = request->planned_revision;
+		import->keys_only = request->keys_only;
 		import->copy = request->copy;
 		import->nchunks = 0;
 	}

@@ -620,6 +620,48 @@ test_import_ahead_history(void)
 	world_destroy(source);
 }
 
+/* Give n keys from "k0025" on a lease.  A source has the first of them too. */
+static void
+hold_keys(World *world, int n)
+{
+	world_apply(world, grant_command(7, 50));
+	for (int i = 0; i < n; i++)
+		world_apply(world, put_lease_command(psprintf("k%04d", 25 + i), 7));
+}
+
+/* Keys with a lease stay, more than one slice of them, and the copy's go. */
+void
+test_import_keys_only(void)
+{
+	World	   *source = make_history();
+	World	   *target = world_create("target of a copy", TARGET, 0);
+	int			n;
+	Quorum__Command **copy = history_commands(source, &n);
+	int64		token;
+
+	hold_keys(target, 600);
+	token = get_key(target, "k0025")->create_revision;
+	copy[0]->import->keys_only = true;
+	expect(store_validate(copy[0], 0, 0) == STORE_INVALID_REQUEST);
+	copy[0]->import->planned_revision = 5000;
+	copy[n - 1]->import->replace = true;
+	apply_all(target, copy, n);
+
+	expect(store_meta(target->store)->revision == 5000);
+	expect(get_key(target, "k0025")->create_revision == token);
+	expect(get_key(target, "k0624")->lease == 7);
+	expect(get_key(target, "k0003")->lease == 0);
+	expect(get_key(target, "leased") == NULL);
+	check_imported(target);
+
+	/* the key of the copy stays hidden when the lease ends */
+	world_apply(target, revoke_command(7));
+	expect(get_key(target, "k0025") == NULL);
+	check_imported(target);
+	world_destroy(target);
+	world_destroy(source);
+}
+
 /*
  * A batch with the second half of an import and a later write is interrupted at
  * any point.  Returns whether it was.
@@ -629,10 +671,15 @@ interrupt_import(Quorum__Command **copy, int n, bool occupied, int step)
 {
 	World	   *target = world_create("target of a copy", TARGET, 0);
 	Quorum__Command *later = delete_command("k0000", "k0020");
+	bool		keys_only = copy[0]->import->keys_only;
 	bool		interrupted;
+	int64		before;
 
 	for (int i = 0; occupied && i < 10; i++)
 		world_apply(target, put_command(psprintf("k%04d", i * 2), "old"));
+	if (keys_only)
+		hold_keys(target, 12);
+	before = store_meta(target->store)->revision;
 	apply_all(target, copy, n / 2);
 	for (int i = n / 2; i < n; i++)
 		world_add_command(target, copy[i]);
@@ -642,7 +689,7 @@ interrupt_import(Quorum__Command **copy, int n, bool occupied, int step)
 	if (interrupted)
 	{
 		world_reopen(target);
-		expect(store_meta(target->store)->revision == (occupied ? 11 : 1));
+		expect(store_meta(target->store)->revision == before);
 		expect((get_key(target, "k0002") != NULL) == occupied);
 		expect(get_key(target, "k0003") == NULL);
 		world_compact_all(target);
@@ -651,7 +698,11 @@ interrupt_import(Quorum__Command **copy, int n, bool occupied, int step)
 	for (int i = n / 2; i < n; i++)
 		(void) model_apply(target->model, copy[i]);
 	(void) model_apply(target->model, later);
-	expect(get_key(target, "leased")->lease == 7);
+	if (keys_only)
+		expect(get_key(target, "leased") == NULL &&
+			   get_key(target, "k0025")->lease == 7);
+	else
+		expect(get_key(target, "leased")->lease == 7);
 	check_imported(target);
 	world_destroy(target);
 	return interrupted;
@@ -672,6 +723,11 @@ test_import_ahead_crashes(void)
 	copy = history_commands(source, &n);
 	copy[0]->import->planned_revision = source->model->revision;
 	for (step = 0; interrupt_import(copy, n, false, step); step += 5)
+		;
+	expect(step > 0);
+	copy[0]->import->planned_revision = 500;
+	copy[0]->import->keys_only = copy[n - 1]->import->replace = true;
+	for (step = 0; interrupt_import(copy, n, true, step); step += 5)
 		;
 	expect(step > 0);
 	store_spill_versions = 8192;

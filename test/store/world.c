@@ -535,8 +535,11 @@ random_export(World *world)
 								  !gen_chance(gen, 10), &world->nimports);
 	/* most write their keys as they arrive, at revisions that may be too low */
 	if (gen_chance(gen, 75))
+	{
 		world->imports[0]->import->planned_revision =
 			2 * world->model->revision + gen_number(gen, 300);
+		world->imports[0]->import->keys_only = gen_chance(gen, 50);
+	}
 	world->next_import = 0;
 	MemoryContextSwitchTo(old_context);
 }

@@ -38,6 +38,7 @@
 #include "sql/sql.h"
 #include "sql/copy/import.h"
 #include "sql/copy/import_access.h"
+#include "sql/copy/import_scope.h"
 #include "sql/copy/import_watches.h"
 
 #include "store/auth/access.h"
@@ -138,7 +139,10 @@ send_chunk(ImportRun *run, Quorum__CopyChunk *chunk, char *bytes, size_t len)
 	request.items.len = len;
 	request.last = chunk->trailer != NULL;
 	if (chunk->header != NULL)
+	{
 		request.planned_revision = run->planned;
+		request.keys_only = run->keys_only;
+	}
 	if (request.last)
 	{
 		request.revision = run->revision;
@@ -160,7 +164,10 @@ send_chunk(ImportRun *run, Quorum__CopyChunk *chunk, char *bytes, size_t len)
 	{
 		/* for cli/PgQuorum/Import.pm: an error from here on undoes nothing */
 		ereport(DEBUG1, (errmsg_internal("import has replaced the store")));
-		import_report_users(before);
+		if (run->keys_only)
+			import_report_parts(run);
+		else
+			import_report_users(before);
 	}
 }
 
@@ -185,6 +192,8 @@ accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 				sizeof(run->digest)) != 0))
 		refuse_copy(run, "The digest does not match.");
 	run->state = next;
+	import_note_parts(run, chunk);
+	import_check_parts(run);
 	if (run->import == 0 && run->revision == IMPORT_BUMP)
 		renumber_note(run->numbers, chunk);
 
@@ -396,12 +405,14 @@ arg_revision(FunctionCallInfo fcinfo, int argno)
  * import_create() -- see import.h.
  */
 ImportRun *
-import_create(FunctionCallInfo fcinfo, int argno)
+import_create(FunctionCallInfo fcinfo, int argno, int everything_argno)
 {
 	ImportRun  *run = palloc0(sizeof(ImportRun));
 
 	run->revision = arg_revision(fcinfo, argno);
 	run->replace = sql_arg_bool(fcinfo, argno + 1);
+	run->everything = PG_NARGS() > everything_argno &&
+		sql_arg_bool(fcinfo, everything_argno);
 	run->numbers = renumber_create();
 	run->chunk_context = AllocSetContextCreate(CurrentMemoryContext,
 											   "quorum import",
@@ -439,7 +450,7 @@ import_file(ImportRun *run, Load *load)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	if (load_lost_passwords(load) > 0)
+	if (load_lost_passwords(load) > 0 && !run->keys_only)
 		ereport(NOTICE,
 				(errmsg_plural("%d user was imported without a password",
 							   "%d users were imported without their passwords",
@@ -482,9 +493,16 @@ begin_sending(ImportRun *run, List *policy)
 {
 	bool		is_first;
 
+	import_choose_scope(run);
 	import_check(run);
-	/* an import that has ended is not repeated, so a new cluster does it now */
+	run->has_access |= import_has_logins(policy);
+	import_check_parts(run);
 	is_first = awaits_contents();
+	if (!run->keys_only)
+		import_check_logins(policy, is_first);
+	import_check_watches(policy, is_first);
+
+	/* an import that has ended is not repeated, so a new cluster does it now */
 	if (is_first)
 	{
 		import_first_policy(policy);
@@ -496,10 +514,11 @@ begin_sending(ImportRun *run, List *policy)
 
 /* After the last chunk of any other copy */
 static void
-end_sending(List *policy, bool with_logins)
+end_sending(const ImportRun *run, List *policy, bool with_logins)
 {
 	FAULT_POINT("import_policy");
-	import_logins(policy, with_logins);
+	if (!run->keys_only)
+		import_logins(policy, with_logins);
 }
 
 /*
@@ -524,12 +543,12 @@ import_load(ImportRun *run, Load *load)
 	import_file(run, load);
 	if (!is_first)
 	{
-		end_sending(policy, with_logins);
+		end_sending(run, policy, with_logins);
 		import_watches(policy, run->result);
 	}
 }
 
-/* import(query, revision, replace) */
+/* import(query, revision, replace, everything) */
 PG_FUNCTION_INFO_V1(quorum_import);
 Datum
 quorum_import(PG_FUNCTION_ARGS)
@@ -542,7 +561,7 @@ quorum_import(PG_FUNCTION_ARGS)
 	sql_require_admin();
 	sql_require_argument(fcinfo, 0, "query");
 	query = text_to_cstring(PG_GETARG_TEXT_PP(0));
-	run = import_create(fcinfo, 1);
+	run = import_create(fcinfo, 1, 3);
 
 	load = run_query(run, query);
 	if (load != NULL)
@@ -556,7 +575,7 @@ quorum_import(PG_FUNCTION_ARGS)
 
 		(void) run_query(run, query);
 		if (!is_first)
-			end_sending(NIL, false);
+			end_sending(run, NIL, false);
 	}
 	PG_RETURN_INT64(run->result);
 }

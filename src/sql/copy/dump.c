@@ -305,18 +305,21 @@ end_restore(void)
 	LOCAL_FCINFO(defaults, FUNC_MAX_ARGS);
 	const char *wrong = load_check_digest(arrived_bytes, read_arrived, NULL);
 	Load	   *load = NULL;
+	ImportRun  *run;
 
 	if (wrong == NULL)
 		load = load_open_snapshot(arrived_bytes, read_arrived, NULL, &wrong);
 	if (load == NULL)
 		refuse_dump(wrong);
 
-	/* as quorum.import() without options */
+	/* as quorum.import(everything => true), which replaces nothing */
 	InitFunctionCallInfoData(*defaults, NULL, FUNC_MAX_ARGS, InvalidOid, NULL,
 							 NULL);
 	for (int i = 0; i < FUNC_MAX_ARGS; i++)
 		defaults->args[i].isnull = true;
-	import_load(import_create(defaults, 0), load);
+	run = import_create(defaults, 0, 2);
+	run->everything = true;
+	import_load(run, load);
 	forget_arrived();
 }
 

@@ -35,7 +35,7 @@
 
 #include "util/clock.h"
 #include "sql/copy/etcd_client.h"
-#include "sql/copy/import.h"
+#include "sql/copy/import_scope.h"
 #include "sql/sql.h"
 #include "util/pbmem.h"
 
@@ -185,7 +185,7 @@ copy_auth(EtcdCopy *copy)
 				 etcdserverpb__auth_user_list_response__descriptor);
 	for (i = 0; i < users->n_users; i++)
 		copy_user(copy, users->users[i]);
-	if (users->n_users > 0)
+	if (users->n_users > 0 && !copy->run->keys_only)
 		ereport(NOTICE,
 				(errmsg("users are copied without their passwords"),
 				 errdetail("etcd does not reveal passwords."),
@@ -442,6 +442,7 @@ run_copy(EtcdCopy *copy)
 	copy->run->state.revision = copy->revision;
 	if (import_needs_survey(copy->run))
 		survey_keys(copy, cluster_id);
+	import_choose_scope(copy->run);
 	import_check(copy->run);
 	import_start(copy->run);
 	PG_TRY();
@@ -504,7 +505,8 @@ import_from_etcd(PG_FUNCTION_ARGS)
 	endpoint.ca_file = arg_file(fcinfo, 5);
 	endpoint.cert_file = arg_file(fcinfo, 6);
 	endpoint.key_file = arg_file(fcinfo, 7);
-	copy->run = import_create(fcinfo, 3);
+	copy->run = import_create(fcinfo, 3, 8);
+	copy->run->source_runs = true;
 
 	copy->page_context = AllocSetContextCreate(CurrentMemoryContext,
 											   "quorum etcd page",
@@ -528,7 +530,7 @@ import_from_etcd(PG_FUNCTION_ARGS)
 
 /*
  * import_from_etcd(endpoint, username, password, revision, replace, ca_file,
- * cert_file, key_file)
+ * cert_file, key_file, everything)
  */
 PG_FUNCTION_INFO_V1(quorum_import_from_etcd);
 Datum

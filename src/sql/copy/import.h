@@ -34,6 +34,12 @@ typedef struct ImportRun
 	Renumbering *numbers;		/* the revisions that the check has found */
 	bool		renumbers;		/* the chunks are sent with their new numbers */
 	bool		replace;		/* argument: replace a non-empty store */
+	bool		everything;		/* argument: also access and leases */
+	bool		keys_only;		/* see import_scope.c */
+	bool		source_runs;	/* the copy is of an etcd that has clients */
+	bool		has_access;		/* the copy has users, roles or logins */
+	bool		has_leases;
+	bool		has_requests;	/* from etcd's WAL */
 	int64		result;			/* the store's revision after the import */
 	uint64		chunks;			/* how many the check has found */
 	List	   *segments;		/* of etcd's WAL, see replay_segments() */
@@ -41,9 +47,10 @@ typedef struct ImportRun
 
 /*
  * Allocate an import that only checks the chunks.  The arguments revision and
- * replace are read from argno and argno + 1.
+ * replace are read from argno and argno + 1, and everything from its own.
  */
-extern ImportRun *import_create(FunctionCallInfo fcinfo, int argno);
+extern ImportRun *import_create(FunctionCallInfo fcinfo, int argno,
+								int everything_argno);
 
 /* Start over, and from now on also send the chunks to the state machine */
 extern void import_start(ImportRun *run);

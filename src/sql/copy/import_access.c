@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * import_access.c
- *	  What an import changes about who has access.
+ *	  What an import of everything changes about who has access.
  *
  * Users are contents of the store, and are replaced.  Logins belong to the
  * cluster: what its operator has made, changed or dropped stays so.  The other
@@ -55,18 +55,6 @@ read_logins(void)
 	return cluster;
 }
 
-/* Is the caller allowed?  Says so if not. */
-static bool
-may_import(const char *name)
-{
-	if (superuser())
-		return true;
-	ereport(WARNING,
-			(errmsg("login \"%s\" was not imported", name),
-			 errdetail("That takes a superuser.")));
-	return false;
-}
-
 /* A login of a file, without what only a command may have */
 static Quorum__Login *
 login_in(const Quorum__Command *command)
@@ -77,6 +65,53 @@ login_in(const Quorum__Command *command)
 	command->login->revocation = 0;
 	command->login->unchanged_since = 0;
 	return command->login;
+}
+
+bool
+import_has_logins(List *commands)
+{
+	ListCell   *cell;
+
+	foreach(cell, commands)
+	{
+		const Quorum__Login *login = login_in(lfirst(cell));
+
+		if (login != NULL && login->privileges != LOGIN_DROPPED)
+			return true;
+	}
+	return false;
+}
+
+/* The name of the login that a command of a file would add or revoke, or NULL */
+static const char *
+changed_name(const Quorum__Command *command, List *known, bool is_first)
+{
+	const Quorum__Login *login = login_in(command);
+
+	if (command->op_case == QUORUM__COMMAND__OP_REVOCATION && is_first)
+		return command->revocation->name;
+	if (login != NULL && policy_find_login(known, login->name) == NULL &&
+		(login->privileges != LOGIN_DROPPED || is_first))
+		return login->name;
+	return NULL;
+}
+
+void
+import_check_logins(List *commands, bool is_first)
+{
+	List	   *known = read_logins().logins;
+	ListCell   *cell;
+
+	foreach(cell, commands)
+	{
+		const char *name = changed_name(lfirst(cell), known, is_first);
+
+		if (name != NULL && !superuser())
+			ereport(ERROR,
+					(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+					 errmsg("must be superuser to import role \"%s\"", name),
+					 errhint("Import as a superuser, or an export without such roles.")));
+	}
 }
 
 void
@@ -92,12 +127,10 @@ import_first_policy(List *commands)
 
 		if (command->op_case == QUORUM__COMMAND__OP_RETENTION)
 			(void) sql_execute(sql_command(&command->retention->base));
-		else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION &&
-				 may_import(command->revocation->name))
+		else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 			(void) sql_execute(sql_command(&command->revocation->base));
 		else if (login != NULL &&
-				 policy_find_login(cluster.logins, login->name) == NULL &&
-				 may_import(login->name))
+				 policy_find_login(cluster.logins, login->name) == NULL)
 			(void) sql_execute(sql_command(&login->base));
 	}
 }
@@ -160,8 +193,6 @@ try_login(const Quorum__Login *wanted)
 			report_kept(known, wanted);
 		return true;
 	}
-	if (!may_import(wanted->name))
-		return true;
 	command = replacement(wanted, known != NULL ? known : &none);
 	command->login->imported = true;
 	if (!sql_change_login(command->login, cluster.meta))

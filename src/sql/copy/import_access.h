@@ -15,6 +15,15 @@
 
 #include "nodes/pg_list.h"
 
+/* Is a login that exists among what load_policy() has returned? */
+extern bool import_has_logins(List *commands);
+
+/*
+ * ERROR if the caller may not import these.  Must precede the next two.
+ * is_first: the cluster awaits its contents.
+ */
+extern void import_check_logins(List *commands, bool is_first);
+
 /* Give what load_policy() has returned to a cluster that awaits its contents */
 extern void import_first_policy(List *commands);
 

@@ -40,7 +40,7 @@ read_snapshot(uint64 offset, void *bytes, size_t len, void *arg)
 				 errmsg("could not read snapshot file: %m")));
 }
 
-/* import_path(path, revision, replace) */
+/* import_path(path, revision, replace, everything) */
 PG_FUNCTION_INFO_V1(quorum_import_path);
 Datum
 quorum_import_path(PG_FUNCTION_ARGS)
@@ -59,7 +59,7 @@ quorum_import_path(PG_FUNCTION_ARGS)
 	sql_require_writable("import");
 	sql_require_argument(fcinfo, 0, "path");
 	path = text_to_cstring(PG_GETARG_TEXT_PP(0));
-	run = import_create(fcinfo, 1);
+	run = import_create(fcinfo, 1, 3);
 
 	fd = OpenTransientFile(path, O_RDONLY | PG_BINARY);
 	if (fd < 0 || fstat(fd, &st) != 0)

@@ -18,15 +18,64 @@
 #include "sql/change_watches.h"
 #include "sql/copy/import_watches.h"
 #include "sql/sql.h"
+#include "util/reason.h"
 
-static bool
-cluster_knows_watches(void)
+/* The watches among the commands of a file */
+static List *
+watches_in(List *commands)
 {
-	Relation	store = sql_begin_import_read(true);
-	bool		knows = named_watches_are_known(store);
+	List	   *watches = NIL;
+	ListCell   *cell;
 
+	foreach(cell, commands)
+	{
+		const Quorum__Command *command = lfirst(cell);
+
+		if (command->op_case != QUORUM__COMMAND__OP_WATCH_CHANGE)
+			continue;
+		for (size_t i = 0; i < command->watch_change->n_records; i++)
+			watches = lappend(watches, command->watch_change->records[i]);
+	}
+	return watches;
+}
+
+static void
+refuse_too_many(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			 errmsg("the named watches of the backup do not fit beside those of the cluster"),
+			 errdetail("A cluster can have at most %d named watches.",
+					   NAMED_WATCHES_MAX)));
+}
+
+void
+import_check_watches(List *commands, bool is_first)
+{
+	List	   *watches = watches_in(commands);
+	Relation	store;
+	ListCell   *cell;
+	int			count;
+
+	if (watches == NIL)
+		return;
+	store = sql_begin_import_read(true);
+	if (!named_watches_are_known(store))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("version_mismatch"),
+				 errmsg("named watches cannot be imported until all members are upgraded")));
+	count = is_first ? 0 : list_length(named_watches_read(store));
+	foreach(cell, watches)
+	{
+		const Quorum__NamedWatch *watch = lfirst(cell);
+
+		if (is_first || named_watches_find(store, watch->channel) == NULL)
+			count++;
+	}
 	sql_end_read(store);
-	return knows;
+	if (count > NAMED_WATCHES_MAX)
+		refuse_too_many();
 }
 
 static void
@@ -35,13 +84,6 @@ import_watch(Quorum__NamedWatch *watch)
 	WatchPlan	plan;
 	WatchVerdict verdict;
 
-	if (!cluster_knows_watches())
-	{
-		ereport(WARNING,
-				(errmsg("named watch \"%s\" was not imported", watch->channel),
-				 errdetail("Not all members have been upgraded.")));
-		return;
-	}
 	do
 	{
 		watch_plan_begin(&plan, sql_begin_import_read(true));
@@ -53,10 +95,7 @@ import_watch(Quorum__NamedWatch *watch)
 				(errmsg("named watch \"%s\" keeps its present definition",
 						watch->channel)));
 	else if (verdict == WATCH_NO_ROOM)
-		ereport(WARNING,
-				(errmsg("named watch \"%s\" was not imported", watch->channel),
-				 errdetail("A cluster can have at most %d named watches.",
-						   NAMED_WATCHES_MAX)));
+		refuse_too_many();
 }
 
 void
@@ -64,17 +103,12 @@ import_watches(List *commands, int64 revision)
 {
 	ListCell   *cell;
 
-	foreach(cell, commands)
+	foreach(cell, watches_in(commands))
 	{
-		const Quorum__Command *command = lfirst(cell);
+		Quorum__NamedWatch *watch = lfirst(cell);
 
-		if (command->op_case != QUORUM__COMMAND__OP_WATCH_CHANGE)
-			continue;
-		for (size_t i = 0; i < command->watch_change->n_records; i++)
-		{
-			command->watch_change->records[i]->start_revision = revision;
-			import_watch(command->watch_change->records[i]);
-		}
+		watch->start_revision = revision;
+		import_watch(watch);
 	}
 }
 

@@ -16,6 +16,12 @@
 #include "nodes/pg_list.h"
 
 /*
+ * ERROR if the cluster cannot take the watches among what load_policy() has
+ * returned.  is_first: it awaits its contents.
+ */
+extern void import_check_watches(List *commands, bool is_first);
+
+/*
  * Create the watches among what load_policy() has returned, as far as their
  * channels are free.  revision is the store's after the import.
  */

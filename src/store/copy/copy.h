@@ -142,6 +142,9 @@ extern char *store_export_next(StoreExport *copy, Relation tree, uint32 *len);
 #define IMPORT_KEEP			0
 #define IMPORT_BUMP			(-1)
 
+/* From this cluster version on, ImportRequest.keys_only may be proposed */
+#define IMPORT_KEYS_ONLY_CLUSTER_VERSION	4
+
 /*
  * May a copy be imported into a store with this meta?  If so, *revision is set
  * to the store's revision after the import.

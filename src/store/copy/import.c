@@ -37,6 +37,9 @@
  * has and its database lacks.  The trailer applies them on top of the copy, so
  * they become visible with it.
  *
+ * An import of "keys only" leaves out all else of the copy, and its keys with a
+ * lease.  The store keeps its own of these (carry.c).
+ *
  * Repeated application: a portion is stored under its number and a key under
  * its revision, so applying the entry again writes the same items.  The meta
  * says which import is in progress and how many of its portions are valid.
@@ -66,6 +69,7 @@
 #include "store/upkeep/alarms.h"
 #include "store/auth/auth.h"
 #include "store/command.h"
+#include "store/copy/carry.h"
 #include "store/copy/copy.h"
 #include "store/copy/import.h"
 #include "store/copy/key_sets.h"
@@ -114,6 +118,7 @@ validate_import(const Quorum__ImportRequest *request)
 	if (request->copy == 0 || request->revision < IMPORT_BUMP ||
 		request->discard != (request->items.len == 0) ||
 		(request->discard && request->last) ||
+		(request->keys_only && request->planned_revision == 0) ||
 		(request->number == 0 && request->last))
 		return STORE_INVALID_REQUEST;
 	return STORE_OK;
@@ -263,6 +268,7 @@ begin_import(Store *store, const Quorum__ImportRequest *request,
 	{
 		store->meta->import->key_set = key_set_find_empty(store);
 		store->meta->import->shift = planned - state->revision;
+		store->meta->import->keys_only = request->keys_only;
 	}
 	return STORE_OK;
 }
@@ -314,7 +320,7 @@ save_state(Store *store, const CopyState *state)
  * Without history, the key's place in the copy is its number within the
  * revision (sub).  So no two keys get the same number, whatever revisions the
  * copy claims.  With history, the numbers are those of the copy, in which they
- * are in order.
+ * are in order.  A version that is left out still ends the one before it.
  */
 static void
 make_version(Store *store, const Quorum__CopyKey *key, int64 shift,
@@ -325,8 +331,9 @@ make_version(Store *store, const Quorum__CopyKey *key, int64 shift,
 	version->key_len = (uint32) key->key.len;
 	version->revision = key->mod_revision + shift;
 	version->sub = store->meta->import->history ? key->sub : place;
-	version->tombstone = key->deleted;
-	if (key->deleted)
+	version->tombstone = key->deleted ||
+		(key->lease != 0 && store->meta->import->keys_only);
+	if (version->tombstone)
 		return;
 	version->value = (const char *) key->value.data;
 	version->value_len = (uint32) key->value.len;
@@ -415,6 +422,11 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 		KeyVersion	version;
 		KeyVersion	previous;
 
+		if (place % POLL_KEYS == POLL_KEYS - 1)
+		{
+			store_spill_if_large(store);
+			view_poll(&store->view);
+		}
 		make_version(store, chunk->keys[i], import->shift, place++, &version);
 		if (version.lease != 0 && copy_has_lease(store, version.lease))
 			lease_key_changed(store, version.key, version.key_len, 0,
@@ -430,15 +442,12 @@ write_keys(Store *store, const Quorum__CopyChunk *chunk)
 				detached[ndetached++] = (LeaseChange) {.id = previous.lease,
 				.key = version.key, .key_len = version.key_len};
 		}
+		else if (version.tombstone && import->keys_only)
+			continue;
 		if (!version.tombstone)
 			import->live_keys++;
 		overlay_add(store->overlay, &version);
 		store->nchanges++;
-		if (place % POLL_KEYS == 0)
-		{
-			store_spill_if_large(store);
-			view_poll(&store->view);
-		}
 	}
 	store_write(store, false);
 	lease_detach_keys(&store->view, detached, ndetached);
@@ -640,11 +649,13 @@ use_set(Store *store)
 	store_write(store, false);
 	if (meta->revision > 1)
 		meta->compacted_revision = least_new_revision(meta);
+	/* keys that are carried leave versions of the copy to compact */
 	if (!import->history)
-		meta->compact_done_revision = import->revision + import->shift;
+		meta->compact_done_revision = import->revision + import->shift -
+			(import->keys_only ? 1 : 0);
 	store->view.set = meta->key_set = import->key_set;
 	meta->live_keys = import->live_keys;
-	if (store->key_gone != NULL)
+	if (store->key_gone != NULL && !import->keys_only)
 		store->key_gone(NULL, 0, 0, store->key_gone_arg);
 	FAULT_POINT("import_switch");
 }
@@ -760,14 +771,33 @@ apply_requests(Store *store)
 	FAULT_POINT("import_requests");
 }
 
+/* Take users, roles and leases from the copy, and keys that have no set */
+static void
+put_rest(Store *store, int64 shift)
+{
+	Quorum__StoreMeta *meta = store->meta;
+	bool		auth_enabled = meta->import->auth_enabled;
+	bool		had_auth = has_auth_items(store);
+
+	remove_auth(store);
+	put_portions(store, shift);
+	if (auth_enabled != (bool) meta->auth_enabled || had_auth ||
+		has_auth_items(store))
+	{
+		meta->auth_enabled = auth_enabled && auth_has_root(store) == STORE_OK;
+		auth_revise(store);
+		meta->auth_enabled_at = meta->auth_revision;
+	}
+}
+
 static StoreError
-switch_over(Store *store, const Quorum__ImportRequest *request)
+switch_over(Store *store, const Quorum__ImportRequest *request, int64 last_sub)
 {
 	Quorum__StoreMeta *meta = store->meta;
 	const Quorum__ImportState *import = meta->import;
-	bool		has_auth = has_auth_items(store);
-	bool		occupied = meta->live_keys > 0 || has_auth;
+	bool		occupied = meta->live_keys > 0 || has_auth_items(store);
 	bool		has_set = import->key_set != 0;
+	KeySet		former_set = meta->key_set;
 	int64		revision;
 	StoreError	error;
 
@@ -785,16 +815,8 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 		use_set(store);
 	else if (occupied)
 		remove_keys(store);
-	remove_auth(store);
-	put_portions(store, revision - import->revision);
-	if (import->auth_enabled != (bool) meta->auth_enabled || has_auth ||
-		has_auth_items(store))
-	{
-		meta->auth_enabled = import->auth_enabled &&
-			auth_has_root(store) == STORE_OK;
-		auth_revise(store);
-		meta->auth_enabled_at = meta->auth_revision;
-	}
+	if (!import->keys_only)
+		put_rest(store, revision - import->revision);
 
 	/* The store gets this revision even if the copy is empty. */
 	store->skipped = revision - meta->revision - 1;
@@ -808,9 +830,14 @@ switch_over(Store *store, const Quorum__ImportRequest *request)
 	if (!meta->awaits_contents)
 		meta->imported_revision = revision;
 	meta->awaits_contents = false;
-	if (has_set && import->history)
+	if (import->keys_only)
+	{
+		store->sub = 1 + (import->history ? last_sub : (int64) import->keys);
+		carry_leased_keys(store, former_set);
+	}
+	else if (has_set && import->history)
 		apply_requests(store);
-	if (!import->history || revision != import->revision)
+	if (!import->history || import->keys_only || revision != import->revision)
 		meta->compacted_revision = store->view.latest;
 	forget_import(store);
 	return STORE_OK;
@@ -877,8 +904,8 @@ apply_import(Store *store, const Quorum__ImportRequest *request)
 	if (copy_accept(&state, chunk, store_key_limit(entry_rules(store->meta))) ||
 		state.complete != (bool) request->last)
 		return STORE_IMPORT_DAMAGED;
-	if (state.complete)
-		return switch_over(store, request);
+	if (request->number > 0 && state.complete)
+		return switch_over(store, request, state.last_sub);
 
 	if (request->number == 0)
 	{
