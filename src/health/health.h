@@ -35,9 +35,6 @@ extern char *health_assess(Relation store, JudgeStep step, uint64 member,
 /* Do more voters seem to take part than a majority needs? */
 extern bool health_has_spare_voter(Relation store);
 
-/* Could it be a clone that was locked out of its cluster on purpose? */
-extern bool health_may_be_clone(Relation store);
-
 /* May this member go over to the cluster at an address? */
 extern Ruling health_judge_joining(Relation store, const char *address);
 

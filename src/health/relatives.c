@@ -94,20 +94,6 @@ relatives_judge_founding(const Diagnosis *d, Ruling ruling)
 	return ruling;
 }
 
-/* A clone gets another login, but has the certificates of its original */
-bool
-health_may_be_clone(Relation store)
-{
-	Diagnosis  *d = palloc0(sizeof(Diagnosis));
-
-	facts_gather(d, store);
-	for (int i = 0; i < d->nmembers; i++)
-		if (d->members[i].contact == CONTACT_CERTIFICATE)
-			return false;
-	return !d->yields &&
-		roll_count(&d->roll, STANDING_SUSPENDED) < roll_majority(&d->roll);
-}
-
 Ruling
 health_judge_joining(Relation store, const char *address)
 {

@@ -229,12 +229,9 @@ $cluster->node(1)
   ->append_conf('postgresql.conf', "pg_quorum.peer_conninfo = 'user=staging sslmode=disable'");
 $cluster->node(1)->restart;
 causes('refuses', of(1));
-is(($cluster->sql_error(1, 'SELECT quorum.new_cluster(0, force => false)'))[0],
-	'55000', 'the form with "force" refuses');
-like(
-	join('|', $cluster->sql_error(1, 'SELECT quorum.new_cluster()')),
-	qr/\A\|.*WARNING.*may run beside/s,
-	'the plain one only warns');
+is(($cluster->sql_error(1, "SELECT quorum.new_cluster($_)"))[0], '55000', "new_cluster($_) refuses")
+  for '', '0', '0, force => false';
+is($cluster->sql(1, 'SELECT quorum.new_cluster(-2, force => true)'), 't', 'it takes "force"');
 ok($cluster->sql(1, "SELECT quorum.put('k', 'staging')"), 'and founds a cluster');
 
 $cluster->stop;

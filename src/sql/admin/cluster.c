@@ -544,33 +544,23 @@ quorum_join_cluster(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(true);
 }
 
-/*
- * The judge is unsettled only for the first seconds of the member.  Scripts
- * make clusters of clones with the forms that have no "force".
- */
+/* The judge is unsettled only for the first seconds of the member. */
 static void
-refuse_if_others_answer(bool spares_clone)
+refuse_if_others_answer(void)
 {
-	bool		is_spared = false;
 	Ruling		ruling = {.reason = RULING_UNKNOWN};
 	Relation	store;
 
 	while ((store = member_open_store_if_any()) != NULL)
 	{
 		ruling = health_judge(store, STEP_NEW_CLUSTER, 0);
-		is_spared = spares_clone && ruling.reason == RULING_OTHERS_ANSWER &&
-			health_may_be_clone(store);
 		relation_close(store, AccessShareLock);
 		if (ruling.reason != RULING_UNSETTLED)
 			break;
 		pg_usleep(PARK_MS * 1000L);
 		CHECK_FOR_INTERRUPTS();
 	}
-	if (is_spared)
-		ereport(WARNING,
-				(errmsg("the new cluster may run beside the old one"),
-				 errdetail_internal("%s", ruling.cause)));
-	else if (ruling.reason == RULING_OTHERS_ANSWER)
+	if (ruling.reason == RULING_OTHERS_ANSWER)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("others_answer"),
@@ -649,7 +639,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	refuse_with_leader("Only a member that is quarantined or has no leader can found a new cluster.");
 	refuse_if_damaged();
 	if (!force)
-		refuse_if_others_answer(PG_NARGS() < 2);
+		refuse_if_others_answer();
 	member_new_cluster(to_clock ? revision_of_clock() : skip);
 	PG_RETURN_BOOL(true);
 }
