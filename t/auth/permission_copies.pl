@@ -71,7 +71,7 @@ sub restore
 	my ($cluster, $from) = @_;
 	return unlike(
 		output_of(
-			"$FindBin::RealBin/../../scripts/restore", qw(--replace --yes --revision bump),
+			"$FindBin::RealBin/../../scripts/restore", qw(--replace --everything --yes --revision bump),
 			$from, $cluster->conninfo(1)),
 		qr/^failed/,
 		'restored');

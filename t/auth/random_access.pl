@@ -334,7 +334,7 @@ sub backup
 sub restore
 {
 	my ($backup) = @_;
-	my $output = change(qw(restore --replace --yes), $backup->{file});
+	my $output = change(qw(restore --replace --everything --yes), $backup->{file});
 	is( scalar($output =~ /has switched authentication off/),
 		!!($has_authentication && !$backup->{has_authentication}),
 		'what it says of authentication');

@@ -86,8 +86,8 @@ is(sql("SELECT quorum.get('last')"), "1\n", 'which has the keys');
 rename("$damaged/member/wal", "$damaged/wal") or BAIL_OUT("could not move the WAL: $!");
 like(
 	join("\n", run_command([ $program, qw(restore --replace), $damaged ])),
-	qr/^the store is at revision .*has no WAL/s,
-	'a folder without a WAL is loaded, with a warning');
+	qr/\A\s*pg_quorum: .*has no WAL/s,
+	'a folder without a WAL is refused');
 
 # The way back to etcd, from a root without a password as the releases have made it
 sub said { my (@words) = @_; return join("\n", run_command([ $program, @words ])) }

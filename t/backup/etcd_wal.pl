@@ -54,7 +54,11 @@ is(all_of($cluster->endpoint(1)),
 is($cluster->sql(1, 'SELECT id, keys FROM quorum.leases'),
 	'2|1', 'the lease of the WAL has its key');
 
-my ($raised) = restore(qw(--replace --yes), '--revision', 'bump', $crashed) =~ /revision (\d+)/;
+like(
+	restore(qw(--replace --yes), $crashed),
+	qr/^failed.*cannot be imported alone/s,
+	'the writes of the WAL are not applied without their users and leases');
+my ($raised) = restore(qw(--replace --everything --yes), '--revision', 'bump', $crashed) =~ /revision (\d+)/;
 is(all_of($cluster->endpoint(1), $raised - $revision),
 	$keys, 'with raised revisions, the transactions have the same outcome');
 is($cluster->sql(1, 'SELECT compacted_revision = revision FROM quorum.status'),
@@ -67,7 +71,7 @@ sub with_wal
 	my $folder = copy_folder($crashed);
 	my $wal = EtcdWal->new($folder);
 	$write->($wal, @$wal{qw(index term)});
-	my $output = restore(qw(--replace --yes), '--revision', 'bump', $folder);
+	my $output = restore(qw(--replace --everything --yes), '--revision', 'bump', $folder);
 	return $output =~ /^failed/ ? $output : $cluster->sql(1,
 		"SELECT string_agg(key, ' ' ORDER BY mod_revision) FROM quorum.range('x', prefix => true)");
 }

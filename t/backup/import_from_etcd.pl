@@ -124,9 +124,11 @@ is($cluster->sql($leader, q{SELECT quorum.count('leased/', prefix => true)}), '0
 # What is there is not overwritten by mistake, and revisions never go back.
 my ($state, $words) = import_it("'$source'");
 is($state, '55000', 'not over what is there');
-($state) = import_it("'$source', revision => 'keep', replace => true");
+($state) = import_it("'$source', revision => 'keep', replace => true, everything => true");
 is($state, '55000', 'nor with revisions that this store has gone beyond');
-my $bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', replace => true)");
+($state, $words) = import_it("'$source', replace => true");
+like("$state $words", qr/^55000 .*second holders/s, 'nor the keys alone, without the locks that its clients hold');
+my $bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', replace => true, everything => true)");
 cmp_ok($bumped, '>', 1_000_000_000, 'but as later ones');
 ok(told_by_us($bumped - $revision) eq told_by_etcd($revision), 'with everything else as it was');
 
@@ -143,7 +145,7 @@ if ($writer == 0)
 	POSIX::_exit(0);
 }
 $cluster->wait_until('the writer', sub { call('/kv/range', { key => b64('busy/1') })->{count} }) or die 'no writer';
-$bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', revision => 'bump', replace => true)");
+$bumped = $cluster->sql($leader, "SELECT quorum.import_from_etcd('$source', revision => 'bump', replace => true, everything => true)");
 kill('KILL', $writer);
 waitpid($writer, 0);
 my $same = $cluster->sql($leader, "SELECT convert_to(quorum.get('plain/1'), 'UTF8') = quorum.get('\\xffff'::bytea)");
@@ -163,17 +165,17 @@ call('/auth/user/grant', { user => 'root', role => 'root' });
 call('/auth/user/grant', { user => 'app', role => 'readers' });
 call('/auth/enable');
 
-($state, $words) = import_it("'$source', replace => true, revision => 'bump'");
+($state, $words) = import_it("'$source', replace => true, everything => true, revision => 'bump'");
 is($state, '55000', 'an etcd with authentication wants a user');
 like($words, qr/user name is empty/, 'and says so');
-($state, $words) = import_it("'$source', 'root', 'wrong', replace => true, revision => 'bump'");
+($state, $words) = import_it("'$source', 'root', 'wrong', replace => true, everything => true, revision => 'bump'");
 like($words, qr/authentication failed/, 'a wrong password is refused');
 ($state) = import_it("'$source', password => 'x'");
 is($state, '22023', 'a password alone is no login');
-($state, $words) = import_it("'$source', 'app', 'x', replace => true, revision => 'bump'");
+($state, $words) = import_it("'$source', 'app', 'x', replace => true, everything => true, revision => 'bump'");
 is($state, '42501', 'who may not read all keys cannot copy them');
 my $notices;
-$cluster->node($leader)->psql('postgres', "SELECT quorum.import_from_etcd('$source', 'root', 'Geheimnis', revision => 'bump', replace => true)", stderr => \$notices);
+$cluster->node($leader)->psql('postgres', "SELECT quorum.import_from_etcd('$source', 'root', 'Geheimnis', revision => 'bump', replace => true, everything => true)", stderr => \$notices);
 like($notices, qr/without their passwords/, 'passwords are not told, which is said');
 is($cluster->sql($leader, 'SELECT name, roles, has_password FROM quorum.users'), "app|{readers}|f\nroot|{root}|f", 'users');
 is($cluster->sql($leader, 'SELECT name, permission, key, range_end FROM quorum.roles'), "readers|readwrite|one|\nreaders|read|plain/|plain0\nroot|||", 'roles and permissions');
@@ -204,7 +206,7 @@ for my $case (
 	[ "'https://" . $etcd->endpoint(1) . "'", '08006', 'no TLS' ])
 {
 	my ($argument, $wanted, $what) = @$case;
-	($state, $words) = import_it("$argument, replace => true, revision => 'bump'");
+	($state, $words) = import_it("$argument, replace => true, everything => true, revision => 'bump'");
 	is($state, $wanted, "$what: $wanted") or diag($words);
 }
 
@@ -252,7 +254,7 @@ for my $case (
 {
 	my ($wanted, $what, @answers) = @$case;
 	my ($pid, $port) = liar(@answers);
-	($state, $words) = import_it("'http://127.0.0.1:$port', replace => true, revision => 'bump'");
+	($state, $words) = import_it("'http://127.0.0.1:$port', replace => true, everything => true, revision => 'bump'");
 	is($state, $wanted, "$what: $wanted") or diag($words);
 	kill('KILL', $pid);
 	waitpid($pid, 0);
@@ -260,7 +262,7 @@ for my $case (
 
 my ($pid, $port) = liar();
 my ($out, $err);
-$cluster->node($leader)->psql('postgres', "SET statement_timeout = '500ms'; SELECT quorum.import_from_etcd('http://127.0.0.1:$port', replace => true, revision => 'bump')",
+$cluster->node($leader)->psql('postgres', "SET statement_timeout = '500ms'; SELECT quorum.import_from_etcd('http://127.0.0.1:$port', replace => true, everything => true, revision => 'bump')",
 	stderr => \$err, on_error_stop => 0);
 like($err, qr/statement timeout/, 'a silent endpoint can be waited for no longer');
 is(waitpid($pid, POSIX::WNOHANG), 0, 'than one wants: the endpoint is still there');
@@ -287,10 +289,10 @@ my $secure = QuorumCluster->new('secure', members => 1,
 $secure->sql(1, q{SET pg_quorum.commit_mode = immediate;
 	SELECT quorum.put('from/' || i, 'one of us') FROM generate_series(1, 500) AS i});
 $secure->wait_until('the gateway', sub { defined IO::Socket::INET->new("127.0.0.1:$gateway_port") });
-($state, $words) = import_it("'https://127.0.0.1:$gateway_port', replace => true, revision => 'bump'");
+($state, $words) = import_it("'https://127.0.0.1:$gateway_port', replace => true, everything => true, revision => 'bump'");
 is($state, '08006', 'a certificate that nobody vouches for is refused');
 like($words, qr/certificate/, 'and why is said');
-($state, $words) = import_it("'https://localhost:$gateway_port', replace => true, revision => 'bump', ca_file => '$folder/server.crt'");
+($state, $words) = import_it("'https://localhost:$gateway_port', replace => true, everything => true, revision => 'bump', ca_file => '$folder/server.crt'");
 is($state, '08006', 'so is one of another name');
 ($state, $words) = import_it("'https://127.0.0.1:$gateway_port', ca_file => '$folder/none'");
 is($state, '58030', 'a file that is not there');
@@ -301,14 +303,14 @@ for my $files ("cert_file => '$folder/none'", "cert_file => '$folder/server.crt'
 }
 unlike(slurp_file('/proc/' . (split(/\n/, slurp_file($cluster->node($leader)->data_dir . '/postmaster.pid')))[0] . '/maps'),
 	qr/libcurl/, 'the postmaster has not loaded libcurl');
-$cluster->sql($leader, "SELECT quorum.import_from_etcd('https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', replace => true, revision => 'bump')");
+$cluster->sql($leader, "SELECT quorum.import_from_etcd('https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', replace => true, everything => true, revision => 'bump')");
 is($cluster->sql($leader, q{SELECT quorum.count('from/', prefix => true)}), '500', 'and a good one taken: a cluster of ours copies another');
 is($cluster->sql($leader, 'SELECT enabled FROM quorum.auth_status()'), 'f', 'with authentication off, as it is there');
 
 $secure->node(1)->append_conf('postgresql.conf', "pg_quorum.client_cert_auth = on\npg_quorum.trusted_ca_file = '$folder/server.crt'");
 $secure->node(1)->restart;
 $secure->leader;
-my $again = "'https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', replace => true, revision => 'bump'";
+my $again = "'https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', replace => true, everything => true, revision => 'bump'";
 ok($cluster->wait_until('the gateway', sub { $cluster->try_sql($leader, "SELECT quorum.import_from_etcd($again, cert_file => '$folder/server.crt', key_file => '$folder/server.key')") }),
 	'an endpoint that asks for a certificate gets it');
 is((import_it($again))[0], '08006', 'and refuses a client without one');
@@ -317,7 +319,7 @@ is((import_it($again))[0], '08006', 'and refuses a client without one');
 my $jumped = "'https://127.0.0.1:$gateway_port', ca_file => '$folder/server.crt', cert_file => '$folder/server.crt', key_file => '$folder/server.key'";
 my $source_revision = $secure->sql(1, q{CREATE TEMP TABLE saved AS SELECT * FROM quorum.export() WITH ORDINALITY AS e (chunk, n);
 	SELECT quorum.import('SELECT chunk FROM saved ORDER BY n', 'bump', true)});
-cmp_ok($cluster->sql($leader, "SELECT quorum.import_from_etcd($jumped, replace => true, revision => 'bump')"),
+cmp_ok($cluster->sql($leader, "SELECT quorum.import_from_etcd($jumped, replace => true, everything => true, revision => 'bump')"),
 	'<', 1.5 * $source_revision, 'the jumps of two clusters do not add up');
 is($cluster->sql($leader, q{SELECT quorum.count('from/', prefix => true)}), '500', 'and all keys arrive');
 

@@ -372,7 +372,7 @@ my $refusal = shell('pg_quorum restore piped');
 like($refusal, qr/^1: .*nothing was restored\nHint: Add --replace/s, 'a hint names the option');
 unlike($refusal, qr/=>|psql:/, 'and no SQL');
 sql('n1', q{SELECT quorum.put('a', 'later'), quorum.user_delete('alice')});
-is( shell('pg_quorum restore --replace --yes --revision 7000 - <binary 2>plan'),
+is( shell('pg_quorum restore --replace --everything --yes --revision 7000 - <binary 2>plan'),
 	"0: the store is at revision 7000\n",
 	'a copy is restored, at a chosen revision');
 is(sql('n1', "SELECT quorum.get('a'); $users"), "1\n$mapped", 'with its keys and users');
@@ -396,7 +396,7 @@ like(etcdctl($etcd->endpoint(1), qw(get a))->{out}, qr/^a\n1$/, 'etcd restores t
 $etcd->shut_down;
 shell('tar -czf member.tgz -C ' . $etcd->data_folder(1) . ' member');
 like(
-	shell("pg_quorum restore --replace --yes $_ 2>plan"),
+	shell("pg_quorum restore --replace --everything --yes $_ 2>plan"),
 	qr/^0: the store is at revision/,
 	"etcd's folder is restored: $_") for $etcd->data_folder(1) . '/member', 'member.tgz';
 is(sql('n1', $users), $mapped, 'etcd has kept the user map');

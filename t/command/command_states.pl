@@ -156,12 +156,13 @@ join NEW FIRST <invitation, join --name n2           ! 1 ! has not joined.*destr
 create --name n3 --address 127.0.0.1 --port $port{n2} --bin $bin ! 1 ! has the member "n2" already.*cannot be used
 backup nightly                                       ! 0 ! of another cluster, so it is kept
 backup thesis                                        ! 0 ! is not a backup
-restore --check first                                ! 0 ! $first.*$own.*ANOTHER.*authentication OFF.*go: "ann".*come: "mapped".*password.*"root"
+restore --check first                                ! 0 ! $first.*$own.*ANOTHER.*stay as they are
+restore --check --everything first                   ! 0 ! $first.*$own.*ANOTHER.*authentication OFF.*go: "ann".*come: "mapped".*password.*"root"
 restore --replace - <first >log                      ! 1 ! $first.*$own.*Type "yes" ! no
 restore --replace first 2>&1 | cat                   ! 0 ! nothing was restored ! no
 restore --replace - <first & wait \$!                ! 1 ! nothing was restored: there is no terminal ! yes
 restore --replace first                              ! 1 ! nothing was restored: there is no terminal
-restore --replace --yes - <first                     ! 0 ! A copy is kept.*the store is at revision
+restore --replace --everything --yes - <first        ! 0 ! A copy is kept.*the store is at revision
 TABLE
 unlike($said, qr/without (?:a|their) password/, 'a user who never had a password has not lost one');
 like(contents(copy_in($said)), qr/\A$own/, 'the copy has what was replaced');

@@ -213,7 +213,7 @@ like(
 	qr/\A0: .*valid for 100 days/s,
 	'other --days get another certificate');
 
-my @replace = (qw(restore --replace --yes), "$folder/backup");
+my @replace = (qw(restore --replace --everything --yes), "$folder/backup");
 unlike(command(@replace), qr/Clients hold/, 'a restore without clients tells of none');
 sql("SELECT quorum.put('leader', 'me', quorum.lease_grant(3600))");
 like(

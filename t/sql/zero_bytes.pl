@@ -48,7 +48,7 @@ $name = "r\0" . 'x' x 100;
 add_chunk(field(3, varint_field(2, 1)));
 add_chunk(field(4, field(2, 'r') . field(3, field(1, $name))));
 add_chunk(field(7, field(3, $digest)));
-$cluster->sql(1, 'SELECT quorum.import($$VALUES ' . join(', ', map { "(decode('${\hex_of($_)}', 'hex'))" } @chunks) . q{$$, 'bump', true)});
+$cluster->sql(1, 'SELECT quorum.import($$VALUES ' . join(', ', map { "(decode('${\hex_of($_)}', 'hex'))" } @chunks) . q{$$, 'bump', true, true)});
 is($cluster->sql(1, 'SELECT name FROM quorum.roles AS r(name)'), '\x' . hex_of($name), 'so is the name of an imported role');
 
 $cluster->stop;

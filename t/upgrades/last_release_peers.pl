@@ -53,6 +53,12 @@ like(
 	($cluster->sql_error(1, "BEGIN; SELECT quorum.put_sequential('q/', ''); COMMIT"))[1],
 	qr/cannot wait for the commit until all members are upgraded/,
 	'a commit sends no sequential key, which that member would ignore');
+like(
+	(   $cluster->sql_error(
+			1, q{SELECT quorum.put('used', '');
+			SELECT quorum.import('SELECT quorum.export()', replace => true)}))[1],
+	qr/cannot keep access and locks until all members are upgraded/,
+	'no import goes out with which that member would replace its users and locks');
 
 my %member = (present => 1, released => 3);
 my %session = map { $_ => RowLocker->new($cluster, $cluster->conninfo($member{$_})) } keys %member;
