@@ -52,7 +52,8 @@ our %OPTIONS = (
 	},
 	others => {
 		value => 'HOSTS',
-		help => 'found a cluster only if these machines, given with commas, have no member'
+		help => 'found a cluster only if these machines, given with commas, have no member, '
+		  . 'and serve only once one has joined'
 	},
 	authority =>
 	  { help => 'replace the certificate authority on all members, and revoke its certificates' },
@@ -221,10 +222,13 @@ our @COMMANDS = (
 		about => "Prints what the other machines have to run. $where_it_listens",
 		options => [
 			qw(address port client-url anonymous bin standalone foreground token-file others),
-			qw(restore bump revision if-needed)
+			qw(restore bump revision force if-needed)
 		],
 		refuses => [ $anonymous_needs_url, $foreground_has_no_end ],
-		help => \%help_for_new_member,
+		help => {
+			%help_for_new_member,
+			force => 'do not listen at the port for the members of an earlier cluster'
+		},
 		member => 'new',
 		run => 'Create::create',
 	},

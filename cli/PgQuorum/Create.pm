@@ -31,6 +31,7 @@ use PgQuorum::Gateway;
 use PgQuorum::History;
 use PgQuorum::Links;
 use PgQuorum::Member;
+use PgQuorum::Others;
 use PgQuorum::Peers;
 use PgQuorum::Prefixes;
 use PgQuorum::Remains;
@@ -141,12 +142,18 @@ sub fail_if_not_served
 		'Remove the cause, or choose another URL with "pg_quorum serve URL".');
 }
 
-# Check that the member's ports and folders are free, and write its description.
-sub reserve_member
+sub check_machine
 {
 	my ($member, $option, $what_it_is) = @_;
 	warn_of_other_members($member, $what_it_is);
 	require_servable_urls($member, $option);
+	return;
+}
+
+# Check that the member's port and folders are free, and write its description.
+sub reserve_member
+{
+	my ($member) = @_;
 	$member->reserve;
 	PgQuorum::Repeat::begin($member) if $member->is_only_named || $member->stage;
 	return;
@@ -164,6 +171,22 @@ sub make_certificate
 # ---------------------------------------------------------------------------
 # "create"
 
+sub require_no_survivors
+{
+	my ($member) = @_;
+	progress('listening for the members of an earlier cluster');
+	my $remains = PgQuorum::Remains->by_survivors($member) // return;
+	return fail($remains->explanation);
+}
+
+# The other machines may have a cluster whose members are stopped, and those would not join.
+sub wants_second_member
+{
+	my ($member, $option) = @_;
+	my @others = PgQuorum::Others::addresses_in($option, $member->{port});
+	return @others > 0;
+}
+
 # Make the authority, the certificate and the instance of a cluster's first member.
 sub make_first_member
 {
@@ -171,12 +194,15 @@ sub make_first_member
 
 	# A damaged backup is refused before anything is made.
 	PgQuorum::Restore::open_and_check($option->{restore}) if defined $option->{restore};
-	reserve_member($member, $option, 'the first of another cluster');
+	check_machine($member, $option, 'the first of another cluster');
+	require_no_survivors($member) if !$option->{force};
+	reserve_member($member);
 	make_certificate($member, $option, authority => 1);
 
 	my %settings = wanted_gateway_settings($member, $option);
 	$settings{'pg_quorum.initial_cluster'} = "$member->{name}=" . $member->conninfo;
 	$settings{'pg_quorum.initial_cluster_state'} = 'restore' if defined $option->{restore};
+	$settings{'pg_quorum.founding_quorum'} = 'two' if wants_second_member($member, $option);
 
 	# The ids are hashes of this setting and the name, and must differ from those of other clusters.
 	$settings{'pg_quorum.initial_cluster_token'} = PgQuorum::Trust::random_word();
@@ -211,6 +237,11 @@ sub create
 			'Repeat that. ' . hint_to_start_over($member));
 	}
 	check_gateway_settings($member, $option);
+	my $awaits_second = written_setting($member, 'pg_quorum.founding_quorum') eq 'two';
+	if (wants_second_member($member, $option) && !$awaits_second)
+	{
+		fail("member \"$name\" was begun without --others", hint_to_start_over($member));
+	}
 
 	$member->start;
 	$member->settle;
@@ -219,6 +250,7 @@ sub create
 
 	my $address = PgQuorum::Address::with_port($member->{address}, $member->{port});
 	say_line("Member \"$name\" runs at $address.");
+	say_line('It serves no client until another machine has joined.') if $awaits_second;
 	my $problem = url_problem($member, $option);
 	PgQuorum::Serve::describe($member) if !defined $problem;
 	PgQuorum::History::set_default_retention($member);
@@ -327,7 +359,8 @@ sub make_joining_member
 	my $token = ask_token($option);
 	my $request = { token => $token, learner => $option->{learner} };
 	$request->{keeps_authority} = require_own_cluster($member, $token);
-	reserve_member($member, $option, 'a further one');
+	check_machine($member, $option, 'a further one');
+	reserve_member($member);
 	my $initial_cluster = PgQuorum::Trust::ask_admission($member, $host, $port, $request);
 
 	# From now on, "create" must not take the member for its own (Remains.pm).

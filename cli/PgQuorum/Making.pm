@@ -14,6 +14,7 @@
 #   child         the PgQuorum::Child that runs; its "errors" and "output" are beside it
 #   due           when to look again
 #   owes_token    the file of the token is to get a new one
+#   has_listened  for survivors; "survivors" is the PgQuorum::Remains if one has called
 #   explanation   why there is no member yet, or ""
 #   failure       the message with which the supervisor is to end, or undef
 #
@@ -34,6 +35,7 @@ use PgQuorum::Create;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Member;
 use PgQuorum::Others;
+use PgQuorum::Remains;
 use PgQuorum::Unit;
 
 # The pause after a look that has found nothing to do, and after a "join" that has failed
@@ -165,6 +167,17 @@ sub has_token
 	return $is_there;
 }
 
+# For "create": has a survivor called?  One call counts for good, since its caller may merely pause.
+sub has_survivors
+{
+	my ($self, $remains) = @_;
+	my $member = $remains->{planned} // $remains->{member};
+	return 0 if $self->{option}{force} || $member->is_made;
+	$self->{survivors} = PgQuorum::Remains->by_survivors($member) if !$self->{has_listened}++;
+	$self->wait_because($self->{survivors}->in_sentences) if $self->{survivors};
+	return defined $self->{survivors};
+}
+
 # Do what the remains of the member allow.  Returns true if it exists.
 sub look
 {
@@ -190,10 +203,14 @@ sub look
 		return 0;
 	}
 	return 0 if $command eq 'join' && !$self->has_token($remains);
+	return 0 if $command eq 'create' && $self->has_survivors($remains);
 
 	# With --if-needed, no token gets into the log.
 	my %plain = (%$option, 'if-needed' => 1);
 	delete $plain{foreground};
+
+	# The child need not listen again.
+	$plain{force} = 1 if $command eq 'create';
 	$self->start_child($command, \%plain, @{ $self->{arguments} });
 	return 0;
 }

@@ -1,5 +1,7 @@
 # PgQuorum::Others - what is known of the other machines, before a member founds or joins a cluster.
 #
+# The "survivors" of a cluster go on calling the port of a member whose machine was installed anew.
+#
 # Containers hand the token on in a file, on a volume that they share (--token-file).  A machine
 # that waits for it, and so has no member, says that by a "note": the file TOKEN.waiting.HOST.PORT.
 # A refused connection would not tell as much, since containers all start at the same moment.
@@ -14,9 +16,18 @@ package PgQuorum::Others;
 use strict;
 use warnings;
 use File::Basename 'dirname';
+use IO::Select;
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Listen;
 use PgQuorum::Remote;
+
+# The longest pause between two calls of a survivor: link_pause() in src/member/links/link.c
+use constant LISTEN_SECONDS => 3;
+
+# The first messages of a client of PostgreSQL that asks for encryption
+use constant TLS_REQUEST => pack('NN', 8, 80877103);
+use constant GSS_REQUEST => pack('NN', 8, 80877104);
 
 sub note_of
 {
@@ -96,6 +107,81 @@ sub traces
 	push(@traces, "\"$token_file\" has the token of a cluster")
 	  if defined $token_file && -s $token_file;
 	return @traces;
+}
+
+# Sockets at the addresses where the member's server will listen.  A machine need not have IPv6.
+sub open_listeners
+{
+	my ($member) = @_;
+	my $host = PgQuorum::Listen::setting_for($member->{address});
+	my ($ips, $problem) =
+	  $host eq PgQuorum::Listen::EVERYWHERE
+	  ? [ '0.0.0.0', '::' ]
+	  : PgQuorum::Address::look_up($host);
+	my @listeners;
+	for my $ip (@$ips)
+	{
+		my $socket = PgQuorum::Address::open_socket(
+			LocalHost => $ip,
+			LocalPort => $member->{port},
+			Listen => 64,
+			ReuseAddr => 1,
+			V6Only => 1,
+			Blocking => 0);
+		next if !$socket && $ip =~ /:/ && !$!{EADDRINUSE};
+		push(@listeners, $socket // fail("port $member->{port} cannot be used: $!"));
+	}
+	return @listeners if @listeners;
+	return fail("could not listen at $host: " . ($problem // $!));
+}
+
+# Read what a caller has sent, and deny it encryption.  Returns whether the call goes on.  A member
+# then hangs up.  A probe does not ask for TLS, and most clients go on without it.
+sub continue_call
+{
+	my ($call) = @_;
+	my $socket = $call->{socket};
+	if (!sysread($socket, $call->{bytes}, 8 - length($call->{bytes}), length($call->{bytes})))
+	{
+		$call->{is_member} = $call->{wants_tls} && $call->{bytes} eq '';
+		return 0;
+	}
+	return 1 if length($call->{bytes}) < 8;
+	$call->{wants_tls} = $call->{bytes} eq TLS_REQUEST;
+	return 0 if !$call->{wants_tls} && $call->{bytes} ne GSS_REQUEST;
+	$call->{bytes} = '';
+	local $SIG{PIPE} = 'IGNORE';
+	return write_all($socket, 'N');
+}
+
+# Listen at the port of a member that is not made yet.  Returns the IP address of the first caller
+# that may be a survivor, or undef.
+sub first_survivor
+{
+	my ($member) = @_;
+	my $select = IO::Select->new(open_listeners($member));
+	my %call_of;
+	my $end = PgQuorum::Common::now() + LISTEN_SECONDS;
+	while ((my $seconds = $end - PgQuorum::Common::now()) > 0)
+	{
+		for my $socket ($select->can_read($seconds))
+		{
+			my $call = $call_of{$socket};
+			if (!$call)
+			{
+				my $caller = $socket->accept // next;
+				$call_of{$caller} = { socket => $caller, ip => $caller->peerhost, bytes => '' };
+				$select->add($caller);
+			}
+			elsif (!continue_call($call))
+			{
+				return $call->{ip} if $call->{is_member};
+				$select->remove($socket);
+				delete $call_of{$socket};
+			}
+		}
+	}
+	return;
 }
 
 1;

@@ -96,7 +96,8 @@ sub of_member
 {
 	my ($class, $member) = @_;
 	my $self = bless { name => $member->{name}, member => $member }, $class;
-	return $self->in_conversion if PgQuorum::OldLayout::is_converting($member->folder, $self->{name});
+	return $self->in_conversion
+	  if PgQuorum::OldLayout::is_converting($member->folder, $self->{name});
 	PgQuorum::OldLayout->recognise($member);
 	my $stage = $member->stage;
 	return $self->in_state('new') if $member->is_only_named;
@@ -185,6 +186,22 @@ sub judge_others
 	);
 }
 
+# For a member that is to found a cluster: listen at its port, which takes some seconds.  Returns an
+# object in the state "elsewhere" if a survivor calls there; otherwise undef.
+sub by_survivors
+{
+	my ($class, $member) = @_;
+	$member->require_free_port;
+	my $caller = PgQuorum::Others::first_survivor($member) // return;
+	my $self = bless { name => $member->{name} }, $class;
+	return $self->in_state(
+		'elsewhere',
+		"$caller calls the port $member->{port}, as the members of a cluster call a lost one",
+		'If most of its members are lost, run "pg_quorum recover" there first. '
+		  . 'If that machine has only a client, or a cluster that you give up, stop it or add --force.'
+	);
+}
+
 # The mount points without their volume, in the places where this member would be
 sub absent_volumes
 {
@@ -199,7 +216,8 @@ sub gather
 {
 	my ($class, $name, $option, $plan) = @_;
 	my $self = bless { name => $name, state => 'new' }, $class;
-	return $self->in_conversion if PgQuorum::OldLayout::is_converting(PgQuorum::Member::home(), $name);
+	return $self->in_conversion
+	  if PgQuorum::OldLayout::is_converting(PgQuorum::Member::home(), $name);
 	if (-e PgQuorum::Member::home() . "/$name/member")
 	{
 		$self = $class->of_member(PgQuorum::Member->find($name));

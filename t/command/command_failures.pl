@@ -180,7 +180,7 @@ for my $words (['completion'], [qw(etcd --version)])
 	try_failures($words, kinds => 3, done => sub { $_[0] eq "$expected\n" });
 }
 
-my @create = (qw(create --name n1 --address 127.0.0.1 --port), $port, '--bin', $bin);
+my @create = (qw(create --force --name n1 --address 127.0.0.1 --port), $port, '--bin', $bin);
 try_failures(
 	\@create,
 	kinds => 1,

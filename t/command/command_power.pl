@@ -82,7 +82,7 @@ sub alone
 {
 	return if has_member() && is_alone();
 	clear();
-	$host->pg_quorum('create', new_member());
+	$host->pg_quorum(qw(create --force), new_member());
 	sql("SELECT quorum.put('kept', 'yes')");
 	return;
 }
@@ -99,7 +99,7 @@ sub joined
 # from its output whether its work is done.
 my @cases = (
 	[
-		create => sub { clear(); ('create', new_member()) },
+		create => sub { clear(); (qw(create --force), new_member()) },
 		sub {
 			$_[0] =~ /asks for this token/ && sql("SELECT quorum.put('kept', 'yes')") && is_whole();
 		}

@@ -141,6 +141,18 @@ like(
 # n2 leaves, and then has the last copy.
 $n2->must('pg_quorum destroy --yes');
 $n2->join_cluster($n1);
+
+# No recovery connects the cluster that a removed member founds with its old one, so both go on.
+result($n1, "SELECT quorum.member_remove('n2')");
+result($n2, "SELECT 1 FROM quorum.status WHERE role = 'removed'");
+result($n2, 'SELECT quorum.new_cluster(-2, force => true)');
+result($n2, "SELECT quorum.put('k', 'other')");
+my $over = 'pg_quorum rejoin ' . $n1->address;
+like(command($n2, $over), qr/\A1: .*no recovery is known.*--force/s, 'a working cluster stays');
+like(
+	command($n2, "$over --force"),
+	qr/\A0: .*will be given up.*A copy is kept.*has joined/s,
+	'unless it is given up by force');
 $n2->must('pg_quorum leave');
 pg_ctl($n1, 'stop');
 like(
@@ -152,16 +164,5 @@ like(
 	qr/\A0: .*will be lost.*voters are: n2\./s,
 	'with which it founds a cluster');
 is(result($n2, "SELECT quorum.get('k')"), 'new', 'that has its keys');
-
-# No recovery connects that cluster with the one that n2 has left, so both go on.
-pg_ctl($n1, 'start');
-result($n1, "SELECT quorum.put('k', 'other')");
-my $over = 'pg_quorum rejoin ' . $n2->address;
-like(command($n1, $over), qr/\A1: .*no recovery is known.*--force/s, 'a working cluster stays');
-like(
-	command($n1, "$over --force"),
-	qr/\A0: .*will be given up.*A copy is kept.*has joined/s,
-	'unless it is given up by force');
-is(result($n1, "SELECT quorum.get('k')"), 'new', 'for the one that was named');
 
 done_testing();

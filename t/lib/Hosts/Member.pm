@@ -66,7 +66,9 @@ sub own_options
 sub create
 {
 	my ($self, @options) = @_;
-	my $output = $self->pg_quorum('create', $self->own_options(@options));
+
+	# This saves the seconds of listening for survivors, which t/identity/survivors.pl tests.
+	my $output = $self->pg_quorum(qw(create --force), $self->own_options(@options));
 	$self->adopt_member;
 	return $output;
 }
@@ -193,7 +195,8 @@ sub save_log
 	my ($self) = @_;
 	return if !$self->{member};
 	my $copy = 'timeout -s KILL 5 cp --no-preserve=mode "$0" "$1" 2>/dev/null';
-	system('sh', '-c', $copy, $self->path($self->data_dir . '/server.log'), "$self->{logs}/server.log");
+	system('sh', '-c', $copy, $self->path($self->data_dir . '/server.log'),
+		"$self->{logs}/server.log");
 	return;
 }
 
@@ -245,8 +248,8 @@ sub psql
 			%args, stdin => $sql)
 	) if !Psql::takes($sql) || !$self->is_running || grep { !/^(?:on|timeout)$/ } keys %args;
 
-	my $psql =
-	  Psql->of($self->psql_target($args{on}), $self->command(['psql'], user => $self->psql_user($args{on})));
+	my $psql = Psql->of($self->psql_target($args{on}),
+		$self->command(['psql'], user => $self->psql_user($args{on})));
 	my ($status, @texts) =
 	  $psql->run($sql, timeout => $args{timeout} // 300, VERBOSITY => 'verbose');
 	return ($status // 137, @texts);
