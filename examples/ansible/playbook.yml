@@ -9,7 +9,7 @@
     package_folder: "{{ playbook_dir }}/../../build/packages"
     packages: ["postgresql-{{ postgres_version }}-quorum", pg-quorum-common]
     member_options: >-
-      --if-needed --standalone --name {{ inventory_hostname }} --address {{ address }}
+      --if-needed --name {{ inventory_hostname }} --address {{ address }}
       --client-url https://{{ address }}:2379
     others: >-
       {{ ansible_play_hosts | difference([inventory_hostname])
@@ -84,6 +84,12 @@
     # This takes up a volume that a reinstalled machine has kept, and fails if data is missing.
     - name: Start the members that exist
       ansible.builtin.command: pg_quorum start --if-needed --name {{ inventory_hostname }}
+      when: inventory_hostname in members
+      register: result
+      changed_when: result.stdout_lines[-1:] == ['changed']
+
+    - name: Move the members that are clusters of Debian into one folder
+      ansible.builtin.command: pg_quorum convert --if-needed --name {{ inventory_hostname }}
       when: inventory_hostname in members
       register: result
       changed_when: result.stdout_lines[-1:] == ['changed']

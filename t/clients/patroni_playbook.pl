@@ -92,7 +92,6 @@ subtest "Debian's cluster has Patroni's port" => sub {
 	Failover::Page::follow($site, 'Free the port 5432', only => $n3);
 	$site->run_playbook;
 	ok($site->witness->next_commit(Failover::Site::PATIENCE), 'without it, a primary runs');
-	ok($site->is_standalone($_), $_->name . ' stands alone') for @hosts;
 };
 
 my $identity = identity($n1) // BAIL_OUT('there is no cluster');

@@ -1,8 +1,8 @@
-# Patroni's primary stays through the page's sections on upkeep: the change to standalone members,
-# unattended upgrades, an outage of the store with failsafe_mode, and the way back to etcd.
+# Patroni's primary stays through the page's sections on upkeep: the conversion of the members, a
+# restore, unattended upgrades, an outage of the store with failsafe_mode, and the way back to etcd.
 #
 # Tier: all
-# Needs: hosts, ansible, patroni, packaging, etcd, psycopg2, systemd, real-initdb
+# Needs: hosts, ansible, patroni, packaging, etcd, psycopg2, systemd, real-initdb, last-release
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -72,24 +72,41 @@ sub primary_logs
 	return index($primary->read_file('/var/log/patroni.log'), $text) >= 0;
 }
 
-subtest 'the playbook leaves clusters of Debian as they are' => sub {
-	my $starts = starts();
+subtest 'the members are converted' => sub {
+	my $files = patronis_files();
+	my $query =
+	  "SELECT cluster_id, string_agg(id::text, ' ' ORDER BY id) FROM quorum.status, (SELECT id FROM quorum.members) m GROUP BY 1";
+	my $identity = $site->ask_member($primary, $query) // BAIL_OUT('there is no cluster');
+	like(
+		$_->must('pg_lsclusters'),
+		qr/quorum_n\d +5440 +online/,
+		$_->name . ' has a cluster of Debian') for @hosts;
+
+	# The page converts one member, and the playbook the other two at once.
+	Failover::Page::follow(
+		$site, 'Upgrade pg_quorum',
+		only => $replicas[0],
+		edit => sub { s/apt install\K/ --reinstall/ });
+	is_deeply(patronis_files(), $files, "Patroni's files are the same");
+	$site->type($_, 'dpkg -i *.deb') for $site->others($replicas[0]);
 	$site->run_playbook;
-	like($_->must('pg_lsclusters'), qr/quorum_n\d +5440 +online/, $_->name . ' has its cluster')
+	unlike($_->must('pg_lsclusters'), qr/quorum/, $_->name . ' has none afterwards') for @hosts;
+	is($site->ask_member($_, $query), $identity, $_->name . ' has the same cluster and members')
 	  for @hosts;
-	is_deeply(starts(), $starts, 'no member has restarted');
+	like($_->must(PATRONICTL . ' list'), qr/Leader/, 'Patroni gets in on ' . $_->name) for @hosts;
 	is($site->run_playbook, 0, 'a second run changes nothing');
-	primary_has_stayed('the playbook');
+	primary_has_stayed('the conversion');
 };
 
-subtest 'the members change over' => sub {
-	my $files = patronis_files();
-	Failover::Upgrades::change_over($site);
-	unlike($_->must('pg_lsclusters'), qr/quorum/, $_->name . ' has no cluster of Debian')
-	  for @hosts;
-	is_deeply(patronis_files(), $files, "Patroni's files are the same");
-	like($_->must(PATRONICTL . ' list'), qr/Leader/, $_->name . ' gets in with them') for @hosts;
-	primary_has_stayed('the change');
+subtest 'a backup is restored while Patroni runs' => sub {
+	my $edit = PATRONICTL . ' edit-config --force --set maximum_lag_on_failover=';
+	$site->type($primary, "${edit}1111111");
+	Failover::Page::follow($site, 'Make a backup');
+	$site->type($primary, "${edit}2222222");
+	Failover::Page::follow($site, 'Restore a backup');
+	like($primary->must(PATRONICTL . ' show-config'), qr/1111111/, 'the configuration is back');
+	sleep(Failover::Site::TTL);
+	primary_has_stayed('the restore');
 };
 
 subtest 'both replicas upgrade PostgreSQL at once' => sub {

@@ -19,7 +19,7 @@
 #   PGQ_CASES          names from the tables in t/lib/Failover, which are taken in place of draws
 #
 # Tier: all
-# Needs: hosts, ansible, patroni, packaging, etcd, psycopg2, systemd, newest-patroni, real-initdb
+# Needs: hosts, ansible, patroni, packaging, etcd, psycopg2, systemd, newest-patroni, real-initdb, last-release
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -105,13 +105,19 @@ sub replace_machine
 	return shut_out($site, $dice);
 }
 
+# The backup is from the beginning of the round, so it can name another primary.
+sub old_backup
+{
+	my ($site, $dice) = @_;
+	my @roles = $dice->shuffled($site->hosts);
+	$roles[0]->write_file('/root/store.snapshot', $site->{backup});
+	return Failover::Page::follow($site, 'Restore a backup', roles => \@roles);
+}
+
 sub upgrade
 {
 	my ($site) = @_;
-	return Failover::Page::follow(
-		$site,
-		'Upgrade pg_quorum',
-		edit => sub { s/apt install\K/ --reinstall/ });
+	return Failover::Setups::upgrade_by_page($site);
 }
 
 # Debian's own package, with its scripts
@@ -128,7 +134,6 @@ sub upgrade_postgresql
 sub upgrade_replicas
 {
 	my ($site) = @_;
-	Failover::Upgrades::change_over($site);
 	Failover::Upgrades::upgrade_slowly($site, $site->others($site->await_primary->{host}));
 	return;
 }
@@ -145,6 +150,7 @@ our %STEPS = (
 		)
 	],
 	restore => [ 3, anywhere('pg_quorum backup now && pg_quorum restore --replace --yes now') ],
+	old_backup => [ 2, \&old_backup ],
 	restart_all => [ 2, \&restart_all ],
 	stop_service => [ 1, \&stop_service ],
 	reboot => [ 2, \&reboot ],

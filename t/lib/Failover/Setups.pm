@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use Failover::Page;
 use Hosts::Debian;
+use Releases;
 use Timeout 'happens_within';
 
 # PostgreSQL is installed already, so its package makes no cluster "main".
@@ -148,30 +149,49 @@ sub from_etcd
 	return;
 }
 
-# For Page::follow(): make members as clusters of Debian, with the options that release 1.2.0 has.
-sub without_standalone
+sub upgrade_by_page
 {
-	s/ --others \S+//;
-	return s/\$MEMBER/\${MEMBER#--standalone }/;
+	my ($site) = @_;
+	return Failover::Page::follow(
+		$site,
+		'Upgrade pg_quorum',
+		edit => sub { s/apt install\K/ --reinstall/ });
 }
 
+# The command of the last release makes the members, as clusters of Debian.  Its packages stay
+# installed, and today's are in /root.
 sub among_debians_clusters
 {
 	my ($site) = @_;
-	install_packages($site, $_) for $site->hosts;
-	Failover::Page::follow($site, 'Make the members', edit => \&without_standalone);
-	Failover::Page::follow($site, 'Start Patroni');
+	my $packages = '/run/bed/last-release';
+	mkdir($packages);
+	Hosts::Debian::provide_packages($packages, last_release()->{source});
+	for my $host ($site->hosts)
+	{
+		$host->must('mkdir /root/old');
+		Hosts::System::must('cp', glob("$packages/*"), $host->path('/root/old'));
+		$site->type($host, 'dpkg -i old/*.deb');
+	}
+	Failover::Page::follow($site, $_) for 'Make the members', 'Start Patroni';
 	return;
 }
 
-# Only with what release 1.2.0 has.  The files get the names that "pg_quorum client" would choose.
+sub by_conversion
+{
+	my ($site) = @_;
+	among_debians_clusters($site);
+	$site->{promised_reign} = $site->await_replicas;
+	return upgrade_by_page($site);
+}
+
+# With SQL in place of "auth" and "client".  The files get the names that "client" would choose.
 sub by_hand
 {
 	my ($site) = @_;
 	my $enable =
 	  "SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), quorum.auth_enable()";
 	Failover::Page::follow($site, 'Install the packages');
-	my $edit = sub { s/auth on/psql -c "$enable"/ || without_standalone() };
+	my $edit = sub { s/auth on/psql -c "$enable"/ };
 	Failover::Page::follow($site, 'Make the members', edit => $edit);
 	$site->type($_, <<'SHELL') for $site->hosts;
 set -e
@@ -181,7 +201,6 @@ pg_quorum psql -c "SELECT quorum.role_add('$user'), quorum.user_add('$user', 'se
 pg_quorum client-certificate $user --out /etc/patroni/quorum
 echo secret >/etc/patroni/quorum/$user.password
 chown -R postgres /etc/patroni/quorum
-chown postgres /var/lib/postgresql/*
 SHELL
 	my $files = '/etc/patroni/quorum';
 	start_patroni_with(
@@ -196,7 +215,7 @@ our %SETUPS = (
 	page => [ 3, \&by_page ],
 	playbook => [ 3, \&by_playbook ],
 	etcd => [ 2, \&from_etcd ],
-	clusters => [ 1, \&among_debians_clusters ],
+	clusters => [ 1, \&by_conversion ],
 	hand => [ 1, \&by_hand ]);
 
 1;

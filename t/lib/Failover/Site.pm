@@ -119,12 +119,6 @@ sub ask_member
 	return $status == 0 ? $output : undef;
 }
 
-sub is_standalone
-{
-	my (undef, $host) = @_;
-	return -l $host->path('/etc/pg_quorum/' . $host->name);
-}
-
 # Run the playbook with these further variables, and return its status and its output.  In place of
 # ssh, Ansible gets a script that enters the host.  That begins a session too, and so gets its own
 # share of the processors.

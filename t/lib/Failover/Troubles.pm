@@ -13,7 +13,6 @@ use strict;
 use warnings;
 use Failover::Page;
 use Failover::Routine;
-use Failover::Setups;
 
 my @HASTY_COMMANDS = (
 	'restart', 'stop --yes', 'transfer', 'renew',
@@ -33,7 +32,7 @@ my @FAULTS = (
 	sub { $_[0]->cut_power($_[1]) },
 	sub { $_[0]->boot($_[1]) },
 	sub {
-		$_[0]->attempt($_[1], 'systemctl kill --signal KILL "postgresql@*quorum*" "pg_quorum-*"');
+		$_[0]->attempt($_[1], 'systemctl kill --signal KILL "pg_quorum-*"');
 	});
 
 # Faults and commands follow each other, before the members have noticed the last.
@@ -64,14 +63,13 @@ sub broken_member
 {
 	my ($site, $dice) = @_;
 	my $host = $dice->one_of($site->hosts);
-	my $data = $site->is_standalone($host) ? '/etc/pg_quorum/$NAME/data' : $host->data_dir;
-	$site->type($host, "pg_quorum stop --yes && rm $data/global/pg_control");
+	$site->type($host, 'pg_quorum stop --yes && rm /etc/pg_quorum/$NAME/data/global/pg_control');
 	$host->{has_lost_member} = 1;
 	return $site->boot($host);
 }
 
-# A member has gone, and the operator repeats "create" on its machine: as on the page, which is
-# refused, and then without naming the others.
+# A member has gone, and the operator repeats "create" on its machine.  That is refused as on the
+# page, and also without naming the others.  Then the operator insists.
 sub second_create
 {
 	my ($site, $dice) = @_;
@@ -79,9 +77,13 @@ sub second_create
 	my $others = join(',', map { $_->address } $site->others($host));
 	my ($create) = Failover::Page::commands('Make the members');
 	$site->type($host, 'pg_quorum destroy --yes');
-	my ($status) = $site->attempt($host, $create->{line} =~ s/--others \K\S+/$others/r);
-	$site->wrong('repeat', '"create" has made a second cluster') if $status == 0;
-	$site->type($host, $create->{line} =~ s/--others \S+//r);
+	my $alone = $create->{line} =~ s/--others \S+//r;
+	for my $line ("$alone --others $others", $alone)
+	{
+		my ($status) = $site->attempt($host, $line);
+		$site->wrong('repeat', '"create" has made a second cluster') if $status == 0;
+	}
+	$site->type($host, "$alone --force");
 	$host->{has_lost_member} = 1;
 	return;
 }
@@ -106,19 +108,6 @@ sub lost_majority
 	return;
 }
 
-# The backup is from the beginning of the round, so it can name another primary.
-sub old_backup
-{
-	my ($site) = @_;
-	my $primary = $site->await_primary->{host};
-	my @replicas = $site->others($primary);
-	$primary->write_file('/root/store.snapshot', $site->{backup});
-	Failover::Page::follow($site, 'Restore a backup', roles => [ $primary, @replicas ]);
-	Failover::Setups::await_listed($site, $primary, 1);
-	$site->type($_, 'systemctl start patroni') for @replicas;
-	return;
-}
-
 # By name: the weight and the function
 our %TROUBLES = (
 	bad_day => [ 6, \&bad_day ],
@@ -126,7 +115,6 @@ our %TROUBLES = (
 	broken_member => [ 1, \&broken_member ],
 	second_create => [ 1, \&second_create ],
 	lost_first_machine => [ 1, \&lost_first_machine ],
-	lost_majority => [ 1, \&lost_majority ],
-	old_backup => [ 2, \&old_backup ]);
+	lost_majority => [ 1, \&lost_majority ]);
 
 1;

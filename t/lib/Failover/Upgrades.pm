@@ -9,7 +9,6 @@ package Failover::Upgrades;
 
 use strict;
 use warnings;
-use Failover::Page;
 use Failover::Site;
 use Hosts::Debian;
 use Timeout 'happens_within';
@@ -24,19 +23,6 @@ printf '%s\n' '#!/bin/sh' 'touch /run/held' 'while [ -e /run/held ]; do sleep 1;
 chmod 755 preinst
 dpkg-deb --build /tmp/slow /tmp/upgrade/slow.deb
 SHELL
-
-# Make all members stand alone, as the page says.
-sub change_over
-{
-	my ($site) = @_;
-	for my $host (grep { !$site->is_standalone($_) } $site->hosts)
-	{
-		my @roles = ($site->others($host), $host);
-		Failover::Page::follow($site, 'Change over to standalone members', roles => \@roles);
-		$site->await_members;
-	}
-	return;
-}
 
 # Install PostgreSQL's package again on these hosts at once.  It stays unpacked and not configured
 # on all of them for longer than Patroni's primary can do without the store.
