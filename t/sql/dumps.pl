@@ -3,6 +3,7 @@
 #
 # Tier: ci
 # Needs: nothing
+# Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -86,6 +86,9 @@ sub objects
 	$dump =~ s/^(?:UPDATE|ALTER TABLE) [^;]*pg\.dropped[^;]*;$//mg;
 	$dump =~ s/^.*pg\.dropped.*dummy.*$//mg;
 
+	# without the id of the configuration table
+	$dump =~ s/create_empty_extension.*?\K'\{\d+\}'//;
+
 	# without object ids, transaction ids, random words, and the value of an added column in earlier rows
 	my @lines = grep { !/^--|^$|binary_upgrade_set_(?:next|missing)|relfrozenxid|^WHERE oid = |^.(?:un)?restrict / }
 	  split(/\n/, $dump);
@@ -127,7 +130,7 @@ SELECT concat(prosrc, '(', pg_temp.names(proargtypes::oid[]), ') ', CASE WHEN pr
 	WHEN typname = 'fdw_handler' THEN 'fdw_handler ' || pg_temp.columns('quorum.keys'::regclass)
 	ELSE pg_temp.names(ARRAY[prorettype]) END,
 	CASE WHEN proisstrict THEN ' strict' END, CASE prokind WHEN 'p' THEN ' procedure' END)
-FROM pg_proc JOIN pg_type t ON t.oid = prorettype WHERE pronamespace = 'quorum'::regnamespace OR pronamespace = to_regnamespace('quorum_move') AND probin <> '';
+FROM pg_proc JOIN pg_type t ON t.oid = prorettype WHERE pronamespace = 'quorum'::regnamespace OR probin = '$libdir/pg_quorum';
 SQL
 }
 
