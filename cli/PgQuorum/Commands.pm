@@ -67,6 +67,7 @@ our %OPTIONS = (
 	  { help => 'do nothing if all is as asked; the last line is "changed" or "unchanged"' },
 	force => { help => 'go on even if that costs the majority, or takes a working member out' },
 
+	stale => { help => "without a majority, save the member's own state, which may lack writes" },
 	restore => {
 		value => 'FILE',
 		help => 'load this backup, or data directory of etcd, before any client is served'
@@ -122,7 +123,7 @@ my %help_for_new_member = (
 	name => 'the name of the new member',
 	data => "the member's folder (default for root: /var/lib/pg_quorum/NAME)");
 my $where_it_listens =
-  "The member's PostgreSQL listens on all addresses of this machine, not only on --address.";
+  "The member's PostgreSQL listens on all addresses of this machine, unless --address is the loopback.";
 my $hint_to_run_as_etcd = 'Start and stop that process as you would etcd.';
 
 # The next functions are conditions for the fields "looks" and "refuses" below.
@@ -359,8 +360,9 @@ our @COMMANDS = (
 		heading => 'Manage the data',
 		summary => 'save the store as a snapshot file of etcd',
 		arguments => ['FILE'],
-		about => 'FILE can be "-" for the standard output. A member that reaches no majority '
-		  . 'saves its own state, with a warning.',
+		about => 'FILE can be "-" for the standard output. The command fails if the member '
+		  . 'reaches no majority, since the backup could lack writes.',
+		options => ['stale'],
 		looks => 1,
 		run => 'Backup::backup',
 	},

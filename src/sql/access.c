@@ -17,6 +17,7 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "commands/dbcommands.h"
+#include "libpq/libpq-be.h"
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
@@ -106,16 +107,42 @@ sql_require_writable(const char *function)
 	role_prefix_require(false);
 }
 
+/* Is this a superuser on the member's own machine, as the command is? */
+static bool
+is_operator(void)
+{
+	return MyProcPort != NULL &&
+		MyProcPort->raddr.addr.ss_family == AF_UNIX && superuser() &&
+		!proxy_is_client();
+}
+
+/*
+ * Before a read that asks no quorum: wait while the member starts, and refuse
+ * those who would otherwise read an old state for ever.  The operator can
+ * always read, to save the data.
+ */
+static void
+require_own_state(void)
+{
+	member_await_start();
+	if (unlikely(member_is_quarantined()) && proxy_is_client())
+		member_refuse_quarantined();
+	if (likely(!member_is_outside()) || is_operator())
+		return;
+	member_refuse_quarantined();
+	ereport(ERROR,
+			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			 errreason("joining"),
+			 errmsg("this instance has not rejoined its cluster yet"),
+			 errhint("Use another member meanwhile.")));
+}
+
 /*
  * sql_begin_import_read() -- see sql.h.
  *
  * A standby replicates the PostgreSQL instance, but is not a member of the
  * cluster.  It cannot run a read barrier, so it serves only serializable
  * reads.
- *
- * On a member, a serializable read waits only while the member starts.  A
- * quarantined member serves it, so that an administrator can save the data.
- * But it refuses a proxy, which would otherwise read this old state for ever.
  */
 Relation
 sql_begin_import_read(bool serializable)
@@ -134,11 +161,7 @@ sql_begin_import_read(bool serializable)
 		member_read_barrier(-1);
 	}
 	else if (IsUnderPostmaster && !RecoveryInProgress())
-	{
-		member_await_start();
-		if (unlikely(member_is_quarantined()) && proxy_is_client())
-			member_refuse_quarantined();
-	}
+		require_own_state();
 	role_prefix_require(serializable);
 	return member_open_store();
 }
@@ -187,7 +210,7 @@ sql_begin_bounded_read(bool serializable, int64 max_staleness)
 				 errmsg("reads of bounded staleness are not possible on a standby"),
 				 errdetail("A standby is not a member of the cluster."),
 				 errhint("Pass serializable => true to read the state this standby has.")));
-	member_await_start();
+	require_own_state();
 	age = member_staleness();
 	if (age > max_staleness)
 		ereport(ERROR,

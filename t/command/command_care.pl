@@ -209,7 +209,7 @@ sql('n1',
 );
 on(qw(n2 stop --yes));
 like(
-	on('n1', 'backup', "$folder/survivor"),
+	on('n1', 'backup', '--stale', "$folder/survivor"),
 	qr/^0: WARNING: .*reaches no majority.*revision \d+/,
 	'a survivor saves its state, and says so');
 like(

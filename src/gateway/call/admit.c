@@ -7,6 +7,9 @@
  * status, its health, serializable reads, and snapshots of its copy.  It
  * refuses all other calls, which the client must send to another member.
  *
+ * A member that was removed only tells how it is.  Its keys, passwords and
+ * permissions may have changed in the cluster long ago.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -21,9 +24,8 @@
 #include "gateway/call/leader.h"
 #include "member/member.h"
 
-static const char *const learner_paths[] = {
+static const char *const status_paths[] = {
 	"/etcdserverpb.Maintenance/Status",
-	"/etcdserverpb.Maintenance/Snapshot",
 	"/grpc.health.v1.Health/Check",
 	"/grpc.health.v1.Health/List",
 	"/grpc.health.v1.Health/Watch",
@@ -31,19 +33,24 @@ static const char *const learner_paths[] = {
 };
 
 static bool
-learner_serves(const Call *call, const ProtobufCMessage *message)
+asks_for_status(const Call *call)
 {
-	int			i;
-
-	if (message->descriptor == &etcdserverpb__range_request__descriptor)
-		return ((const Etcdserverpb__RangeRequest *) message)->serializable &&
-			!call->method->server_streams;
-	for (i = 0; i < (int) lengthof(learner_paths); i++)
+	for (int i = 0; i < (int) lengthof(status_paths); i++)
 	{
-		if (strcmp(call->method->path, learner_paths[i]) == 0)
+		if (strcmp(call->method->path, status_paths[i]) == 0)
 			return true;
 	}
 	return false;
+}
+
+static bool
+learner_serves(const Call *call, const ProtobufCMessage *message)
+{
+	if (message->descriptor == &etcdserverpb__range_request__descriptor)
+		return ((const Etcdserverpb__RangeRequest *) message)->serializable &&
+			!call->method->server_streams;
+	return message->descriptor == &etcdserverpb__snapshot_request__descriptor ||
+		asks_for_status(call);
 }
 
 /* These may be serializable, and then need no other member */
@@ -57,6 +64,11 @@ reads_keys(const ProtobufCMessage *message)
 bool
 admit_call(Call *call, const ProtobufCMessage *message)
 {
+	if (unlikely(member_is_outside()) && !asks_for_status(call))
+	{
+		errors_finish_with(call, &error_stopped);
+		return false;
+	}
 	if (unlikely(member_is_learner()) && !learner_serves(call, message))
 	{
 		errors_finish_with(call, &error_learner);

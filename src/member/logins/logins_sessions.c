@@ -8,6 +8,10 @@
  * has been made again.  It ends when privileges are lowered, because it could
  * keep them with SET ROLE.
  *
+ * A member that was removed learns of no withdrawal, so it takes all access that
+ * the cluster has given for withdrawn.  The server's own roles are not touched,
+ * since they may use other databases.
+ *
  * A session fills its slot, and then reads the file of logins_file.c.  The
  * logins worker writes the file, and then reads the slots.  One sees the other.
  *
@@ -30,6 +34,8 @@
 #include "storage/spin.h"
 #include "utils/acl.h"
 
+#include "member/shmem/status.h"
+#include "member/state/timeouts.h"
 #include "member/trust/client_identity.h"
 #include "member/trust/peer_role.h"
 #include "member/trust/revocations.h"
@@ -125,6 +131,13 @@ logins_sessions_enter(const Port *port, int privileges)
 #endif
 	if (privileges == 0 && own.certificate.name[0] == '\0')
 		return;
+	if (privileges != 0 && member_is_outside())
+		ereport(FATAL,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("removed"),
+				 errmsg("this member is not part of its cluster"),
+				 errdetail("It was removed, or asks to rejoin."),
+				 errhint("Use another member.")));
 	strlcpy(own.role, port->user_name, sizeof(own.role));
 	own.privileges = privileges;
 	own.stamp = strcmp(own.certificate.name, own.role) == 0 ?
@@ -179,6 +192,17 @@ logins_sessions_note_privileges(const char *role, int privileges)
 	}
 }
 
+static Admitted
+session_in_slot(int i)
+{
+	Admitted	session;
+
+	SpinLockAcquire(&slots[i].mutex);
+	session = slots[i].session;
+	SpinLockRelease(&slots[i].mutex);
+	return session;
+}
+
 /* The process ids of the sessions that must end */
 static List *
 find_sessions(List *logins, List *revocations)
@@ -187,11 +211,8 @@ find_sessions(List *logins, List *revocations)
 
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		Admitted	session;
+		Admitted	session = session_in_slot(i);
 
-		SpinLockAcquire(&slots[i].mutex);
-		session = slots[i].session;
-		SpinLockRelease(&slots[i].mutex);
 		if (session.pid != 0 && must_end(&session, logins, revocations))
 			pids = lappend_int(pids, session.pid);
 	}
@@ -205,6 +226,21 @@ logins_sessions_end(List *logins, List *revocations)
 
 	foreach(cell, find_sessions(logins, revocations))
 		(void) kill(lfirst_int(cell), SIGTERM);
+}
+
+/* The delay lets a session that has removed the member get its answer */
+void
+logins_sessions_end_if_outside(void)
+{
+	if (!member_is_outside() || !member_lacks_leader(LEAVE_MS))
+		return;
+	for (int i = 0; i < MaxBackends; i++)
+	{
+		Admitted	session = session_in_slot(i);
+
+		if (session.pid != 0 && session.privileges != 0)
+			(void) kill(session.pid, SIGTERM);
+	}
 }
 
 bool

@@ -29,8 +29,9 @@ extern void logins_sessions_shmem_init(void);
 
 /*
  * In the authentication hook: note the role and the certificate of this session.
- * FATAL if the certificate is revoked, or if that cannot be told.  "privileges"
- * is the Login.Privileges of its role, a rank, or 0 if the role has no login.
+ * FATAL if the certificate is revoked, or if that cannot be told, and for a login
+ * on a member that was removed.  "privileges" is the Login.Privileges of its
+ * role, a rank, or 0 if the role has no login.
  */
 extern void logins_sessions_enter(const struct Port *port, int privileges);
 
@@ -42,6 +43,12 @@ extern void logins_sessions_note_privileges(const char *role, int privileges);
 
 /* Send SIGTERM to all sessions that must end.  Does not wait for them. */
 extern void logins_sessions_end(List *logins, List *revocations);
+
+/*
+ * On a member that was removed, end the sessions of all logins.  A pool would
+ * otherwise keep connections on which every call fails.
+ */
+extern void logins_sessions_end_if_outside(void);
 
 /* Is there still a session that must end? */
 extern bool logins_sessions_remain(List *logins, List *revocations);

@@ -129,6 +129,13 @@ member_is_quarantined(void)
 }
 
 bool
+member_is_outside(void)
+{
+	return member_shared->status.cause == CAUSE_REMOVED ||
+		member_shared->status.asks_to_rejoin;
+}
+
+bool
 member_lacks_leader(int64 ms)
 {
 	MemberStatus status;

@@ -95,6 +95,7 @@ typedef struct MemberStatus
 	uint64		instance;
 	char		name[MEMBER_NAME_LEN];
 	MemberRole	role;
+	bool		asks_to_rejoin; /* and still has its old store */
 	bool		stays_learner;	/* a learner, until an operator promotes it */
 	uint64		leader_id;		/* 0: none known */
 	ClockTime	leader_lost_at; /* 0: a leader is known, or none has been since
@@ -318,6 +319,13 @@ extern bool member_is_learner(void);
  * its store gets no changes.  Reads shared memory without a lock.
  */
 extern bool member_is_quarantined(void);
+
+/*
+ * Does this instance have a store, but no place in a cluster?  It was removed,
+ * or asks to be taken in again.  It learns of no new keys and of no withdrawn
+ * access, so it serves only its operator.  Reads shared memory without a lock.
+ */
+extern bool member_is_outside(void);
 
 /* Has this member known no leader for at least so many ms? */
 extern bool member_lacks_leader(int64 ms);

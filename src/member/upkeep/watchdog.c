@@ -36,6 +36,7 @@
 #include "authority/authority.h"
 #include "util/clock.h"
 #include "member/courier/courier.h"
+#include "member/logins/logins_sessions.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
@@ -199,6 +200,7 @@ watchdog_main(Datum arg)
 		timeout = Min(timeout, until_launch);
 		/* here, because this worker runs in every state of the member */
 		lapse_sessions_end();
+		logins_sessions_end_if_outside();
 		authority_renew();
 		server_log_rotate();
 		progress_note();

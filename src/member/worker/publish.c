@@ -387,6 +387,7 @@ publish_status(void)
 	strlcpy(status.name, setting_member_name, sizeof(status.name));
 	status.role = role_to_show();
 	status.cause = worker->cause;
+	status.asks_to_rejoin = worker->phase == PHASE_ASKING;
 	strlcpy(status.reason, worker->reason, sizeof(status.reason));
 	if (phase_is_unfounded())
 		status.trouble = TROUBLE_FOUNDING;
