@@ -16,7 +16,7 @@ use warnings;
 use PgQuorum::Address;
 use PgQuorum::Access;
 use PgQuorum::Common;
-use PgQuorum::Discard;
+use PgQuorum::Departure;
 use PgQuorum::Judge;
 use PgQuorum::Member;
 use PgQuorum::Migration;
@@ -244,7 +244,7 @@ sub destroy
 			  . 'whose other members will count it until it is removed there.');
 	}
 	push(@plan, harm_of($member, 'destroy')) if $other_members // $member->is_made;
-	PgQuorum::Discard::announce(
+	PgQuorum::Departure::announce_destroy(
 		$member, $option,
 		plan => \@plan,
 		name => $member->{name},
@@ -252,6 +252,7 @@ sub destroy
 		otherwise => 'nothing was removed');
 	$member->remove;
 	say_line("Member \"$member->{name}\" is removed from this machine.");
+	PgQuorum::Departure::name_lasting_files($member);
 	return;
 }
 
