@@ -12,6 +12,8 @@
 #   dropped    a role that is dropped is out
 #   ends       each command ends ...
 #   message    ... without an error of Perl
+#   refused    a line with a word too many fails, and changes nothing; ...
+#   words      ... or it does what that word says (see also random_slips.pl)
 #
 # PGQ_FAULT_SEED has the seeds of the first rounds, with commas, and further ones count on.  A seed repeats
 # the draws, but not who wins an election, or how far an interrupted command gets.

@@ -185,7 +185,8 @@ our %COMMANDS = (
 	backup => {
 		weight => 3,
 		draw => sub { $_[1]{keys} = $_->{held}; "$_[0]{files}/backup" . ++$_[0]{names} },
-		holds => sub { -s $_[1]{argument} },
+		forced => ['--stale'],
+		holds => sub { -s $_[1]{argument} && ($_[1]{line} =~ /--stale/ || $_->says('leader')) },
 		then => sub { push(@{ $_[0]{backups} }, { file => $_[1]{argument}, keys => $_[1]{keys} }) }
 	},
 	restore => {
@@ -195,7 +196,7 @@ our %COMMANDS = (
 			($_[2]->chance(0.8) ? '--replace ' : '')
 			  . ($_[2]->one_of(map { $_->{file} } @{ $_[0]{backups} }) // '/etc/hostname');
 		},
-		forced => ['--yes'],
+		forced => [ '--yes', '--everything', '--everything --yes' ],
 		holds => \&is_restored
 	},
 	history => {

@@ -16,6 +16,7 @@ use Operator::Commands;
 use Operator::Doctor;
 use Operator::Faults;
 use Operator::Rules;
+use Operator::Slips;
 use Operator::Terminal;
 use Operator::World;
 use Psql;
@@ -87,6 +88,8 @@ sub type_command
 {
 	my ($world, $dice) = @_;
 	my $call = draw_call($world, $dice) // return;
+	my $shell = Dice->new($world->{seed}, 'shell', $call->{line});
+	$call->{variables} = Operator::Slips::draw_variables($shell) if $shell->chance(0.3);
 	my $how =
 	  $dice->weighted(plain => 13, interrupted => 3, twice => 1, elsewhere => 1, beside => 2);
 	if ($how eq 'interrupted')
@@ -142,7 +145,6 @@ sub play
 		logs => $logs,
 		size => $dice->weighted(2 => 1, 3 => 10, 5 => 1),
 		gateway => $dice->chance(0.5),
-		debian => $dice->chance(0.15),
 		keys => $dice->one_of(0, 150));
 	$world->note("seed $seed: $world->{size} members"
 		  . ($world->{gateway} ? ", which serve etcd's API" : ''));
@@ -162,6 +164,8 @@ sub play
 		$own->chance($is_calm ? 0.5 : 0.15)
 		  ? cause_fault($world, $own)
 		  : type_command($world, $own);
+		my $slip = Dice->new($seed, $step, 'slip');
+		Operator::Slips::mistype_anywhere($world, $slip) if $slip->chance(0.5);
 	}
 
 	$world->note('the network heals, and the power returns');

@@ -4,6 +4,8 @@
 #   on          the machine
 #   line        for the shell
 #   token       for "join"
+#   variables   a hash of further ones for its environment
+#   no_terminal it runs as from cron, so nobody answers
 #   interrupt   "Ctrl-C", "a hangup" or "a power cut" ...
 #   after       ... after so many seconds
 # It gets:
@@ -52,6 +54,15 @@ sub attend
 	return 1;
 }
 
+# For the transcript
+sub surroundings
+{
+	my ($call) = @_;
+	my @facts =
+	  (sort(keys %{ $call->{variables} // {} }), $call->{no_terminal} ? 'no terminal' : ());
+	return join('', map { "$_; " } @facts);
+}
+
 # Run the calls at the same time, to their end.
 sub type
 {
@@ -59,10 +70,15 @@ sub type
 	for my $call (@calls)
 	{
 		$call->{announced} = '';
+		my @at_terminal =
+		  (qw(script --quiet --return --flush --command), $call->{line}, '/dev/null');
 		$call->{job} = $call->{on}->host->start(
-			[ qw(script --quiet --return --flush --command), $call->{line}, '/dev/null' ],
+			$call->{no_terminal}
+			? [ qw(setsid --wait bash -c), "$call->{line} </dev/null" ]
+			: \@at_terminal,
 			merge => 1,
 			env => {
+				%{ $call->{variables} // {} },
 				TERM => 'dumb',
 				PAGER => 'cat',
 				SHELL => '/bin/bash',
@@ -84,9 +100,10 @@ sub type
 		$call->{announced} = $call->{output} if $call->{line} =~ / --yes/;
 		$world->note(
 			sprintf(
-				'%s# %s    (%s%sstatus %d after %.0f s)',
+				'%s# %s    (%s%s%sstatus %d after %.0f s)',
 				$call->{on}->name,
 				$call->{line},
+				surroundings($call),
 				@calls > 1 ? 'two at once; ' : '',
 				$call->{interrupted} ? "interrupted by $call->{interrupt}; " : '',
 				$call->{status},
