@@ -223,10 +223,34 @@ for my $case (
 	$user = $owner;
 	$identity = make_sole($release, @$creation);
 	convert_with_cuts($n1, $what, @$options);
+	sql($n1, 'ALTER EXTENSION pg_quorum UPDATE') if !$release->{rolling};
 	is_converted($n1, $place, $identity);
 	destroy();
 }
 $user = 'root';
+
+# The WAL has a volume of its own, and the operator chooses again.
+$identity = make_sole($last);
+my $data = "/var/lib/postgresql/$version/quorum_n1";
+$n1->must("pg_quorum stop --yes && mv $data/pg_wal /srv/wal && ln -s /srv/wal $data/pg_wal");
+$n1->must('sync -f /srv');
+cut_after($n1, 9, qw(--data /srv/first));
+like(outcome($n1, qw(convert --data /srv/member)), qr/\A0 /, 'a conversion gets another folder');
+$n1->pg_quorum('start');
+is_converted($n1, '/srv/member', $identity);
+is($n1->must('readlink /srv/member/data/pg_wal; ls -d /srv/first*/ 2>/dev/null; true'),
+	'/srv/wal', 'the WAL has stayed, and the first folder has gone');
+destroy();
+
+$identity = make_sole($last);
+$n1->pg_quorum(qw(stop --yes));
+my $supervisor = $n1->start([qw(pg_quorum start --foreground)], stdin => '', merge => 1);
+$bed->wait_until('the start', sub { outcome($n1, 'status') =~ /\A0 / });
+like(outcome($n1, 'convert'), qr/\A0 /, 'a member is converted under a supervisor');
+is_converted($n1, '/var/lib/pg_quorum/n1', $identity);
+is($supervisor->stop, 0, 'which has stayed');
+ok(!runs($n1), 'and has run the server');
+destroy();
 
 make_sole($last);
 destroy();
