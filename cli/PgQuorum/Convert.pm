@@ -576,13 +576,14 @@ sub await_catching_up
 		'Do not restart another one before "pg_quorum doctor" finds nothing.');
 }
 
-# The turn of an interrupted command would keep the other members waiting.
+# The turn of an interrupted command would keep the other members waiting.  Once noted, it ends with
+# this process.
 sub end_earlier_turn
 {
 	my ($member) = @_;
 	return if PgQuorum::Migration::objection($member) || !$member->has_leader;
 	await_catching_up($member);
-	return PgQuorum::Restart::in_turn($member, { force => 1 }, sub { });
+	return PgQuorum::Restart::note_turn($member);
 }
 
 # Convert a member that runs, when the cluster can spare it.
@@ -601,7 +602,7 @@ sub convert_in_turn
 		$convert->();
 		await_catching_up($member) if $had_leader;
 	};
-	return PgQuorum::Restart::in_turn($member, { %$option, needs_turn => 1 }, $convert_and_wait);
+	return PgQuorum::Restart::in_turn($member, $option, $convert_and_wait);
 }
 
 # The PgQuorum::Remains of the member that the options mean.  Holds its lock until this process ends.

@@ -265,7 +265,7 @@ sub crash_leaders
 	for my $leader (@others, @others)
 	{
 		await_cluster($leader);
-		$leader->kill_processes_of('postgres');
+		$leader->kill_processes_of($leader->server_user);
 		$bed->leader(grep { $_ != $leader } $site->members);
 		$leader->start_server;
 	}

@@ -243,7 +243,7 @@ bad_day(
 	then => sub {
 		my ($token) = $_[0] =~ /(\S+)\s*\z/;
 		$machine{n3}
-		  ->must([ qw(pg_quorum join), $machine{n3}->own_options, qw(--name n3), $n1->address ],
+		  ->must([ qw(pg_quorum join), $machine{n3}->own_options(qw(--name n3)), $n1->address ],
 			stdin => $token);
 	});
 
