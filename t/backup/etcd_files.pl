@@ -117,7 +117,7 @@ is($target->findings, '', 'sound pages after it');
 my $data = $etcd->data_folder(1);
 like(output_of($restore, '--check', $data), qr/running etcd/, 'the database of a running etcd is refused');
 $etcd->shut_down;
-my $bumped = output_of($restore, qw(--replace --yes), '--revision', 'bump', $data, $target->conninfo($t));
+my $bumped = output_of($restore, qw(--replace --everything --yes), '--revision', 'bump', $data, $target->conninfo($t));
 like($bumped, qr/the store is at revision \d{13,14}$/, 'that of a stopped one is imported, here above the existing revisions');
 is($target->sql($t, "SELECT quorum.get('from/etcd'), quorum.get('next') IS NULL"), '5|t', 'it is complete');
 is($target->sql($t, 'SELECT compacted_revision = revision FROM quorum.status'), 't', 'and has no history, because the revisions are new');

@@ -291,7 +291,7 @@ for my $victim ('leader', 'all')
 	$target->sql($t, 'SELECT quorum.discard_import()');
 }
 load_file($target, $t, $at_rest);
-$target->sql($t, "$import, 'bump', true)");
+$target->sql($t, "$import, 'bump', true, everything => true)");
 my ($expected_count) = $expected =~ /^(\d+)/;
 like($target->sql($_, $sum), qr/^$expected_count\|/, "n$_: an import afterwards is complete") for $target->members;
 my $new = $target->sql($t, $sum);

@@ -56,7 +56,7 @@ my $contents =
   q{SELECT count(*), md5(string_agg(key || md5(value) || version, ' ' ORDER BY key)) FROM quorum.range('', prefix => true)};
 my $copied = $cluster->sql($home, $contents);
 my $import =
-  q{SET pg_quorum.request_timeout = '10min'; SELECT 'at ' || quorum.import('SELECT gate(n, chunk) FROM copy ORDER BY n', 'bump', true);};
+  q{SET pg_quorum.request_timeout = '10min'; SELECT 'at ' || quorum.import('SELECT gate(n, chunk) FROM copy ORDER BY n', 'bump', true, true);};
 
 sub all_have_the_copy
 {
@@ -150,7 +150,7 @@ ok($cluster->hear($waiter, qr/END/, 180), 'the wait for a lock whose keys were r
 $cluster->send_to($exporter, "SELECT take('c', 1000); COMMIT;\n\\echo END");
 $cluster->hear($exporter, qr/END/, 180);
 $cluster->close_session($_) for $gate, $importer, $exporter, $waiter;
-$cluster->sql($home, q{SELECT quorum.import('SELECT chunk FROM slow ORDER BY n', 'bump', true)});
+$cluster->sql($home, q{SELECT quorum.import('SELECT chunk FROM slow ORDER BY n', 'bump', true, true)});
 is($cluster->sql($home, $without_locks),
 	$replaced, 'an export that had begun has the keys that were replaced');
 
