@@ -19,6 +19,7 @@ use File::Basename 'dirname';
 use IO::Select;
 use PgQuorum::Address;
 use PgQuorum::Common;
+use PgQuorum::Files 'write_all';
 use PgQuorum::Listen;
 use PgQuorum::Remote;
 

@@ -171,6 +171,8 @@ require_contents(Relation store)
 {
 	if (unlikely(member_awaits_contents(store) || member_awaits_copy(store)))
 		sql_raise(STORE_NOT_LOADED, 0, 0);
+	if (member_awaits_second(store) && !is_operator())
+		sql_raise(STORE_AWAITS_SECOND, 0, 0);
 	return store;
 }
 
