@@ -10,16 +10,17 @@ COPY --from=packages /packages/*.deb /packages/
 RUN mkdir -p /etc/postgresql-common/createcluster.d && echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/none.conf
 ARG TOOLS="dumb-init etcd-client"
 RUN apt-get update && apt-get install -y --no-install-recommends /packages/postgresql-*.deb /packages/pg-quorum-common_*.deb $TOOLS && rm -rf /packages /var/lib/apt/lists/*
-# The user of "create --standalone" has the same number in each container.
+# The user of root's members has the same number in each container.
 RUN useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin pg_quorum
 # The paths of etcd's image
 RUN ln -s /usr/bin/pg_quorum /usr/local/bin/etcd && ln -s /usr/bin/etcdctl /usr/local/bin/etcdctl
 # A new volume gets the mode of its folder, and any user may be the container's.
-RUN mkdir -p /run/pg_quorum /var/lib/pg_quorum && chmod 1777 /run/pg_quorum /run/postgresql /var/lib/pg_quorum /var/lib/postgresql
+RUN mkdir -p /run/pg_quorum /var/lib/pg_quorum && chown root: /var/lib/postgresql && chmod 1777 /run/pg_quorum /run/postgresql /var/lib/pg_quorum /var/lib/postgresql
 COPY docker/member docker/pg_quorum /usr/local/bin/
-COPY docker/quickstart-member docker/single-member /usr/local/libexec/
+COPY docker/quickstart-member docker/single-member docker/volume /usr/local/libexec/
 ENV PGDATA=/var/lib/postgresql/data
-# The first three keep a member.  The others let it run on a read-only root.
-VOLUME ["/etc/pg_quorum", "/etc/postgresql", "/var/lib/postgresql", "/run/pg_quorum", "/run/postgresql", "/var/log/postgresql"]
+# The first gets the data, unless there is a volume at /var/lib/pg_quorum; see docker/volume.  The
+# others let a member run on a read-only root, and have only links, locks, sockets and the token.
+VOLUME ["/var/lib/postgresql", "/etc/pg_quorum", "/run/pg_quorum", "/run/postgresql"]
 EXPOSE 5432 5440
 ENTRYPOINT ["member"]

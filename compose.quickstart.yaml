@@ -11,8 +11,8 @@ services:
     build: .
     entrypoint: /usr/local/libexec/quickstart-member
     stop_grace_period: 1m
-    # Otherwise each "down" would leave volumes of the image behind, which this layout does not need.
-    tmpfs: [/etc/pg_quorum, /etc/postgresql, /run/postgresql, /var/lib/postgresql, /var/log/postgresql]
+    # Otherwise each "down" would leave volumes of the image behind, which have no data.
+    tmpfs: [/etc/pg_quorum, /run/postgresql, /var/lib/postgresql]
     healthcheck:
       test: psql -h 127.0.0.1 -p 5440 -U postgres -w -c 'SELECT quorum.read_barrier()'
       interval: 3s

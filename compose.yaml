@@ -11,6 +11,17 @@ services:
     build: .
     restart: unless-stopped
     stop_grace_period: 1m
+    # "up" takes the image of an earlier build, which may keep the member outside of its volume.
+    entrypoint:
+      - sh
+      - -c
+      - |
+        test -e /usr/local/libexec/volume && exec member "$$@"
+        echo 'The image is older than this file: run "docker compose up --build".' >&2
+        exit 1
+      - member
+    # Otherwise each "down" would leave volumes of the image behind, which have no data.
+    tmpfs: [/etc/pg_quorum, /run/postgresql, /var/lib/postgresql]
     healthcheck:
       test: pg_quorum status
       interval: 10s
@@ -19,36 +30,24 @@ services:
     command: create --others n2,n3
     volumes:
       - token:/run/pg_quorum
-      - n1-member:/etc/pg_quorum
-      - n1-settings:/etc/postgresql
-      - n1-data:/var/lib/postgresql
+      - n1-data:/var/lib/pg_quorum
   n2:
     <<: *member
     hostname: n2
     command: join n1
     volumes:
       - token:/run/pg_quorum
-      - n2-member:/etc/pg_quorum
-      - n2-settings:/etc/postgresql
-      - n2-data:/var/lib/postgresql
+      - n2-data:/var/lib/pg_quorum
   n3:
     <<: *member
     hostname: n3
     command: join n1
     volumes:
       - token:/run/pg_quorum
-      - n3-member:/etc/pg_quorum
-      - n3-settings:/etc/postgresql
-      - n3-data:/var/lib/postgresql
+      - n3-data:/var/lib/pg_quorum
 
 volumes:
   token:
-  n1-member:
-  n1-settings:
   n1-data:
-  n2-member:
-  n2-settings:
   n2-data:
-  n3-member:
-  n3-settings:
   n3-data:

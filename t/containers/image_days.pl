@@ -74,7 +74,7 @@ eventually('a kill of all loses no write', sub { all_have('before the kill') });
 
 my $life = $n2->life;
 my $started = $n2->sql('SELECT pg_postmaster_start_time()');
-$n2->must('kill -KILL $(head -n 1 /var/lib/postgresql/*/*/postmaster.pid)');
+$n2->must('kill -KILL $(head -n 1 /var/lib/pg_quorum/n2/data/postmaster.pid)');
 eventually('a server that was killed runs again',
 	sub { ($n2->sql('SELECT pg_postmaster_start_time()') // $started) ne $started });
 is($n2->life, $life, 'in the same run of its container');

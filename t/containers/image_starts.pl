@@ -42,10 +42,7 @@ my @starts = (
 	[ etcdctl => @etcd_folder, qw(--env ETCD_DATA_DIR=/data), $image ],
 	[ psql => qw(--volume data:/var/lib/postgresql --env POSTGRES_PASSWORD=secret), $image ],
 	[ command => @volumes, qw(--hostname n1), $image, 'create' ],
-	[
-		command => qw(--volume data:/var/lib/pg_quorum --hostname n1),
-		$image, qw(create --standalone)
-	]);
+	[ command => qw(--volume data:/var/lib/pg_quorum --hostname n1), $image, 'create' ]);
 
 sub remove_volumes
 {

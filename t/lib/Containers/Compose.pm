@@ -24,6 +24,7 @@ use Timeout 'wait_until';
 sub names { return qw(n1 n2 n3) }
 
 #   image, file   whose image and whose compose.yaml: a name of Engine.pm; by default "present"
+#   name          the name of another file of compose
 #   logs          a folder for the output of the containers
 sub new
 {
@@ -38,7 +39,7 @@ sub new
 sub change_to
 {
 	my ($self, %option) = @_;
-	$self->{file} = Containers::Engine::compose_file($option{file} // 'present');
+	$self->{file} = Containers::Engine::compose_file($option{file} // 'present', $option{name});
 	docker('tag', image($option{image} // 'present'), "$self->{name}-$_") for names();
 	return $self;
 }
@@ -111,11 +112,12 @@ sub up_and_wait
 	croak "the cluster is not whole; see $self->{logs}. $error";
 }
 
-# The volumes that only this member has
+# The volumes that only this member has, by the project's file
 sub own_volumes
 {
-	my (undef, $name) = @_;
-	return map { "$name-$_" } qw(member settings data);
+	my ($self, $name) = @_;
+	my @volumes = sort(split(' ', docker($self->words(qw(config --volumes)))));
+	return grep { /\A\Q$name\E-/ } @volumes;
 }
 
 sub volume_folder

@@ -37,8 +37,12 @@ sub is_podman { return $program eq 'podman' }
 
 sub image { my ($which) = @_; return "pg_quorum:$which" }
 
-# The path of an image's compose.yaml, as the engine sees it
-sub compose_file { my ($which) = @_; return "/engine/$which/compose.yaml" }
+# The path of an image's compose.yaml, or of another file of compose, as the engine sees it
+sub compose_file
+{
+	my ($which, $name) = @_;
+	return "/engine/$which/" . ($name // 'compose.yaml');
+}
 
 # The folder with the files of a volume, as the test sees it
 sub volume_folder { my ($volume) = @_; return "$folder/docker/volumes/$volume/_data" }
