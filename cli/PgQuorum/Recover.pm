@@ -451,7 +451,7 @@ sub describe_plan
 	{
 		push(@sentences,
 				"This command keeps a copy only of this member's data. "
-			  . "To save that of $remote_names, run \"pg_quorum backup\" there.");
+			  . "To save that of $remote_names, run \"pg_quorum backup --stale FILE\" there.");
 	}
 
 	my $missing_names = join(', ', @{ $plan->{missing} });

@@ -40,7 +40,7 @@ advise_rejoin(const Diagnosis *d)
 {
 	if (d->status.cause != CAUSE_DIVERGED)
 		return "Let it join again";
-	return "It may have the only copy of these writes: save its data with \"pg_quorum backup\" or quorum.export() before it joins again";
+	return "It may have the only copy of these writes: save its data with \"pg_quorum backup --stale FILE\" or quorum.export(serializable => true) before it joins again";
 }
 
 static void
