@@ -131,7 +131,7 @@ like(
 	'and "create" does not take its place');
 $other->must([ qw(ln -sf), Hosts::Member::bin() . '/initdb', '/srv/failing' ]);
 $other->must([ @join, '--learner' ], stdin => $host->token);
-$other->must('pg_quorum stop && rm -r /var/lib/pg_quorum/n2/data');
+$other->must('pg_quorum stop --yes && rm -r /var/lib/pg_quorum/n2/data');
 like(
 	join(' ', $other->run(\@join, stdin => 'a' x 43 . '.' . 'b' x 24)),
 	qr/^1 .*is not complete/s,
