@@ -303,6 +303,17 @@ sub test_kept_revisions
 	return;
 }
 
+sub start_with_wrong_clock
+{
+	my $error = int(30 * YEAR);
+	advance_time_of_day(-$error);
+	my $log = data_folder() . '/server.log';
+	system_or_bail(qw(pg_ctl start -D), data_folder(), '-l', $log);
+	ok(wait_until('the refusal', sub { slurp_file($log) =~ /clock is wrong/ }),
+		'a copy does not serve by a wrong clock');
+	return advance_time_of_day($error);
+}
+
 sub test_wrong_clock
 {
 	my ($year) = @_;
@@ -331,6 +342,9 @@ if ($ENV{PGQ_SHORT})
 }
 
 test_kept_revisions();
+
+put_back(\&start_with_wrong_clock);
+check_token('a start with a wrong clock');
 
 # A lost cluster has made 60,000 revisions in each second of a day.
 advance_time_of_day(86_400);

@@ -229,7 +229,7 @@ sub new_snapshot_restores
 	$cluster->stop('immediate');
 
 	new_target("$cluster->{name}_again");
-	note(output_of($script, $file, $target->conninfo(1)));
+	note(output_of($script, qw(--revision keep), $file, $target->conninfo(1)));
 	has_contents($name, $target->node(1), $expected, parts_but($expected, @POLICY));
 	etcd_restores($name, $file) if $ENV{PGQ_SOAK} || !$tried{'into etcd'}++;
 	return;

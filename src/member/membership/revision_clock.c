@@ -5,10 +5,11 @@
  *
  * Clusters that stem from one backup know nothing of each other, and share only
  * the time of day.  So a jump goes to the reading of a clock that ticks 100,000
- * times a second.  No cluster keeps up that many revisions, so each jump passes
- * all that were made after earlier ones.  Jumps do not add up, and stay below
- * 10^14 until 2057.  Lua prints no more digits, so its clients would resume
- * their watches at a rounded revision.
+ * times a second.  A burst of sequential keys can be faster, but what counts is
+ * a cluster's average since its last jump.  So each jump passes the revisions
+ * that were made after earlier ones.  Jumps do not add up, and stay below 10^14
+ * until 2057.  Lua prints no more digits, so its clients would resume their
+ * watches at a rounded revision.
  *
  * Some stores have jumped by a faster clock (migration/README.md).  So may their
  * lost relatives, and therefore these stores stay with that clock.
