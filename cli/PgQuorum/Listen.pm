@@ -34,14 +34,14 @@ sub setting_for
 	return join(',', uniq(@hosts));
 }
 
-# The value in the member's pg_quorum.conf; '' if that has none
+# The last value in the member's pg_quorum.conf; '' if that has none
 sub present_setting
 {
 	my ($member) = @_;
 	my $path = $member->config_folder . '/pg_quorum.conf';
 	return '' if !-e $path;
-	my ($value) = read_file($path, $member->{user}) =~ /^listen_addresses = '(.*)'$/m;
-	return $value // '';
+	my @values = read_file($path, $member->{user}) =~ /^\h*listen_addresses\b[\h=]*'?([^'\n]*)/gm;
+	return $values[-1] // '';
 }
 
 # Is the present value one of setting_for()?  A move must not widen what an operator has narrowed.
@@ -67,7 +67,8 @@ sub differs
 sub at
 {
 	my ($member, @hosts) = @_;
-	$member->set_own_settings(listen_addresses => setting_for(@hosts));
+	my $value = setting_for(@hosts);
+	$member->set_own_settings(listen_addresses => $value) if $value ne present_setting($member);
 	return;
 }
 

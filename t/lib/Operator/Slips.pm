@@ -179,7 +179,7 @@ sub play
 		{
 			type_without_yes($world, $machine, $intent);
 		}
-		elsif (!$intent->{grave} && $dice->chance(0.4))
+		elsif (!$intent->{grave} && $dice->chance(0.5))
 		{
 			type_with_variables($world, $dice, $machine, $intent);
 		}

@@ -38,6 +38,7 @@ SQL
 sub files_at
 {
 	my ($host, $path) = @_;
+	return if $path eq '/srv/.system';    # the host's /etc and /var/lib once more
 	my $real = $host->path('') . $path;
 	return "$path -> " . readlink($real) if -l $real;
 	return "$path " . sha1_hex(Hosts::System::read_file($real) // '') if -f $real && -s _;
