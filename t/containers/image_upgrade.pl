@@ -32,7 +32,7 @@ sub state_of
 		cluster => $container->cluster,
 		authority => $container->authority,
 		members => $container->sql('SELECT id, name FROM quorum.members ORDER BY name'),
-		identity => $container->must('find /var/lib/p*/ -name pg_quorum.identity -printf %i'),
+		inode => $container->must('find /var/lib/p*/ -name pg_control -printf %i'),
 		value => $container->get('key'),
 		setting => $container->sql('SHOW work_mem')
 	};
