@@ -182,8 +182,11 @@ like(
 $n1->pg_quorum(qw(stop --yes));
 $bed->wait_until('the news',
 	sub { $n2->sql("SELECT quorum.assess('stop')->>'reason'") eq 'costs_majority' });
-like(command($n2, @$_), qr/^1: .*no majority.*"n1".*add --/s, "$_->[0] is refused with the cause")
-  for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? [qw(remove n3 --yes)] : ();
+like(
+	command($n2, @$_),
+	qr/^1: (?=.*[Aa]dd --).*no majority.*"n1"/s,
+	"$_->[0] is refused with the cause"
+) for [qw(move --address 10.77.0.99)], ['leave'], $ENV{PGQ_SOAK} ? [qw(remove n3 --yes)] : ();
 like(typed($n2, 'renew'), qr/^1: .*no majority.*Type "yes"/s, 'a renewal asks');
 like(command($n2, 'renew'), qr/^1: .*no terminal.*no majority/s, 'and does not go on unasked');
 is($n2->sql('SELECT count(*) FROM quorum.leases'), 0, 'a refusal ends the turn');
