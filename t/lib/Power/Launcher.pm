@@ -80,6 +80,7 @@ sub restore_snapshot
 {
 	my ($cuts) = @_;
 	$cuts->ledger->end_writing;
+	$cuts->ledger->expect_restore;
 	$member->etcdctl(qw(snapshot save /srv/etcd/snapshot));
 	$member->etcdctl(qw(put after-the-snapshot yes));
 	$cuts->host->must([qw(chown postgres /srv/etcd/snapshot)]);

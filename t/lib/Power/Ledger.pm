@@ -76,6 +76,15 @@ sub forget
 	my ($self) = @_;
 	$self->end_writing;
 	$self->{revisions} = {};
+	$self->{restored} = {};
+	return;
+}
+
+# The writes so far will come back by a restore, which raises their revisions.
+sub expect_restore
+{
+	my ($self) = @_;
+	$self->{restored} = { map { ($_ => 1) } keys %{ $self->{revisions} } };
 	return;
 }
 
@@ -96,7 +105,12 @@ SELECT 'key', key, mod_revision FROM quorum.range('ledger/', prefix => true) WHE
 SELECT 'damage', * FROM quorum.check();
 SQL
 	my %has = $found =~ /^key\|(\S+)\|(\d+)$/mg;
-	my @lost = grep { ($has{$_} // 0) != $revisions->{$_} } sort keys %$revisions;
+	my $is_kept = sub {
+		my ($key) = @_;
+		my $rise = ($has{$key} // 0) - $revisions->{$key};
+		return $self->{restored}{$key} ? $rise > 0 : $rise == 0;
+	};
+	my @lost = grep { !$is_kept->($_) } sort keys %$revisions;
 	my @problems = map { "$_ of revision $revisions->{$_} is lost" } @lost;
 	push @problems, "revision $next is given twice" if $next <= max(0, values %$revisions);
 	push @problems, $found =~ /^(damage\|.*)/mg;
