@@ -48,7 +48,7 @@ for my $more ([], [qw(--restore /srv/saved)])
 }
 like(outcome($n1, 'status'), qr/there is no member/, 'nothing was made');
 
-my $supervisor = $n1->start([ 'pg_quorum', (grep { !/if-needed/ } @create), '--foreground' ]);
+my $supervisor = $n1->start([ qw(pg_quorum create --foreground), $n1->own_options ], merge => 1);
 ok($supervisor->hear(qr/waiting until.*founds no cluster/), 'a supervisor stays, and says why');
 $supervisor->stop;
 
