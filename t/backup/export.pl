@@ -276,7 +276,7 @@ for my $victim ('leader', 'all')
 		load_file($target, $from, $at_rest);
 	}
 	my $session = $target->session($from);
-	$target->send_to($session, "$import, 'bump', true);");
+	$target->send_to($session, "$import, 'bump', true, everything => true);");
 	sleep(0.05 + rand(0.2));
 	my @victims = $victim eq 'leader' ? ($lead) : $target->members;
 	$target->kill_postmaster($_) for @victims;

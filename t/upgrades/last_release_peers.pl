@@ -54,9 +54,7 @@ like(
 	qr/cannot wait for the commit until all members are upgraded/,
 	'a commit sends no sequential key, which that member would ignore');
 like(
-	(   $cluster->sql_error(
-			1, q{SELECT quorum.put('used', '');
-			SELECT quorum.import('SELECT quorum.export()', replace => true)}))[1],
+	($cluster->sql_error(1, q{SELECT quorum.import('SELECT quorum.export()', replace => true)}))[1],
 	qr/cannot keep access and locks until all members are upgraded/,
 	'no import goes out with which that member would replace its users and locks');
 
