@@ -170,6 +170,7 @@ repo1-path=/srv/backup
 repo1-retention-full=9
 repo1-bundle=y
 lock-path=/srv/lock
+spool-path=/srv/spool
 log-level-file=off
 compress-type=none
 start-fast=y

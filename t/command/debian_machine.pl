@@ -82,7 +82,7 @@ unlike(doctor(), qr/cannot-start/, 'a start that succeeds ends the finding');
 $host->pg_quorum('start');
 $host->must("echo 'wrok_mem = 1MB' >>$data/postgresql.auto.conf");
 like(causes('cannot-start', doctor())->{text}, qr/wrok_mem/, 'a wrong setting is found early');
-like(join(' ', $host->run('pg_quorum restart --yes')), qr/^1 .*wrok_mem/s, '"restart" refuses');
+like(join(' ', $host->run('pg_quorum restart')), qr/^1 .*wrok_mem/s, '"restart" refuses');
 is($host->sql('SELECT 1'), 1, 'so the member goes on');
 
 $host->must("sed -i /wrok_mem/d $data/postgresql.auto.conf");
