@@ -1,7 +1,7 @@
 # Operator::State - all that a command could change, as it is seen without the command.
 #
-# A state is a hash of texts.  "members", "keys", "access" and "history" are the cluster's.  Each
-# machine has "NAME files" for its member, "NAME output" for /srv, and "NAME server".
+# A state is a hash of texts.  "members", "keys", "access", "token" and "history" are the cluster's.
+# Each machine has "NAME files" for its member, "NAME output" for /srv, and "NAME server".
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -22,6 +22,7 @@ my %QUERY = (
 	keys => <<'SQL',
 SELECT key, value, mod_revision FROM quorum.keys WHERE coalesce(lease, 0) = 0 ORDER BY key
 SQL
+	token => q{SELECT md5(rolpassword) FROM pg_authid WHERE rolname = 'quorum_join'},
 	history => 'SELECT quorum.retention()',
 	access => <<'SQL');
 SELECT 'role ' || l::text FROM quorum.logins() l
@@ -29,7 +30,6 @@ UNION ALL SELECT 'revoked ' || r::text FROM quorum.login_revocations() r
 UNION ALL SELECT 'user ' || u::text FROM quorum.users u
 UNION ALL SELECT 'permission ' || r::text FROM quorum.roles r
 UNION ALL SELECT 'authentication ' || enabled FROM quorum.auth_status()
-UNION ALL SELECT 'token ' || md5(rolpassword) FROM pg_authid WHERE rolname = 'quorum_join'
 ORDER BY 1
 SQL
 

@@ -66,13 +66,11 @@ sub makes_brief_certificate
 	return any { ($call->{on}->host->run([ @check, $_ ]))[1] =~ /will expire/ } @files;
 }
 
-my @OWN = ('own files', 'own server');
-
 our @INTENTS = (
 	{ line => 'status', holds => prints(qr/leader/) },
 	{ line => 'doctor', holds => prints(qr/cluster/i) },
 	{ line => 'start', holds => answers('SELECT 1', '1') },
-	{ line => 'token', changes => ['access'], holds => adds(access => '\Atoken') },
+	{ line => 'token', changes => ['token'], holds => adds(token => '\w') },
 	{
 		line => 'backup /srv/FRESH',
 		changes => ['own output'],
@@ -100,7 +98,11 @@ our @INTENTS = (
 		holds => answers('SHOW pg_quorum.console', 'read')
 	},
 	{ line => 'restart', changes => ['own server'], holds => adds('own server' => '\d') },
-	{ line => 'renew', changes => \@OWN, holds => adds('own files' => 'member\.crt') },
+	{
+		line => 'renew',
+		changes => [ 'own files', 'own server', 'token' ],
+		holds => adds('own files' => 'member\.crt')
+	},
 	(   map { { line => $_, grave => 1 } } 'stop --yes',
 		'leave',
 		'serve off --yes',
