@@ -417,7 +417,8 @@ sub with_owners_rule
 sub with_owners_map
 {
 	my ($text, $user) = @_;
-	return $text =~ /^owner $user postgres$/m ? $text : "owner $user postgres\n$text";
+	my $line = "owner $user postgres\n";
+	return index("\n$text", "\n$line") >= 0 ? $text : "$line$text";
 }
 
 # Give the new unit the operator's drop-ins.  That named pg_quorum.conf was this command's own.
