@@ -27,9 +27,9 @@ my $omit = '--exclude-table-data=information_schema.pg_quorum_store';
 
 sub start_instance
 {
-	my ($name) = @_;
+	my ($name, $conf) = @_;
 	my $node = QuorumNode->new($name);
-	$node->init;
+	$node->init(allows_streaming => 1);
 	$node->append_conf('postgresql.conf', <<'CONF');
 shared_preload_libraries = 'pg_quorum'
 fsync = on
@@ -37,6 +37,7 @@ log_statement = none
 pg_quorum.database = 'shop'
 pg_quorum.request_timeout = '60s'
 CONF
+	$node->append_conf('postgresql.conf', $conf) if $conf;
 	$node->start;
 	return $node;
 }
@@ -187,6 +188,24 @@ sql($new, 'DROP TABLE orders');
 is(restore($new, 'whole', '-1'), '', 'one transaction fills a store that exists');
 is(contents($new), $contents, 'whole');
 
+# --- From a standby
+$old->backup('base');
+my $standby = QuorumNode->new('standby');
+$standby->init_from_backup($old, 'base', has_streaming => 1);
+$standby->start;
+$old->wait_for_catchup($standby);
+like(dump_to($standby, 'none'), qr/on a standby.*Dump the primary/s, 'the dump of a standby fails');
+is(dump_to($standby, 'none', $omit), '', 'unless it leaves the store out');
+$standby->stop;
+
+# --- Chosen parts
+is(dump_to($old, 'parts', qw(--schema=public --extension=pg_quorum)),
+	'', 'a schema and the extension are dumped');
+wipe($new);
+sql($new, 'DROP SCHEMA public');
+is(restore($new, 'parts'), '', 'and restored');
+is(contents($new), $live, 'with the store');
+
 # --- Over a live store
 like(restore($old, 'whole', '--clean'), qr/$last_copy.*not empty/s, 'pg_restore --clean fails');
 like(tool($old, qw(pg_restore --clean --create -d postgres), "$folder/whole"),
@@ -279,6 +298,14 @@ is( tool(
 	'',
 	'any role dumps a member of a larger cluster');
 unlike(slurp_file("$folder/three"), qr/\\x/, 'without keys');
+
+my $proxy = start_instance('proxy', "pg_quorum.proxy_for = '" . $cluster->conninfo($leader) . "'");
+$proxy->safe_psql('postgres', 'CREATE ROLE stranger LOGIN; CREATE DATABASE shop');
+sql($proxy, "CREATE EXTENSION pg_quorum; SELECT quorum.put('through', 'proxy')");
+is(dump_to($proxy, 'proxy', -U => 'stranger'), '', 'any role dumps a proxy');
+is(restore($proxy, 'proxy', '--clean'), '', 'pg_restore --clean works there');
+is(sql($proxy, "SELECT quorum.get('through')"), 'proxy', 'and leaves the keys alone');
+$proxy->stop;
 
 my @order = ($leader, $cluster->followers);
 my $last = pop @order;

@@ -22,6 +22,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/xlog.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type_d.h"
@@ -169,9 +170,16 @@ begin_dump(void)
 {
 	ExportRun  *run;
 
+	if (RecoveryInProgress())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("standby"),
+				 errmsg("cannot dump the store of pg_quorum on a standby"),
+				 errdetail("The primary could remove versions of keys while they are read."),
+				 errhint("Dump the primary.  " OMIT_IN_DUMP)));
 	require_dumper();
 
-	/* the only member has no stale state, and its standby no other */
+	/* the only member has no stale state */
 	run = export_begin(true, true);
 	require_dumper();			/* a user may have been added meanwhile */
 	return run;
