@@ -58,8 +58,11 @@ sub ask_once
 	my ($status, $output) = $member->ask_if_current("SELECT quorum.assess('$step', $literal)");
 	return without_answer($member, $output) if $status != 0;
 
+	# "stop" and "destroy" must get to their question whatever the server answers.
+	my $assessment =
+	  eval { JSON::PP->new->decode($output) } // return without_answer($member, $output);
+
 	# The server puts two spaces between sentences, and the command one.
-	my $assessment = JSON::PP->new->decode($output);
 	$assessment->{cause} =~ s/\.  /. /g;
 	return $assessment;
 }
