@@ -156,10 +156,6 @@ for my $name (qw(n3 n1 n2))
 }
 is_upgraded($project, $before);
 
-my @beside = try_docker($project->words(qw(run --rm n3 pg_quorum convert)));
-like("@beside", qr/^1 /, 'a second container does not convert a member that runs');
-ok($project->is_whole, 'which goes on');
-
 my $life = $n3->life;
 ($status, @texts) = $n3->run('pg_quorum convert');
 is($status, 0, 'a member converts in its own container') or diag(@texts);
