@@ -85,7 +85,7 @@ $n1->sql("SELECT quorum.member_remove('n9')");
 $n3->join_cluster($n1);
 is($n3->sql(@read), 'saved', 'after a "join", clients are served');
 like(etcdctl(qw(get k)), qr/saved/, 'by both APIs');
-$n3->pg_quorum(qw(leave --yes));
+$n3->pg_quorum('leave');
 $n1->pg_quorum($_) for qw(stop start);
 like($n1->sql($acquire), qr/\A\d+\z/, 'also when the member is alone again');
 
