@@ -391,8 +391,9 @@ sub compare_settings
 		$named //= PgQuorum::Peers->at($member, { name => $host, conninfo => $conninfo });
 		@peers = ($named, grep { $_ != $named } @peers);
 	}
-	my $peer = PgQuorum::Prefixes::copy_from_any(@peers);
-	PgQuorum::Tuning::warn_of_differences($peer, $option);
+	my $prefixes = PgQuorum::Prefixes::compare(@peers);
+	PgQuorum::Prefixes::copy($prefixes);
+	PgQuorum::Tuning::warn_of_differences($prefixes->{peer}, $option);
 	return;
 }
 

@@ -23,6 +23,7 @@ package PgQuorum::Prefixes;
 use strict;
 use warnings;
 use JSON::PP;
+use List::Util qw(any first);
 use PgQuorum::Common;
 use PgQuorum::Error;
 use PgQuorum::Member;
@@ -148,12 +149,18 @@ sub create_managed_roles
 	return;
 }
 
-# Set one of the peer's prefixes on the member, or warn why it is not set.  $local_value is what
-# the member has for the same object, or undef.
+sub statement_for
+{
+	my ($prefix) = @_;
+	return "ALTER $prefix->{object} SET quorum.prefix = $prefix->{value};";
+}
+
+# Set one of the peer's prefixes on the member.  Without its role or its database, no client can
+# miss it.
 sub copy_prefix
 {
-	my ($peer, $local, $prefix, $local_value) = @_;
-	my $statement = "ALTER $prefix->{object} SET quorum.prefix = $prefix->{value};";
+	my ($peer, $local, $prefix) = @_;
+	my $statement = statement_for($prefix);
 	for my $kind (qw(database role))
 	{
 		my $name = $prefix->{$kind};
@@ -162,83 +169,65 @@ sub copy_prefix
 			  . "if you create that, also run:\n  $statement");
 		return;
 	}
-
-	if (!defined $local_value)
-	{
-		execute_locally($peer->{member}, "$statement SELECT pg_reload_conf()");
-		relay("Took a prefix from member \"$peer->{name}\": $statement\n");
-	}
-	elsif ($local_value ne $prefix->{value})
-	{
-		warning("the prefix $local_value differs from that of member \"$peer->{name}\", "
-			  . "so clients do not share their keys and locks; to take that, run:\n  $statement");
-	}
+	execute_locally($peer->{member}, "$statement SELECT pg_reload_conf()");
+	relay("Took a prefix from member \"$peer->{name}\": $statement\n");
 	return;
 }
 
-# Set the peer's prefixes that the member of this machine lacks, and warn of all that still
-# differ.  Returns false, with the cause in the peer's "problem", if the peer does not answer.
-# Ends the command if a statement fails here.
-sub copy_from
+# Compare the prefixes of this machine's member with those of the first of @peers that tells them.
+# Ends the command if none does, or if a name would mean another key here.  Otherwise returns what
+# copy() needs: a hash with that "peer", the "local" answer, and the prefixes that are "missing".
+sub compare
 {
-	my ($peer) = @_;
-	my $member = $peer->{member};
-	my $peer_prefixes = prefixes_of_peer($peer);
-	return 0 if !$peer_prefixes;
-	my $local = JSON::PP->new->decode(execute_locally($member, LOCAL_QUERY));
+	my (@peers) = @_;
+	my $peer_prefixes;
+	my $peer = first { $peer_prefixes = prefixes_of_peer($_) } @peers;
+	fail_untold(@peers) if !$peer;
+	my $local = JSON::PP->new->decode(execute_locally($peer->{member}, LOCAL_QUERY));
 
 	my @wanted = settable_prefixes($local, @$peer_prefixes);
 	my @existing = settable_prefixes($local, @{ $local->{catalog} });
 	my %local_value_of = map { ($_->{object} => $_->{value}) } @existing;
-	$local_value_of{SYSTEM} = $local->{server};
+	$local_value_of{SYSTEM} = $local->{server} if defined $local->{server};
 
-	create_managed_roles($member, $local, @wanted);
+	my (@missing, @corrections);
 	for my $prefix (@wanted)
 	{
 		my $local_value = delete $local_value_of{ $prefix->{object} };
-		copy_prefix($peer, $local, $prefix, $local_value);
+		push(@missing, $prefix) if !defined $local_value;
+		push(@corrections, statement_for($prefix))
+		  if defined $local_value && $local_value ne $prefix->{value};
 	}
 
-	# The objects that are left have a prefix only here.
-	for my $object (sort keys %local_value_of)
-	{
-		my $value = $local_value_of{$object};
-		next if !defined $value;
-		warning("$object has the prefix $value here, which member \"$peer->{name}\" does not show; "
-			  . 'see "pg_quorum doctor"');
-	}
-	return 1;
+	# No session shows the prefix of the peer's server if ALTER ROLE ALL overrides it.
+	delete $local_value_of{SYSTEM} if any { $_->{object} eq 'ROLE ALL' } @wanted;
+	push(@corrections, map { "ALTER $_ RESET quorum.prefix;" } sort keys %local_value_of);
+	fail(
+		"this member has other prefixes than member \"$peer->{name}\", "
+		  . 'so clients would not share their keys and locks',
+		join("\n  ", 'Run this in "pg_quorum psql", and repeat the command:', @corrections)
+	) if @corrections;
+	return { peer => $peer, local => $local, missing => \@missing };
 }
 
-# Print the warning for a peer for which copy_from() has returned false.
-sub warn_not_copied
-{
-	my ($peer) = @_;
-	warning(
-		"prefixes may be missing here, since member \"$peer->{name}\" does not tell its own: $peer->{problem}"
-	);
-	return;
-}
-
-# For a new member, before clients can log in: copy the prefixes of the first of @peers that
-# answers, and return that peer.  Only warns if it denies the permission.  Ends the command if none
-# answers.
-sub copy_from_any
+sub fail_untold
 {
 	my (@peers) = @_;
-	for my $peer (@peers)
-	{
-		my $is_copied = copy_from($peer);
-		return $peer if $is_copied;
-		if ($peer->{reason} eq 'permission_denied')
-		{
-			warn_not_copied($peer);
-			return $peer;
-		}
-	}
 	my @problems = map { "$_->{name}: $_->{problem}" } @peers;
-	return fail(join("\n  ", 'no member has told the prefixes of the cluster', @problems),
-		'Repeat this command when one of them answers.');
+	my $hint = 'Repeat this command when one of them answers.';
+	$hint = 'Let the role quorum_peer read pg_db_role_setting there, and repeat this command.'
+	  if any { $_->{reason} eq 'permission_denied' } @peers;
+	return fail(join("\n  ", 'no member has told the prefixes of the cluster', @problems), $hint);
+}
+
+# Set the prefixes that compare() has found missing.
+sub copy
+{
+	my ($comparison) = @_;
+	my ($peer, $local, $missing) = @$comparison{qw(peer local missing)};
+	create_managed_roles($peer->{member}, $local, @$missing);
+	copy_prefix($peer, $local, $_) for @$missing;
+	return;
 }
 
 1;

@@ -651,6 +651,9 @@ sub join_cluster
 	my $is_listed_as_learner = $case->{is_member} && $listed->{is_learner};
 	my $is_learner = $role eq 'learner' || ($is_listed_as_learner && $role ne 'joining');
 
+
+	# The others may have got new settings of quorum.prefix while this member was out.
+	my $prefixes = PgQuorum::Prefixes::compare($contact);
 	my @problems;
 	if (is_in_working_cluster($local))
 	{
@@ -664,9 +667,7 @@ sub join_cluster
 	}
 	say_line($_) for @problems;
 
-	# The others may have got new settings of quorum.prefix while this member was out.
-	my $has_prefixes = PgQuorum::Prefixes::copy_from($contact);
-	PgQuorum::Prefixes::warn_not_copied($contact) if !$has_prefixes;
+	PgQuorum::Prefixes::copy($prefixes);
 
 	my $former_id = $local->reported('member_id');
 	progress('asking to join');

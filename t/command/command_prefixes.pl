@@ -76,16 +76,17 @@ SQL
 QuorumCluster->wait_until('the removal',
 	sub { $members->sql(n2 => 'SELECT role FROM quorum.status') eq 'removed' });
 my $said = $members->command(qw(n2 rejoin --yes));
-like(
-	$said,
-	qr/\A0: .*warning: the prefix 'own:' differs.*'changed:'/s,
-	'"rejoin" names a prefix that was changed meanwhile');
-like($said, qr{warning: .* has the prefix 'hand/' here}, 'and one that was reset');
+my $corrections = join('', $said =~ /^  (ALTER .*\n)/mg);
+like($said, qr/\A1: .*other prefixes/s, '"rejoin" refuses other prefixes');
+like($corrections, qr/'changed:'/, 'it names one that was changed meanwhile');
+like($corrections, qr/hand""" RESET/, 'and one that was reset');
+unlike($members->sql(n2 => $all_prefixes), qr{=all/}, 'and has changed nothing');
+$members->sql(n2 => $corrections);
+like($members->command(qw(n2 rejoin --yes)), qr/\A0: /, 'after these statements it rejoins');
 like($members->sql(n2 => $all_prefixes), qr{=all/}, 'it takes a new one');
 
 my @urls = map { 'http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
 $members->sql(n1 => <<"SQL");
-REVOKE SELECT ON pg_db_role_setting FROM PUBLIC;
 ALTER SYSTEM SET pg_quorum.election_timeout = '2s';
 ALTER SYSTEM SET pg_quorum.quota_bytes = '8GB';
 ALTER SYSTEM SET pg_quorum.cors = 'http://a\$b';
@@ -96,6 +97,13 @@ ALTER SYSTEM SET pg_quorum.listen_metrics_urls = '$urls[0]';
 SQL
 like($members->command(qw(n1 serve), $urls[1]), qr/\A0: /, 'the first member is tuned, and serves');
 
+$members->sql($_ => 'REVOKE SELECT ON pg_db_role_setting FROM PUBLIC') for qw(n1 n2);
+like(
+	$members->join_to(qw(n3 n1 --learner)),
+	qr/\A1: .*permission denied.*quorum_peer read pg_db_role_setting/s,
+	'"join" fails if it may not read the prefixes');
+$members->sql(n1 => 'GRANT SELECT ON pg_db_role_setting TO quorum_peer');
+
 # The home of another user, as after "sudo -E"
 my $closed_home = PostgreSQL::Test::Utils::tempdir() . '/home';
 mkdir($closed_home, 0) or BAIL_OUT("could not create \"$closed_home\": $!");
@@ -105,10 +113,6 @@ mkdir($closed_home, 0) or BAIL_OUT("could not create \"$closed_home\": $!");
 }
 rmdir($closed_home);
 like($said, qr/\A0: .*has joined/s, '"join" needs nothing in the home folder');
-like(
-	$said,
-	qr/warning: prefixes may be missing.*permission denied/s,
-	'it says if it may not read the prefixes');
 is( join(' ', $said =~ /ALTER SYSTEM SET pg_quorum\.(\w+)/g),
 	'cors election_timeout listen_metrics_urls queue_size quota_bytes',
 	'it names the settings that differ, except those that are a matter of each member');
