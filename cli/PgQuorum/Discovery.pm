@@ -17,7 +17,7 @@ package PgQuorum::Discovery;
 
 use strict;
 use warnings;
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Checks;
 use PgQuorum::Etcd::FirstMembers;
 use PgQuorum::Launcher::Log;

@@ -25,20 +25,20 @@ package PgQuorum::Launcher;
 use strict;
 use warnings;
 use Errno 'EADDRINUSE';
-use PgQuorum::Address;
-use PgQuorum::Certificates;
-use PgQuorum::Common;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
 use PgQuorum::Discovery;
 use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
 use PgQuorum::Launcher::Copies;
-use PgQuorum::Launcher::FreePort;
 use PgQuorum::Launcher::Directory;
+use PgQuorum::Launcher::FreePort;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Systemd;
 use PgQuorum::Launcher::Wording;
+use PgQuorum::Member::Certificates;
 
 # etcd starts with a majority of its first members, and has no SQL with which to end a quarantine.
 my %SETTINGS_AS_ETCD = ('pg_quorum.founding_quorum' => 'majority', 'pg_quorum.auto_rejoin' => 'on');
@@ -157,7 +157,7 @@ sub settings_of
 		my ($side, @hosts) = @_;
 		my $days = 365 * $options->{'self-signed-cert-validity'};
 		my ($certificate, $key) =
-		  PgQuorum::Certificates::self_signed($instance->file("$side-tls"), $days, @hosts);
+		  PgQuorum::Member::Certificates::self_signed($instance->file("$side-tls"), $days, @hosts);
 		return ($copy_file->($certificate, 'certificate', 'auto-tls'),
 			$copy_file->($key, 'key', 'auto-tls'));
 	};
@@ -175,7 +175,7 @@ sub check_peer_addresses
 	for my $host (split(/\s*,\s*/, $listen_addresses))
 	{
 		my ($ips, $lookup_problem) =
-		  $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Address::look_up($host);
+		  $host eq '*' ? [ '0.0.0.0', '::' ] : PgQuorum::Base::Address::look_up($host);
 		my @errors;
 		for my $ip (@$ips)
 		{
@@ -184,7 +184,7 @@ sub check_peer_addresses
 		my ($in_use) = grep { $_ == EADDRINUSE } @errors;
 		next if !$in_use && @errors < @$ips;
 
-		my $address = PgQuorum::Address::with_port($host, $instance->{port});
+		my $address = PgQuorum::Base::Address::with_port($host, $instance->{port});
 		my $cause = $lookup_problem // $in_use // $errors[0];
 		fail("could not listen for peers on $address: $cause");
 	}
@@ -212,7 +212,7 @@ sub prepare_unix_sockets
 sub prepare_unix_socket
 {
 	my ($instance, $path, $number) = @_;
-	my $needs_link = PgQuorum::Common::is_other($instance->{user});
+	my $needs_link = PgQuorum::Base::Common::is_other($instance->{user});
 	my $is_empty_file = -f $path && -z _;
 	if (-l $path || $is_empty_file || ($needs_link && -S $path))
 	{
@@ -260,8 +260,8 @@ sub run_server
 	my $refresh_at = 0;
 	my $on_poll = sub {
 		my ($postmaster_pid) = @_;
-		return if PgQuorum::Common::now() < $refresh_at;
-		$refresh_at = PgQuorum::Common::now() + PgQuorum::Launcher::Process::POLL_SECONDS;
+		return if PgQuorum::Base::Common::now() < $refresh_at;
+		$refresh_at = PgQuorum::Base::Common::now() + PgQuorum::Launcher::Process::POLL_SECONDS;
 		reload_changed_files($copies, $postmaster_pid);
 		return;
 	};

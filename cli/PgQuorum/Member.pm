@@ -12,21 +12,21 @@ package PgQuorum::Member;
 
 use strict;
 use warnings;
-use parent 'PgQuorum::Queries';
+use parent 'PgQuorum::Member::Queries';
 use File::Basename 'dirname';
 use File::Spec;
-use PgQuorum::Address;
-use PgQuorum::Certificates;
-use PgQuorum::Common;
-use PgQuorum::Control;
-use PgQuorum::Files;
-use PgQuorum::Listen;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Files;
+use PgQuorum::Member::Certificates;
+use PgQuorum::Member::Control;
+use PgQuorum::Member::Listen;
+use PgQuorum::Member::Nameless;
+use PgQuorum::Member::ServerLog;
+use PgQuorum::Member::Sizes;
+use PgQuorum::Member::Standalone;
+use PgQuorum::Member::Unit;
 use PgQuorum::Migration;
-use PgQuorum::Nameless;
-use PgQuorum::ServerLog;
-use PgQuorum::Sizes;
-use PgQuorum::Standalone;
-use PgQuorum::Unit;
 
 use constant DEFAULT_PORT => 5440;
 use constant ROOTS_HOME   => '/etc/pg_quorum';
@@ -139,7 +139,7 @@ sub describe
 	$self->{version} = version_of($self->{bin});
 	$self->{place} = File::Spec->rel2abs($self->{data} // default_place($self->{name}));
 	$self->{data} = $self->file('data');
-	$self->{user} = PgQuorum::Standalone::new_user();
+	$self->{user} = PgQuorum::Member::Standalone::new_user();
 	return $self;
 }
 
@@ -191,9 +191,9 @@ sub save
 {
 	my ($self) = @_;
 	my $place = $self->{place} // home() . "/$self->{name}";
-	$self->{place} ? PgQuorum::Standalone::make_place($self) : make_folder($place, 0755);
+	$self->{place} ? PgQuorum::Member::Standalone::make_place($self) : make_folder($place, 0755);
 	$self->write_description($place);
-	PgQuorum::Standalone::link_to($self, $place) if $self->{place};
+	PgQuorum::Member::Standalone::link_to($self, $place) if $self->{place};
 	return;
 }
 
@@ -231,7 +231,7 @@ sub has_debris
 sub can_listen
 {
 	my ($self, $host, $port) = @_;
-	return !!PgQuorum::Address::open_socket(LocalHost => $host, LocalPort => $port // $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1);
+	return !!PgQuorum::Base::Address::open_socket(LocalHost => $host, LocalPort => $port // $self->{port}, Listen => 1, ReuseAddr => 1, V6Only => 1);
 }
 
 sub require_free_port
@@ -287,7 +287,7 @@ sub make
 	$self->exists ? $self->pause : $self->initdb;
 	$self->set_stage('settings');
 	$self->configure(%own);
-	PgQuorum::Unit::install($self);
+	PgQuorum::Member::Unit::install($self);
 	$self->set_stage('start');
 	return;
 }
@@ -297,7 +297,7 @@ sub initdb
 	my ($self) = @_;
 	$self->set_stage('initdb');
 	make_folder($self->{data}, 0700, $self->{user});
-	local %ENV = (%ENV, PgQuorum::Nameless::initdb_environment($self));
+	local %ENV = (%ENV, PgQuorum::Member::Nameless::initdb_environment($self));
 	run($self->{user}, undef, $self->initdb_command($self->{data}));
 	return;
 }
@@ -308,7 +308,7 @@ sub initdb_command
 	return ("$self->{bin}/initdb", '-D', $folder, '-U', 'postgres', '--no-locale', '--encoding=UTF8', '--data-checksums', '--auth=peer');
 }
 
-sub basic_settings { my ($self) = @_; return (%settings, PgQuorum::Sizes::settings($self), unix_socket_directories => $self->socket_folder) }
+sub basic_settings { my ($self) = @_; return (%settings, PgQuorum::Member::Sizes::settings($self), unix_socket_directories => $self->socket_folder) }
 
 # Write the settings and the rules for logins.
 sub configure
@@ -319,9 +319,9 @@ sub configure
 	my $is_nameless = $self->{user} !~ /\D/;
 	$own{unix_socket_permissions} = '0700' if $is_nameless;
 	my %all = (
-		$self->basic_settings, PgQuorum::Sizes::for_clients(), %own,
+		$self->basic_settings, PgQuorum::Member::Sizes::for_clients(), %own,
 		port             => $self->{port},
-		listen_addresses => PgQuorum::Listen::setting_for($self->{address}),
+		listen_addresses => PgQuorum::Member::Listen::setting_for($self->{address}),
 		ssl_ca_file      => $self->file('tls/ca.crt'),
 		ssl_cert_file    => $self->file('tls/member.crt'),
 		ssl_key_file     => $self->file('tls/member.key'),
@@ -430,7 +430,7 @@ sub configuration_error
 	my ($self) = @_;
 	my ($status, $output) = capture($self->{user}, undef, "$self->{bin}/postgres", '-C', 'port', '-D', $self->config_folder);
 	return '' if $status == 0;
-	return join(' ', split(' ', PgQuorum::ServerLog::cause_in($output)));
+	return join(' ', split(' ', PgQuorum::Member::ServerLog::cause_in($output)));
 }
 
 # Why the last start has failed, for "doctor"; '' if it has not.
@@ -448,7 +448,7 @@ sub forget_start_failure
 sub note_start_failure
 {
 	my ($self, $logged, $output) = @_;
-	my $cause = PgQuorum::ServerLog::cause_since($self, $logged) || $output;
+	my $cause = PgQuorum::Member::ServerLog::cause_since($self, $logged) || $output;
 	replace_files({ name => $self->file('start-failure'), content => $cause, mode => 0600 });    # unchecked: the disk may be full
 	return $cause;
 }
@@ -456,19 +456,19 @@ sub note_start_failure
 sub fail_to_start
 {
 	my ($self, $cause) = @_;
-	return fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . PgQuorum::ServerLog::last_file($self) . '".');
+	return fail(join(":\n", "member \"$self->{name}\" has not started", $cause =~ /(\S.*\S)/s), 'Its log is "' . PgQuorum::Member::ServerLog::last_file($self) . '".');
 }
 
 # Does a process with --foreground run the server?  See Control.pm.
-sub is_supervised { my ($self) = @_; return PgQuorum::Control::has_supervisor($self->folder, $self->{name}) }
-sub ask_supervisor { my ($self, $request) = @_; return PgQuorum::Control::ask($self->folder, $self->{name}, $request) }
+sub is_supervised { my ($self) = @_; return PgQuorum::Member::Control::has_supervisor($self->folder, $self->{name}) }
+sub ask_supervisor { my ($self, $request) = @_; return PgQuorum::Member::Control::ask($self->folder, $self->{name}, $request) }
 
 # The operator may have moved the member's folder.
 sub prepare_folders
 {
 	my ($self) = @_;
-	PgQuorum::Standalone::require_roots_folder($self->file(''));
-	PgQuorum::Standalone::take_files($self);
+	PgQuorum::Member::Standalone::require_roots_folder($self->file(''));
+	PgQuorum::Member::Standalone::take_files($self);
 	return;
 }
 
@@ -478,7 +478,7 @@ sub prepare_start
 	my ($self) = @_;
 	$self->must_be_made;
 	$self->prepare_folders;
-	PgQuorum::Certificates::install($self);
+	PgQuorum::Member::Certificates::install($self);
 	PgQuorum::Migration::upgrade(settings => $self);
 	return 0 if $self->is_running;
 	$self->remove_stale_lock;
@@ -492,9 +492,9 @@ sub request_start
 	my ($answer) = $self->ask_supervisor('start');
 	delete $self->{pause};
 	return ($answer eq 'ok' ? 0 : 1, $answer) if defined $answer;
-	return capture($self->control('start')) if !PgQuorum::Unit::must_use_systemd($self);
-	PgQuorum::Unit::install($self) if !$self->has_old_layout && PgQuorum::Unit::is_outdated($self);
-	return PgQuorum::Unit::start($self);
+	return capture($self->control('start')) if !PgQuorum::Member::Unit::must_use_systemd($self);
+	PgQuorum::Member::Unit::install($self) if !$self->has_old_layout && PgQuorum::Member::Unit::is_outdated($self);
+	return PgQuorum::Member::Unit::start($self);
 }
 
 sub start
@@ -506,7 +506,7 @@ sub start
 	return $self->forget_start_failure if $status == 0 && $self->is_running;
 	my $cause = $self->note_start_failure($logged, $output);
 	# systemd is not to show a member as active whose supervisor has no server
-	PgQuorum::Unit::stop($self) if $self->is_supervised && PgQuorum::Unit::must_use_systemd($self);
+	PgQuorum::Member::Unit::stop($self) if $self->is_supervised && PgQuorum::Member::Unit::must_use_systemd($self);
 	return $self->fail_to_start($cause);
 }
 
@@ -515,7 +515,7 @@ sub stop
 	my ($self) = @_;
 	# a start that has timed out may have succeeded later
 	$self->forget_start_failure if -e $self->file('start-failure') && $self->is_running;
-	PgQuorum::Unit::stop($self) if PgQuorum::Unit::must_use_systemd($self);
+	PgQuorum::Member::Unit::stop($self) if PgQuorum::Member::Unit::must_use_systemd($self);
 	$self->ask_supervisor('stop');
 	run($self->control('stop')) if $self->is_running;
 	return;
@@ -573,17 +573,17 @@ sub remove
 		$self->remove_instance;
 	}
 	sync_paths(dirname($self->{data})) if rmdir($self->{data});
-	PgQuorum::Unit::remove($self);
+	PgQuorum::Member::Unit::remove($self);
 
 	# A link without a description may lead to a folder that is not the member's.
-	my $is_link = -l PgQuorum::Standalone::link_of($self);
+	my $is_link = -l PgQuorum::Member::Standalone::link_of($self);
 	if (!$is_link || -e $self->file('member'))
 	{
 		remove_folder($self->file($_)) for grep { !/^(?:member|lost\+found|\.discarded)\z/ } files_in($self->file(''));
 		sync_paths(grep { -d } $self->file(''));
 	}
-	$is_link ? PgQuorum::Standalone::remove_place($self) : remove_folder($self->file(''));
-	PgQuorum::Control::clear_up($self->folder, $self->{name});
+	$is_link ? PgQuorum::Member::Standalone::remove_place($self) : remove_folder($self->file(''));
+	PgQuorum::Member::Control::clear_up($self->folder, $self->{name});
 	sync_paths(grep { -d } home());
 	return;
 }

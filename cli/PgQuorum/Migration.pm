@@ -18,10 +18,10 @@ package PgQuorum::Migration;
 use strict;
 use warnings;
 use List::Util qw(any first);
-use PgQuorum::Address;
-use PgQuorum::Common;
-use PgQuorum::Error;
-use PgQuorum::Listen;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Error;
+use PgQuorum::Member::Listen;
 
 # ---------------------------------------------------------------------------
 # Stored data
@@ -141,14 +141,14 @@ sub add_certificate_rule
 sub listens_beyond_loopback
 {
 	my ($member) = @_;
-	return PgQuorum::Address::is_loopback($member->{address} // '')
-	  && PgQuorum::Listen::present_setting($member) eq PgQuorum::Listen::EVERYWHERE;
+	return PgQuorum::Base::Address::is_loopback($member->{address} // '')
+	  && PgQuorum::Member::Listen::present_setting($member) eq PgQuorum::Member::Listen::EVERYWHERE;
 }
 
 sub listen_on_loopback
 {
 	my ($member) = @_;
-	PgQuorum::Listen::at($member, $member->{address});
+	PgQuorum::Member::Listen::at($member, $member->{address});
 	return $member;
 }
 
@@ -222,12 +222,12 @@ SQL
 sub objection_in
 {
 	my ($member, $output) = @_;
-	if (PgQuorum::Error::has_reason($output, 'old_server'))
+	if (PgQuorum::Base::Error::has_reason($output, 'old_server'))
 	{
 		my $problem = "member \"$member->{name}\" runs a pg_quorum older than " . OLDEST_RELEASE;
 		return { id => 'old-library', problem => $problem, step => UPGRADE_STEP };
 	}
-	return if !PgQuorum::Error::has_reason($output, 'old_extension');
+	return if !PgQuorum::Base::Error::has_reason($output, 'old_extension');
 
 	# New packages bring scripts that go further than the library which the server has loaded.
 	my $known = $member->try_sql('SELECT version FROM quorum.status') // '';

@@ -428,9 +428,9 @@ await('three voters',
 output_of(
 	'', $^X,
 	"-I$FindBin::RealBin/../../cli",
-	qw(-MPgQuorum::Common -MPgQuorum::Member -e),
+	qw(-MPgQuorum::Base::Common -MPgQuorum::Member -e),
 	<<'PERL', "$folder/old");
-write_file("$ARGV[0].$_", $pem //= join('', PgQuorum::Certificates::for_client(PgQuorum::Member->find('n1'), 'bob', 9, '7F' x 20)), 0600) for qw(crt key)
+write_file("$ARGV[0].$_", $pem //= join('', PgQuorum::Member::Certificates::for_client(PgQuorum::Member->find('n1'), 'bob', 9, '7F' x 20)), 0600) for qw(crt key)
 PERL
 give_out(name => 'bob', path => "$folder/old");
 

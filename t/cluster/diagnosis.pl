@@ -17,7 +17,7 @@ use Findings 'causes';
 use HTTP::Tiny;
 use JSON::XS;
 use List::Util 'all';
-use PgQuorum::Doctor;
+use PgQuorum::Command::Doctor;
 use PostgreSQL::Test::Utils;
 use Psql;
 use QuorumCluster;
@@ -177,8 +177,8 @@ causes('leader-unreachable', $diagnosis);
 {
 	my $table = '';
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
-	local *PgQuorum::Doctor::say_line = sub { $table .= "@_\n" };
-	PgQuorum::Doctor::print_cluster($diagnosis);
+	local *PgQuorum::Command::Doctor::say_line = sub { $table .= "@_\n" };
+	PgQuorum::Command::Doctor::print_cluster($diagnosis);
 	like($table, qr/\| leader +\| unreachable /, '"pg_quorum status" does not call it connected');
 }
 $cluster->heal;

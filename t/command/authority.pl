@@ -133,11 +133,11 @@ sub link_anew
 sub interrupt
 {
 	my ($taken, @members) = @_;
-	my $program = 'my $send = \&PgQuorum::Rollover::send_files; my $left = shift; '
-	  . '*PgQuorum::Rollover::send_files = sub { my $sent = &$send; kill(9, $$) if !--$left; $sent }; do($0 = shift)';
+	my $program = 'my $send = \&PgQuorum::Cluster::Rollover::send_files; my $left = shift; '
+	  . '*PgQuorum::Cluster::Rollover::send_files = sub { my $sent = &$send; kill(9, $$) if !--$left; $sent }; do($0 = shift)';
 	$members[0]->run(
 		[
-			'perl', "-I$cli", '-MPgQuorum::Rollover', '-e', $program, $taken, "$cli/pg_quorum",
+			'perl', "-I$cli", '-MPgQuorum::Cluster::Rollover', '-e', $program, $taken, "$cli/pg_quorum",
 			qw(renew --authority --keep-clients)
 		]);
 	causes('authority-change', diagnosis(first { file($_, 'ca.key') =~ /unfinished/ } @members));

@@ -15,8 +15,8 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../../cli";
 use List::Util 'any';
-use PgQuorum::Child;
-use PgQuorum::Files;
+use PgQuorum::Base::Child;
+use PgQuorum::Base::Files;
 use PostgreSQL::Test::Utils;
 use PPI;
 use Test::More;
@@ -155,10 +155,10 @@ PERL
 
 my $large = join("\n", 1 .. 200_000);
 my $child =
-  PgQuorum::Child->start([qw(tee /dev/stderr)], output => \my $output, errors => \my $errors);
+  PgQuorum::Base::Child->start([qw(tee /dev/stderr)], output => \my $output, errors => \my $errors);
 ok($child->feed($large)->finish == 0 && $output eq $large && $errors eq $large,
 	'a child can fill all three pipes at once');
-$child = PgQuorum::Child->start(['true'], output => \$output);
+$child = PgQuorum::Base::Child->start(['true'], output => \$output);
 like(
 	$child->feed($large)->finish . ' ' . $child->error,
 	qr/^125 .*not read all/,
@@ -189,7 +189,7 @@ ok( !replace_files(
 		file_with(
 			a => sub {
 				write_all($_[0], 'new')
-				  && PgQuorum::Child->start($killed_writer, output => \$output)->finish;
+				  && PgQuorum::Base::Child->start($killed_writer, output => \$output)->finish;
 			})),
 	'a writer fails if another overtakes it');
 is(contents(), 'old half', "and does not put the other's half in place");

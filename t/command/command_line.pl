@@ -15,11 +15,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../../cli", "$FindBin::RealBin/../lib";
 use Encode 'encode';
 use IPC::Run;
-use PgQuorum::Commands;
-use PgQuorum::Diagnosis;
-use PgQuorum::Help;
-use PgQuorum::Serve;
-use PgQuorum::Unpack;
+use PgQuorum::Backup::Unpack;
+use PgQuorum::Cluster::Diagnosis;
+use PgQuorum::Command::Serve;
+use PgQuorum::Usage::Commands;
+use PgQuorum::Usage::Help;
 use POSIX ();
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -29,7 +29,7 @@ use Timeout 'wait_until';
 my $tree = "$FindBin::RealBin/../..";
 my $program = "$tree/cli/pg_quorum";
 my $folder = PostgreSQL::Test::Utils::tempdir_short();
-my @commands = @PgQuorum::Commands::COMMANDS;
+my @commands = @PgQuorum::Usage::Commands::COMMANDS;
 local $ENV{PG_QUORUM_HOME} = "$folder/home";
 
 # The exit status, the errors and the output
@@ -56,8 +56,8 @@ my %section = map { /\A\\&(\S+)/ ? ($1 => $_) : () } split(/^\.S[SH].*\n/m, $pag
 for my $command (@commands)
 {
 	my $name = $command->{name};
-	my @options = PgQuorum::Commands::options_of($command);
-	my $help = join('', PgQuorum::Help::of_command($command));
+	my @options = PgQuorum::Usage::Commands::options_of($command);
+	my $help = join('', PgQuorum::Usage::Help::of_command($command));
 	my ($module, $function) = ($command->{run} // 'Launcher::main') =~ /(.*)::(.*)/;
 	require("PgQuorum/$module.pm" =~ s{::}{/}gr);
 	ok("PgQuorum::$module"->can($function) && $overview =~ /^  $name /m && $section{$name},
@@ -65,7 +65,7 @@ for my $command (@commands)
 	is( join(
 			' ',
 			grep {
-					!$PgQuorum::Commands::OPTIONS{$_}
+					!$PgQuorum::Usage::Commands::OPTIONS{$_}
 				  || $help !~ /^  --$_ /m
 				  || $section{$name} !~ /^\\&--$_\b/m
 			} @options),
@@ -134,8 +134,8 @@ for my $case ([ 'in UTF-16', encode('UTF-16', 'a' x 43 . '.' . 'b' x 24), qr/not
 	save("$folder/token", $text);
 	like(
 		outcome(
-			$^X, "-I$tree/cli", '-MPgQuorum::Create', '-e',
-			'PgQuorum::Create::ask_token({ "token-file" => shift })',
+			$^X, "-I$tree/cli", '-MPgQuorum::Command::Create', '-e',
+			'PgQuorum::Command::Create::ask_token({ "token-file" => shift })',
 			"$folder/token"),
 		qr/^1: .*$cause/s,
 		"a token that is $how gets its cause");
@@ -166,7 +166,7 @@ outcome('sh', '-c',
 {
 	my $mask = umask(oct(22));
 	my ($extracted, @files) =
-	  PgQuorum::Unpack::extract('open.tar', IO::File->new("$folder/open.tar", '<'));
+	  PgQuorum::Backup::Unpack::extract('open.tar', IO::File->new("$folder/open.tar", '<'));
 	umask($mask);
 	is(sprintf('%o %s', (stat("$extracted"))[2] & oct(777), map { slurp_file($_) } @files),
 		"700 secret\n", 'no other user reads an archive that is being restored');
@@ -347,8 +347,8 @@ for my $case (
 	my ($id, $seconds, $reported) = @$case;
 	my @findings = ({ id => $id, seconds => $seconds });
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
-	local *PgQuorum::Diagnosis::ask = sub { return { findings => [ splice(@findings) ] } };
-	is(scalar @{ PgQuorum::Diagnosis::of_server()->{findings} },
+	local *PgQuorum::Cluster::Diagnosis::ask = sub { return { findings => [ splice(@findings) ] } };
+	is(scalar @{ PgQuorum::Cluster::Diagnosis::of_server()->{findings} },
 		$reported, "only what has lasted is reported at once: $id for $seconds s");
 }
 
@@ -358,13 +358,13 @@ sub reported_of
 	my (@seconds) = @_;
 	my $now = 0;
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
-	local *PgQuorum::Diagnosis::clock_gettime = sub { return $now };
-	local *PgQuorum::Diagnosis::wait_for = sub { $now += 0.5 until $_[1]->() || $now > $_[0] };
-	local *PgQuorum::Diagnosis::ask = sub {
+	local *PgQuorum::Cluster::Diagnosis::clock_gettime = sub { return $now };
+	local *PgQuorum::Cluster::Diagnosis::wait_for = sub { $now += 0.5 until $_[1]->() || $now > $_[0] };
+	local *PgQuorum::Cluster::Diagnosis::ask = sub {
 		my @ids = grep { $_ ne '.' } $seconds[$now] // '.';
 		return { findings => [ map { { id => $_, severity => 'critical', text => '' } } @ids ] };
 	};
-	return join(' ', map { $_->{id} } @{ PgQuorum::Diagnosis::watched()->{findings} });
+	return join(' ', map { $_->{id} } @{ PgQuorum::Cluster::Diagnosis::watched()->{findings} });
 }
 
 for my $case (
@@ -385,7 +385,7 @@ my %audiences = (off => qr/^nobody/, on => qr/^whoever reaches it/);
 for my $allowed (sort keys %audiences)
 {
 	my %settings = ('pg_quorum.allow_plain_listen' => $allowed);
-	like(PgQuorum::Serve::audience_of('http://192.0.2.1:2379', \%settings),
+	like(PgQuorum::Command::Serve::audience_of('http://192.0.2.1:2379', \%settings),
 		$audiences{$allowed}, "who gets plain HTTP with allow_plain_listen = $allowed");
 }
 

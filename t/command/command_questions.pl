@@ -22,10 +22,10 @@ sub at_terminal
 {
 	my ($code, $seconds, $cue, $keys) = @_;
 	local $ENV{CODE} =
-	  "package PgQuorum::Common; \$SILENCE_TO_GIVE_UP = $seconds; $code; say_line('done')";
+	  "package PgQuorum::Base::Common; \$SILENCE_TO_GIVE_UP = $seconds; $code; say_line('done')";
 	my ($input, $screen) = ('', '');
 	my $run =
-	  IPC::Run::start([ qw(script -qec), 'exec perl -MPgQuorum::Common -e "$CODE"', '/dev/null' ],
+	  IPC::Run::start([ qw(script -qec), 'exec perl -MPgQuorum::Base::Common -e "$CODE"', '/dev/null' ],
 		'<', \$input, '>&', \$screen, IPC::Run::timeout(180));
 	if ($cue)
 	{

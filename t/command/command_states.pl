@@ -16,8 +16,8 @@ use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../cli";
 use Dice 'pick';
 use FaultSeed 'fault_seed';
 use IPC::Run;
-use PgQuorum::Contents;
-use PgQuorum::Create;
+use PgQuorum::Backup::Contents;
+use PgQuorum::Command::Create;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -91,7 +91,7 @@ sub facts_of
 sub contents
 {
 	my ($path) = @_;
-	return PgQuorum::Contents->of_path($path =~ m{\A/} ? $path : "$folder/$path")->in_words;
+	return PgQuorum::Backup::Contents->of_path($path =~ m{\A/} ? $path : "$folder/$path")->in_words;
 }
 
 # A row has commands, their status, a pattern for their output, and perhaps an answer at a terminal.
@@ -210,7 +210,7 @@ my $waiting = hear(begin(n2 => 'pg_quorum start'), qr/Waiting for another comman
 like(
 	shell(
 		n2 =>
-		  "perl -I$cli -MPgQuorum::Lock -e '\$PgQuorum::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"
+		  "perl -I$cli -MPgQuorum::Base::Lock -e '\$PgQuorum::Base::Lock::PATIENCE = 0; do(\$0 = shift)' $cli/pg_quorum stop"
 	),
 	qr{\A1: .*gave up .*\(process \d+ at pts/\d+: pg_quorum history 1m\)}s,
 	'a wait ends, and names the holder');
@@ -318,7 +318,7 @@ outcome($launcher);
 
 my $invitation = slurp_file("$folder/invitation");
 my ($token) = $invitation =~ /(\S+)\n\z/;
-is(PgQuorum::Create::token_in($_), $token, 'a token as it was pasted')
+is(PgQuorum::Command::Create::token_in($_), $token, 'a token as it was pasted')
   for "\xEF\xBB\xBF$token\r\n", "`$token`.", "PG_QUORUM_TOKEN='$token'", "\xC2\xA0$token",
   $invitation =~ s/\n/\r\n/gr;
 

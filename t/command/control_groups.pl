@@ -22,8 +22,8 @@ $host->set_size(64);
 
 my $SHOW = <<'SH';
 mount -n --bind /run/cgroup /proc/$$/cgroup && exec perl -I "$(dirname "$(command -v pg_quorum)")" -I /usr/share/pg_quorum -MPgQuorum::Launcher::Resources -e '
-	my %settings = PgQuorum::Sizes::for_clients();
-	printf("%d MB, %d connections, %d kills", PgQuorum::Sizes::memory() / 2**20, $settings{max_connections}, PgQuorum::Launcher::Resources::memory_kills())'
+	my %settings = PgQuorum::Member::Sizes::for_clients();
+	printf("%d MB, %d connections, %d kills", PgQuorum::Member::Sizes::memory() / 2**20, $settings{max_connections}, PgQuorum::Launcher::Resources::memory_kills())'
 SH
 
 # For this text of /proc/self/cgroup, and these files below /sys/fs/cgroup

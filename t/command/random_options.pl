@@ -14,15 +14,15 @@ use Dice;
 use FaultSeed 'fault_seed';
 use List::Util qw(any head);
 use LocalMembers;
-use PgQuorum::Commands;
-use PgQuorum::Options;
+use PgQuorum::Usage::Commands;
+use PgQuorum::Usage::Options;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 note('seed ' . fault_seed());
 my $dice = Dice->new(fault_seed());
-my %definitions = %PgQuorum::Commands::OPTIONS;
+my %definitions = %PgQuorum::Usage::Commands::OPTIONS;
 my $folder = PostgreSQL::Test::Utils::tempdir();
 
 sub takes_value
@@ -49,9 +49,9 @@ sub parse
 {
 	my ($command, @words) = @_;
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
-	local *PgQuorum::Common::to_stderr = sub { return };
-	local $PgQuorum::Common::ON_FAILURE = sub { die "refused\n" };
-	my @result = eval { PgQuorum::Options::parse($command, @words) };
+	local *PgQuorum::Base::Common::to_stderr = sub { return };
+	local $PgQuorum::Base::Common::ON_FAILURE = sub { die "refused\n" };
+	my @result = eval { PgQuorum::Usage::Options::parse($command, @words) };
 	return @result;
 }
 
@@ -62,7 +62,7 @@ sub losses
 {
 	my ($command) = @_;
 	my @own =
-	  grep { !$command->{raw} || /\A(?:name|data)\z/ } PgQuorum::Commands::options_of($command);
+	  grep { !$command->{raw} || /\A(?:name|data)\z/ } PgQuorum::Usage::Commands::options_of($command);
 	my @foreign = $command->{raw} ? () : sort keys %definitions;
 	my @names =
 	  map { $dice->one_of(@own, @own, $dice->one_of(@foreign) // ()) } 1 .. $dice->one_of(1, 2, 3);
@@ -93,7 +93,7 @@ sub losses
 	return @losses;
 }
 
-for my $command (grep { $_->{run} } @PgQuorum::Commands::COMMANDS)
+for my $command (grep { $_->{run} } @PgQuorum::Usage::Commands::COMMANDS)
 {
 	my @losses = map { losses($command) } 1 .. ($ENV{PGQ_SHORT} ? 10 : 300);
 	is(scalar @losses, 0, "the parser of \"$command->{name}\" keeps each word, or refuses")
@@ -169,7 +169,7 @@ sub outcome
 my @cases;
 for my $call (@calls)
 {
-	for my $name (PgQuorum::Commands::options_of(PgQuorum::Commands::named($call->[0])))
+	for my $name (PgQuorum::Usage::Commands::options_of(PgQuorum::Usage::Commands::named($call->[0])))
 	{
 		next if is_fulfilled_anyway($name, @$call) || any { $_ eq "--$name" } @$call;
 		next if takes_value($name) && !defined $other_value{$name};

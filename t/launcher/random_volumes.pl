@@ -19,8 +19,8 @@ use Errno qw(EIO ENOSYS EOVERFLOW);
 use EtcdCheck 'start_check';
 use EtcdMembers;
 use FaultSeed 'fault_seed';
+use PgQuorum::Base::Volume;
 use PgQuorum::Launcher::Resources;
-use PgQuorum::Volume;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -64,14 +64,14 @@ for my $report (@reports)
 {
 	local $ENV{PGQ_STATFS} = $report;
 	is(lack(), '', "$report: the launcher lacks nothing");
-	cmp_ok(PgQuorum::Volume::space($folder)->{free} // 'inf',
+	cmp_ok(PgQuorum::Base::Volume::space($folder)->{free} // 'inf',
 		'>', 2**31, "$report: the command has room for a copy");
 }
 for my $report ('4096 9000000 10 0 0', '4096 -1 10 28556 -1')
 {
 	local $ENV{PGQ_STATFS} = $report;
 	like(lack(), qr/has 40 kB of free space/, "$report: this volume is full");
-	is(PgQuorum::Volume::space($folder)->{free}, 40 * 1024, "$report: also for the command");
+	is(PgQuorum::Base::Volume::space($folder)->{free}, 40 * 1024, "$report: also for the command");
 }
 is(join(' ', glob("$folder/*")), '', 'nothing is left in the folder');
 

@@ -28,7 +28,7 @@ BEGIN
 		return $pid;
 	};
 }
-use PgQuorum::Child;
+use PgQuorum::Base::Child;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Resources;
 
@@ -52,7 +52,7 @@ sub status_of_script
 {
 	my ($script) = @_;
 	return in_launcher(
-		sub { PgQuorum::Child->start([ 'sh', '-c', $script ], output => \my $output)->finish });
+		sub { PgQuorum::Base::Child->start([ 'sh', '-c', $script ], output => \my $output)->finish });
 }
 
 is(status_of_script('exec >&-; kill -STOP $$; exit 3'), 3, 'a program that has closed its output');

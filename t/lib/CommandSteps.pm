@@ -53,7 +53,7 @@ sub within_initdb
 	if ($count + 1 == $chosen)
 	{
 		if ((fork() // die "could not fork: $!\n") == 0) { $begin->(); sleep(300); exit 1 }
-		PgQuorum::Common::wait_for(60, sub { -e "$data/PG_VERSION" });
+		PgQuorum::Base::Common::wait_for(60, sub { -e "$data/PG_VERSION" });
 	}
 	return step('the middle of initdb');
 }
@@ -62,9 +62,9 @@ sub import
 {
 	(undef, $chosen, $first_words) = @_;
 	local @INC = (dirname($0), @INC);
-	require PgQuorum::Common;
+	require PgQuorum::Base::Common;
 	my ($capture, $replace, $sync) =
-	  map { PgQuorum::Common->can($_) } qw(capture replace_files sync_paths);
+	  map { PgQuorum::Base::Common->can($_) } qw(capture replace_files sync_paths);
 	my %replacement = (
 		capture => sub {
 			my ($user, $input, @command) = @_;
@@ -85,7 +85,7 @@ sub import
 		  sub { my (@paths) = @_; $sync->(@paths); return step('sync ' . ($paths[0] // '')) });
 	for my $name (keys %replacement)
 	{
-		my $glob = qualify_to_ref($name, 'PgQuorum::Common');
+		my $glob = qualify_to_ref($name, 'PgQuorum::Base::Common');
 		undef(*$glob);
 		*$glob = $replacement{$name};
 	}

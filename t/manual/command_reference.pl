@@ -16,14 +16,14 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Manual qw(TOP text_of rows quoted agree);
 use lib TOP . '/cli';
-use PgQuorum::Commands;
 use PgQuorum::Etcd::Flags;
-use PgQuorum::Help;
+use PgQuorum::Usage::Commands;
+use PgQuorum::Usage::Help;
 use Test::More;
 
 # The command reads its command line by these tables.
-my @commands = @PgQuorum::Commands::COMMANDS;    ## no critic (ProhibitPackageVars)
-my %options = %PgQuorum::Commands::OPTIONS;      ## no critic (ProhibitPackageVars)
+my @commands = @PgQuorum::Usage::Commands::COMMANDS;    ## no critic (ProhibitPackageVars)
+my %options = %PgQuorum::Usage::Commands::OPTIONS;      ## no critic (ProhibitPackageVars)
 
 my $page = text_of('docs/reference/command.md');
 agree(
@@ -32,7 +32,7 @@ agree(
 			join(' ', quoted($_->[0]), sort { $a cmp $b } quoted($_->[1]))
 		} rows($page, 'command')
 	],
-	[ map { join(' --', PgQuorum::Help::synopsis($_), sort @{ $_->{options} // [] }) } @commands ],
+	[ map { join(' --', PgQuorum::Usage::Help::synopsis($_), sort @{ $_->{options} // [] }) } @commands ],
 	'commands, with their arguments and options');
 
 my %meaning = map { (quoted($_->[0]), $_->[1]) } rows($page, 'option');
@@ -63,7 +63,7 @@ chdir(TOP) or die "could not change to the top of the source: $!\n";
 my @findings = (
 	(   map { text_of($_) =~ /(?:\b(?:finding_add|warn)\(d,|\bid =|\[TROUBLE_\w+\] =)\s*"(.*?)"/g }
 		  glob('src/health/*.c')),
-	(map { text_of($_) =~ /\bfinding\(\s*'(.*?)'/g } glob('cli/PgQuorum/*.pm')));
+	(map { text_of($_) =~ /\bfinding\(\s*'(.*?)'/g } glob('cli/PgQuorum/{,*/}*.pm')));
 agree([ map { quoted($_->[0]) } rows(text_of('docs/reference/findings.md'), 'id') ],
 	\@findings, 'findings');
 

@@ -86,13 +86,13 @@ agree(
 	"the manual quotes the gateway's messages exactly");
 
 # A word that is mistyped in the command would never match.
-my $module = text_of('cli/PgQuorum/Error.pm');
+my $module = text_of('cli/PgQuorum/Base/Error.pm');
 my %known = map { ($_ => 1) } @reasons, 'no_answer', $module =~ /(?|(\w+) +=> qr|=> '(\w+)')/g,
   reasons_in(text_of('cli/PgQuorum/Migration.pm'));
 my @used = map { /\w+/g } map {
 	text_of($_) =~
 	  /(?|Error::reason\(\$\w+\) (?:eq|ne) '(\w+)'|has_reason\(\$\w+, (?:qw\(|')([\w\s',]+))/g
-} glob('cli/PgQuorum/*.pm');
+} glob('cli/PgQuorum/{,*/}*.pm');
 is(join(', ', grep { !$known{$_} } @used), '', 'the command asks for no others');
 
 done_testing();

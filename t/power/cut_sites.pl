@@ -27,7 +27,7 @@ chdir(TOP) or die "could not change to the top of the source: $!\n";
 
 # The sites at which no cut can be aimed, each with the reason
 my %EXEMPT =
-  ('cli/PgQuorum/Common.pm link_file rename' => 'only a file system without links gets there');
+  ('cli/PgQuorum/Base/Common.pm link_file rename' => 'only a file system without links gets there');
 
 is_deeply(
 	[ Power::Sites::in_text('a.c', <<'C') ],

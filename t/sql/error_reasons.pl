@@ -14,7 +14,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../cli";
-use PgQuorum::Error;
+use PgQuorum::Base::Error;
 use QuorumCluster;
 use QuorumNode;
 use Test::More;
@@ -59,7 +59,7 @@ sub psql_of
 sub error_of
 {
 	my ($sql, @place) = @_;
-	return (PgQuorum::Error::capture_psql(undef, $sql, psql_of(@place)))[1];
+	return (PgQuorum::Base::Error::capture_psql(undef, $sql, psql_of(@place)))[1];
 }
 
 for my $name (sort keys %places)
@@ -76,13 +76,13 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 SQL
 	my @statements = sort keys %reason_of;
-	is(PgQuorum::Error::reason(error_of($_, $node, $database)), $reason_of{$_}, "$name: $_")
+	is(PgQuorum::Base::Error::reason(error_of($_, $node, $database)), $reason_of{$_}, "$name: $_")
 	  for @statements;
 	is( $node->safe_psql(
 			$database, 'SELECT ' . join(', ', map { "reason_of(\$\$$_\$\$)" } @statements)),
 		join('|', @reason_of{@statements}),
 		"$name: a handler in PL/pgSQL gets the same");
-	is(PgQuorum::Error::reason(error_of("BEGIN READ ONLY; SELECT $_", $node, $database)),
+	is(PgQuorum::Base::Error::reason(error_of("BEGIN READ ONLY; SELECT $_", $node, $database)),
 		'read_only', "$name: $_ in a read-only transaction")
 	  for "quorum.put('a', 'b')", 'quorum.session_lease()';
 
@@ -95,7 +95,7 @@ SELECT quorum.cas('a', mod_revision, 'mine') FROM quorum.get_kv('a');
 COMMIT;
 SQL
 	like(
-		PgQuorum::Error::reason($error) . " $error",
+		PgQuorum::Base::Error::reason($error) . " $error",
 		qr/\Akeys_changed .*^commits$/ms,
 		"$name: at COMMIT");
 }
@@ -108,12 +108,12 @@ like(
 my $noisy =
   q{DO $$ BEGIN RAISE WARNING 'a' USING CONSTRAINT = 'other'; PERFORM quorum.put('', ''); END $$};
 my $error = error_of($noisy, $member, 'postgres');
-is(PgQuorum::Error::reason($error),
+is(PgQuorum::Base::Error::reason($error),
 	'empty_key', 'the command takes the reason of the error, not of a warning');
 is( "$error",
-	(PgQuorum::Common::capture(undef, $noisy, psql_of($member, 'postgres')))[1],
+	(PgQuorum::Base::Common::capture(undef, $noisy, psql_of($member, 'postgres')))[1],
 	'and has the usual text');
-is( PgQuorum::Error::reason(
+is( PgQuorum::Base::Error::reason(
 		error_of(
 			"SELECT 'no leader is known, password authentication failed'::int", $member,
 			'postgres')),
@@ -121,9 +121,9 @@ is( PgQuorum::Error::reason(
 	'quoted text is no reason');
 
 $cluster->stop;
-is(PgQuorum::Error::reason(error_of('SELECT 1', $member, 'postgres')),
+is(PgQuorum::Base::Error::reason(error_of('SELECT 1', $member, 'postgres')),
 	'no_connection', 'and that of libpq');
-is( PgQuorum::Error::reason(
+is( PgQuorum::Base::Error::reason(
 		error_of(
 			"SET pg_quorum.request_timeout = '100ms'; SELECT quorum.get('a')", $proxy,
 			'postgres')),

@@ -15,7 +15,7 @@ use File::Basename qw(basename dirname);
 use File::Path qw(make_path);
 use FindBin;
 use lib "$FindBin::RealBin/../cli";
-use PgQuorum::Sizes;
+use PgQuorum::Member::Sizes;
 use POSIX ();
 use Bench::Common qw(summarize run_all run_clients capture wait_until warm_up file_content write_file KEY_BASE VALUE);
 
@@ -70,7 +70,7 @@ sub client_port { return $_[0]{grpc_port} + $_[1] - 1 }
 sub at_least
 {
 	my ($name, $value) = @_;
-	my %shipped = PgQuorum::Sizes::for_clients();
+	my %shipped = PgQuorum::Member::Sizes::for_clients();
 	return $value > $shipped{$name} ? "$name = $value" : ();
 }
 

@@ -21,8 +21,8 @@ use HTTP::Tiny;
 use JSON::PP;
 use List::Util qw(any head max min);
 use MIME::Base64;
-use PgQuorum::Address;
-use PgQuorum::Common;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::FirstMembers;
 use PgQuorum::Etcd::Values 'quoted';
 use PgQuorum::Launcher::Log;
@@ -141,7 +141,7 @@ sub make_endpoint
 {
 	my ($options, $text) = @_;
 	my ($scheme, $address) = $text =~ m{\A(?:(https?)://)?(.*?)/?\z}is;
-	my ($host) = PgQuorum::Address::parse($address);
+	my ($host) = PgQuorum::Base::Address::parse($address);
 	if (!defined $host)
 	{
 		fail('--discovery-endpoints has ' . quoted($text),

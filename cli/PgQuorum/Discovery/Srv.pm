@@ -15,8 +15,8 @@ package PgQuorum::Discovery::Srv;
 use strict;
 use warnings;
 use List::Util qw(any uniq);
-use PgQuorum::Address;
-use PgQuorum::Common;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Values qw(quoted url_parts);
 use PgQuorum::Launcher::Log;
 
@@ -149,7 +149,7 @@ sub targets_in
 		my $target = $record->target . ':' . $record->port;
 
 		# The target "." says that there is no such service, and is no valid host.
-		my ($host, $port) = PgQuorum::Address::parse($target);
+		my ($host, $port) = PgQuorum::Base::Address::parse($target);
 		push @targets, $target if defined $host && defined $port;
 	}
 	return uniq(@targets);
@@ -176,9 +176,9 @@ sub addresses_of
 {
 	my ($url) = @_;
 	my (undef, $host, $port) = url_parts($url);
-	my ($ips, $problem) = PgQuorum::Address::look_up($host);
+	my ($ips, $problem) = PgQuorum::Base::Address::look_up($host);
 	PgQuorum::Launcher::Log::line(warn => "discovery leaves out $url: $problem") if $problem;
-	return map { PgQuorum::Address::with_port($_, $port) } @$ips;
+	return map { PgQuorum::Base::Address::with_port($_, $port) } @$ips;
 }
 
 # The system's authorities certify anybody's host.  So if they verify the peers, a forged record

@@ -15,7 +15,7 @@ use strict;
 use warnings;
 use File::Spec;
 use List::Util qw(any max min);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Values 'value_of';
 
 # The longest life of a token that the server takes

@@ -14,8 +14,8 @@ package PgQuorum::Etcd::Checks;
 use strict;
 use warnings;
 use List::Util 'first';
-use PgQuorum::Address;
-use PgQuorum::Common;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::FirstMembers;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Tls;
@@ -73,7 +73,7 @@ sub check_listen_hosts
 		{
 			my (undef, $host, $port) = url_parts($url);
 			my $is_unix_socket = !defined $port;
-			next if $is_unix_socket || $host eq 'localhost' || PgQuorum::Address::is_ip($host);
+			next if $is_unix_socket || $host eq 'localhost' || PgQuorum::Base::Address::is_ip($host);
 			fail("expected IP in URL for binding ($url)",
 				"The hosts of --$name are IP addresses or localhost.");
 		}
@@ -290,7 +290,7 @@ sub resolved_urls
 		if (defined $port)
 		{
 			# Like Go, this prefers IPv4.
-			my ($addresses) = PgQuorum::Address::look_up($host);
+			my ($addresses) = PgQuorum::Base::Address::look_up($host);
 			my $ipv4 = first { !/:/ } @$addresses;
 			$host = $ipv4 // $addresses->[0] // $host;
 		}

@@ -13,7 +13,7 @@ package PgQuorum::Etcd::ConfigFile;
 use strict;
 use warnings;
 use List::Util 'any';
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Sources;
 use PgQuorum::Etcd::Values qw(value_of quoted);

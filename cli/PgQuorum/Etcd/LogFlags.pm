@@ -14,7 +14,7 @@ use warnings;
 use File::Spec;
 use JSON::PP;
 use List::Util 'uniq';
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Values 'quoted';
 
 my $ROTATION_HINT =

@@ -16,7 +16,7 @@ package PgQuorum::Etcd::PeerPort;
 use strict;
 use warnings;
 use List::Util qw(first uniq);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Values qw(value_of quoted url_parts);
 
 my $UNIX_SOCKET_HINT =

@@ -15,7 +15,7 @@ use warnings;
 use IO::Socket::IP;
 use List::Util qw(any max min uniq);
 use POSIX qw(ceil);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::PeerPort;
 use PgQuorum::Etcd::Tls;

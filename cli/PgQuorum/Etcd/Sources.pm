@@ -20,7 +20,7 @@ package PgQuorum::Etcd::Sources;
 
 use strict;
 use warnings;
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Values qw(value_of quoted);
 
@@ -29,7 +29,7 @@ sub usage_error
 {
 	my ($message, $hint) = @_;
 	$hint //= '--help lists the flags.';
-	relay("$PgQuorum::Common::PROGRAM: $message\nHint: $hint\n");
+	relay("$PgQuorum::Base::Common::PROGRAM: $message\nHint: $hint\n");
 	exit 2;
 }
 

@@ -23,7 +23,7 @@ package PgQuorum::Etcd::Strays;
 use strict;
 use warnings;
 use List::Util qw(any max);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Checks;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Sources;

@@ -18,7 +18,7 @@ package PgQuorum::Etcd::Tls;
 use strict;
 use warnings;
 use List::Util qw(any first pairs uniq);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Flags;
 use PgQuorum::Etcd::Values qw(url_parts);
 

@@ -24,7 +24,7 @@ use Exporter 'import';
 use File::Spec;
 use List::Util qw(any uniq);
 use URI::Split 'uri_split';
-use PgQuorum::Address;
+use PgQuorum::Base::Address;
 use PgQuorum::Etcd::Flags;
 
 our @EXPORT_OK = qw(value_of default_of is_same_value quoted url_parts);
@@ -117,7 +117,7 @@ sub url_parts
 	die "A URL has no path, not even \"/\".\n" if $path ne '';
 
 	my ($address, $digits) = $authority =~ /\A(\[.*\]|[^:]*):(\d*)\z/a;
-	my ($host) = PgQuorum::Address::parse($address // '');
+	my ($host) = PgQuorum::Base::Address::parse($address // '');
 
 	# To Go, an empty port is 0.
 	my $port = 0 + ($digits || 0);

@@ -21,8 +21,8 @@ use Fcntl qw(:DEFAULT :flock);
 use File::Spec;
 use List::Util 'uniq';
 use POSIX ();
-use PgQuorum::Child;
-use PgQuorum::Common;
+use PgQuorum::Base::Child;
+use PgQuorum::Base::Common;
 use PgQuorum::Etcd::Options;
 use PgQuorum::Etcd::Settings;
 use PgQuorum::Etcd::Sources;
@@ -62,7 +62,7 @@ sub main
 	  $findings->attempt(sub { PgQuorum::Etcd::Sources::from_arguments(@arguments); return 1 });
 	$options = $findings->attempt_past_failures(sub { read_options(@arguments) }) if $is_readable;
 
-	my $child = PgQuorum::Child->start(sub { check_and_report($options, $settings_of) },
+	my $child = PgQuorum::Base::Child->start(sub { check_and_report($options, $settings_of) },
 		output => \my $report);
 	local @SIG{@STOP_SIGNALS} = (sub { $child->signal('TERM') }) x @STOP_SIGNALS;
 	my $status = $child->finish;
@@ -245,7 +245,7 @@ sub collect_settings
 sub link_etcd_files
 {
 	my ($takeover, $instance, $name) = @_;
-	my $would_copy = PgQuorum::Common::is_other($instance->{user});
+	my $would_copy = PgQuorum::Base::Common::is_other($instance->{user});
 	my $bytes = 0;
 	$instance->make_empty_folder("etcd/member/$name");
 	for my $file ($takeover->files($name))

@@ -19,8 +19,8 @@ use warnings;
 use Fcntl qw(O_RDONLY O_NONBLOCK);
 use File::Basename 'basename';
 use MIME::Base64;
-use PgQuorum::Common;
-use PgQuorum::Files;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Files;
 use PgQuorum::Launcher::Log;
 
 # What OpenSSL appends to a certificate that is trusted for servers and for clients, in DER

@@ -17,7 +17,7 @@ use strict;
 use warnings;
 use Carp;
 use List::Util 'uniq';
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 
 # The kinds of facts, in the order of the report
 my @FACTS = qw(directory cluster_version members store space server);
@@ -51,7 +51,7 @@ sub has_problems { my ($self) = @_; return $self->of_kind('problem') > 0 }
 sub attempt
 {
 	my ($self, $step) = @_;
-	local $PgQuorum::Common::ON_FAILURE = sub {
+	local $PgQuorum::Base::Common::ON_FAILURE = sub {
 		$self->add(problem => @_);
 		croak $self;
 	};
@@ -68,7 +68,7 @@ sub attempt_past_failures
 {
 	my ($self, $step) = @_;
 	my $tolerant_step = sub {
-		local $PgQuorum::Common::ON_FAILURE = sub { return $self->add(problem => @_) };
+		local $PgQuorum::Base::Common::ON_FAILURE = sub { return $self->add(problem => @_) };
 		local $SIG{__WARN__} = sub {
 			croak $self if $self->has_problems;
 			relay(@_);

@@ -12,8 +12,8 @@ package PgQuorum::Launcher::FreePort;
 
 use strict;
 use warnings;
-use PgQuorum::Address;
-use PgQuorum::Common;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
 
 # While this socket is open, the kernel chooses its port for nobody else.  It does not listen, so
 # the server can.
@@ -41,7 +41,7 @@ sub replace_port_zero
 sub bind_free_port
 {
 	my ($address) = @_;
-	return PgQuorum::Address::open_socket(
+	return PgQuorum::Base::Address::open_socket(
 		LocalHost => $address,
 		LocalPort => 0,
 		ReuseAddr => 1,

@@ -33,13 +33,13 @@ use Fcntl qw(:DEFAULT :flock);
 use File::Basename qw(basename dirname);
 use List::Util 'first';
 use POSIX ();
-use PgQuorum::Common;
-use PgQuorum::Files;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Files;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Launcher::Owners;
 use PgQuorum::Launcher::Process;
-use PgQuorum::Nameless;
 use PgQuorum::Launcher::Resources;
+use PgQuorum::Member::Nameless;
 
 use constant FOLDER => 'pg_quorum';
 
@@ -398,7 +398,7 @@ sub initdb_environment
 	return preload_variable($self->shim) if defined getpwuid($uid);
 
 	my $put = sub { return $self->must_put(@_) };
-	my ($nss_wrapper, %variables) = PgQuorum::Nameless::make_up_name($uid, $put);
+	my ($nss_wrapper, %variables) = PgQuorum::Member::Nameless::make_up_name($uid, $put);
 	return (preload_variable($self->shim, $nss_wrapper), %variables);
 }
 
@@ -464,7 +464,7 @@ sub basic_settings
 	$self->must_put('postgresql.conf', "data_directory = '$self->{data}'\n");
 	return (
 		$self->SUPER::basic_settings,
-		PgQuorum::Sizes::for_little_memory(),
+		PgQuorum::Member::Sizes::for_little_memory(),
 		data_directory => $self->{data},
 		log_checkpoints => 'off',
 

@@ -20,8 +20,8 @@ use JSON::PP;
 use POSIX 'strftime';
 use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
 use Time::HiRes 'gettimeofday';
-use PgQuorum::Common;
-use PgQuorum::Files;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Files;
 use PgQuorum::Launcher::Levels;
 
 use constant JOURNAL_SOCKET => '/run/systemd/journal/socket';

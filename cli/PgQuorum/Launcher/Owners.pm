@@ -19,7 +19,7 @@ use warnings;
 use Fcntl ':mode';
 use List::Util 'any';
 use POSIX qw(R_OK W_OK X_OK);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 
 # The bits of CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_KILL, CAP_SETGID and CAP_SETUID
 use constant NEEDED_CAPABILITIES => 0b1110_0011;
@@ -194,8 +194,8 @@ sub become_user
 {
 	my ($uid, $extra_group) = @_;
 	my $user = user_name($uid);
-	my (undef, $gid) = PgQuorum::Common::ids_of($user);
-	my $groups = PgQuorum::Common::groups_of($user);
+	my (undef, $gid) = PgQuorum::Base::Common::ids_of($user);
+	my $groups = PgQuorum::Base::Common::groups_of($user);
 	$groups .= " $extra_group" if defined $extra_group;
 	$) = $groups;    ## no critic (RequireLocalizedPunctuationVars)
 	POSIX::setgid($gid) or fail("could not become the user $user: $!");

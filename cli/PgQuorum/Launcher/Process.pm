@@ -27,9 +27,9 @@ use IO::Select;
 use List::Util 'any';
 use POSIX 'WNOHANG';
 use Time::HiRes ();
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Procfs;
 use PgQuorum::Launcher::Log;
-use PgQuorum::Launcher::Procfs;
 use PgQuorum::Launcher::Systemd;
 
 # The longest single wait
@@ -63,7 +63,7 @@ my $is_signalled;
 # the state of each by its id
 my %last_inspection = (at => now(), pid => 0);
 
-sub now { return PgQuorum::Common::now() }
+sub now { return PgQuorum::Base::Common::now() }
 
 # ---------------------------------------------------------------------------
 # Signals, and requests to stop
@@ -91,8 +91,8 @@ sub with_signal_handlers
 	local @SIG{@stop_signals} = (\&handle_stop_signal) x @stop_signals;
 	local @SIG{@IGNORED_SIGNALS} = ('IGNORE') x @IGNORED_SIGNALS;
 	local $SIG{PIPE} = sub { };
-	local $PgQuorum::Child::WHILE_WAITING = \&inspect_processes;
-	local $PgQuorum::Common::TRIES_IF_KILLED = MAX_FAILURES;
+	local $PgQuorum::Base::Child::WHILE_WAITING = \&inspect_processes;
+	local $PgQuorum::Base::Common::TRIES_IF_KILLED = MAX_FAILURES;
 	POSIX::sigprocmask(POSIX::SIG_SETMASK, POSIX::SigSet->new)
 	  or fail("could not unblock signals: $!");
 	return $function->();
@@ -118,7 +118,7 @@ sub inspect_processes
 	my $elapsed = now() - $last_inspection{at};
 	return if $elapsed < INSPECTION_SECONDS;
 	my %previous = $last_inspection{pid} == $pid ? %last_inspection : (seconds => 0, states => {});
-	my @processes = PgQuorum::Launcher::Procfs::process_tree($pid);
+	my @processes = PgQuorum::Base::Procfs::process_tree($pid);
 	%last_inspection = (at => now(), pid => $pid, seconds => 0, states => {});
 
 	my $waits_for_machine = 0;
@@ -157,7 +157,7 @@ sub inspect_processes
 sub kill_holders
 {
 	my ($handle, $user) = @_;
-	my @pids = PgQuorum::Launcher::Procfs::holders($handle, $user);
+	my @pids = PgQuorum::Base::Procfs::holders($handle, $user);
 	my $killed = kill('KILL', @pids);
 	PgQuorum::Launcher::Log::line(warn => "killing processes that were left behind: @pids")
 	  if $killed;
@@ -218,9 +218,9 @@ sub start
 	my $pid = fork() // fail("could not start a process: $!");
 	return $pid if $pid != 0;
 
-	POSIX::setsid() > 0 or PgQuorum::Terminal::give_up('could not start a session');
+	POSIX::setsid() > 0 or PgQuorum::Base::Terminal::give_up('could not start a session');
 	local $SIG{HUP} = 'IGNORE';    # until PostgreSQL has its handler
-	redirect_to($output) or PgQuorum::Terminal::give_up('could not redirect the output');
+	redirect_to($output) or PgQuorum::Base::Terminal::give_up('could not redirect the output');
 	local %ENV =
 	  environment(%{ $program->{env} }, PG_QUORUM_LAUNCHER_FD => make_inheritable($events));
 	delete $ENV{PG_QUORUM_LAUNCHER_FD} if $program->{is_plain};
@@ -229,9 +229,9 @@ sub start
 	my $script = "[ \$PPID = $launcher_pid ] || exit 1\n$program->{script}";
 	my @setpriv = (
 		'setpriv',
-		PgQuorum::Common::setpriv_options($program->{user}, $program->{is_plain}),
+		PgQuorum::Base::Common::setpriv_options($program->{user}, $program->{is_plain}),
 		qw(--no-new-privs --pdeathsig QUIT --));
-	return PgQuorum::Terminal::become(@setpriv, 'sh', '-c', $script, 'pg_quorum',
+	return PgQuorum::Base::Terminal::become(@setpriv, 'sh', '-c', $script, 'pg_quorum',
 		@{ $program->{arguments} });
 }
 

@@ -14,9 +14,9 @@ use strict;
 use warnings;
 use List::Util 'any';
 use Socket qw(AF_INET AF_INET6 inet_ntop);
-use PgQuorum::Address;
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Procfs;
 use PgQuorum::Etcd::Values;
-use PgQuorum::Launcher::Procfs;
 
 # The state of a TCP connection in /proc/net/tcp
 my $ESTABLISHED = '01';
@@ -48,7 +48,7 @@ sub callers
 {
 	my (@ports) = @_;
 	my $table =
-	  join('', map { PgQuorum::Launcher::Procfs::read_proc_file("/proc/net/$_") } qw(tcp tcp6));
+	  join('', map { PgQuorum::Base::Procfs::read_proc_file("/proc/net/$_") } qw(tcp tcp6));
 	my @ips;
 	while ($table =~ /^\s*\d+: \w+:(\w+) (\w+):\w+ $ESTABLISHED /mg)
 	{
@@ -61,7 +61,7 @@ sub callers
 sub is_far
 {
 	my ($host) = @_;
-	return !PgQuorum::Address::is_on_this_machine($host);
+	return !PgQuorum::Base::Address::is_on_this_machine($host);
 }
 
 # Does a member run, although its peer port takes no connection?  Its client port may, or it may
@@ -71,11 +71,11 @@ sub shows_life
 	my ($peer_addresses, $client_addresses, $callers) = @_;
 	for my $address (grep { is_far(@$_) } @$peer_addresses)
 	{
-		my ($ips) = PgQuorum::Address::look_up($address->[0]);
+		my ($ips) = PgQuorum::Base::Address::look_up($address->[0]);
 		return 1 if any { $callers->{$_} } @$ips;
 	}
 	return
-	  any { is_far(@$_) && !defined PgQuorum::Address::connection_problem(@$_) } @$client_addresses;
+	  any { is_far(@$_) && !defined PgQuorum::Base::Address::connection_problem(@$_) } @$client_addresses;
 }
 
 # Add a finding for each member of the kind "peer" (src/host/check.c) that cannot be dialed.  Members
@@ -89,10 +89,10 @@ sub check
 	{
 		my ($peer_urls, $client_urls, $name) = split(/\t/, $line, 3);
 		my @addresses = tcp_addresses(split(/,/, $peer_urls));
-		my @errors = map { scalar PgQuorum::Address::connection_problem(@$_) } @addresses;
+		my @errors = map { scalar PgQuorum::Base::Address::connection_problem(@$_) } @addresses;
 		next if !@errors || any { !defined } @errors;
 
-		my $address = PgQuorum::Address::with_port(@{ $addresses[0] });
+		my $address = PgQuorum::Base::Address::with_port(@{ $addresses[0] });
 		my $text = "member \"$name\" cannot be reached at its peer port, $address ($errors[0])";
 		my $need = 'Unlike etcd, pg_quorum must connect from each member to each other one.';
 		if (shows_life(\@addresses, [ tcp_addresses(split(/,/, $client_urls)) ], \%callers))

@@ -17,12 +17,12 @@ use strict;
 use warnings;
 use List::Util qw(any sum0);
 use POSIX ();
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Volume;
 use PgQuorum::Launcher::Owners;
-use PgQuorum::Sizes;
-use PgQuorum::Volume;
+use PgQuorum::Member::Sizes;
 
-use constant MB => PgQuorum::Sizes::MB;
+use constant MB => PgQuorum::Member::Sizes::MB;
 use constant LEAST_MEMORY => 64 * MB;
 use constant LEAST_PROCESSES => 24;
 
@@ -111,7 +111,7 @@ sub rlimit_lack
 	my $least = $rlimit->{least} * $scale;
 
 	# undef means that there is no limit
-	my ($soft, $hard) = PgQuorum::Sizes::rlimit($rlimit->{title});
+	my ($soft, $hard) = PgQuorum::Member::Sizes::rlimit($rlimit->{title});
 	return if !defined $soft || $soft >= $least;
 	if (defined $hard && $hard < $least)
 	{
@@ -128,7 +128,7 @@ sub rlimit_lack
 sub file_size_lack
 {
 	my ($folder) = @_;
-	my ($limit) = PgQuorum::Sizes::rlimit('file size');
+	my ($limit) = PgQuorum::Member::Sizes::rlimit('file size');
 	return if !defined $limit;
 	my @table_files = PgQuorum::Launcher::Owners::tree("$folder/data/base");
 	my $is_near_limit = any { (-s $_ || 0) > $limit - MB } @table_files;
@@ -138,7 +138,7 @@ sub file_size_lack
 
 sub memory_lack
 {
-	my $limit = PgQuorum::Sizes::memory_limit();
+	my $limit = PgQuorum::Member::Sizes::memory_limit();
 	return if !$limit || $limit >= LEAST_MEMORY;
 	my $message = sprintf(
 		'the limit of memory is %d MB, but PostgreSQL needs %d MB',
@@ -151,7 +151,7 @@ sub memory_lack
 # unknown
 sub memory_kills
 {
-	my ($file) = PgQuorum::Sizes::cgroup_files(qw(memory.events memory/memory.oom_control));
+	my ($file) = PgQuorum::Member::Sizes::cgroup_files(qw(memory.events memory/memory.oom_control));
 	return 0 if !defined $file;
 	return sum0(read_file($file) =~ /^oom_kill (\d+)/m);
 }
@@ -206,7 +206,7 @@ sub process_lack
 	if ($possible >= LEAST_PROCESSES)
 	{
 		# Root is exempt from this limit, but its server is not.
-		my ($limit) = PgQuorum::Sizes::rlimit('processes');
+		my ($limit) = PgQuorum::Member::Sizes::rlimit('processes');
 		return if !defined $limit || $limit >= LEAST_PROCESSES;
 		$possible = $limit;
 	}
@@ -232,7 +232,7 @@ sub volume_lack
 	my $needed = $ROOM_FOR{$purpose};
 	my $hint =
 	  'Remove other files, or raise resources.requests.storage of its claim, or sizeLimit of an emptyDir.';
-	my $free_bytes = PgQuorum::Volume::space($folder)->{free};
+	my $free_bytes = PgQuorum::Base::Volume::space($folder)->{free};
 	if (defined $free_bytes && $free_bytes < $needed->{bytes})
 	{
 		my $message = sprintf(
@@ -243,7 +243,7 @@ sub volume_lack
 		return [ $message, $hint ];
 	}
 
-	my $free_inodes = PgQuorum::Volume::scarce_inodes($folder, $needed->{inodes});
+	my $free_inodes = PgQuorum::Base::Volume::scarce_inodes($folder, $needed->{inodes});
 	return if !defined $free_inodes;
 	return [ "$volume has $free_inodes free inodes, but PostgreSQL needs $needed->{inodes}",
 		$hint ];

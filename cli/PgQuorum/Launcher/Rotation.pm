@@ -19,9 +19,9 @@ use File::Path 'make_path';
 use List::Util qw(max uniq);
 use POSIX 'strftime';
 use Time::HiRes ();
-use PgQuorum::Child;
-use PgQuorum::Common;
-use PgQuorum::Files;
+use PgQuorum::Base::Child;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Files;
 
 my $TIMESTAMP = qr/\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}/a;
 
@@ -192,7 +192,7 @@ sub start_gzip
 	my ($self, @paths) = @_;
 	my @uncompressed = grep { !-l $_ && -f _ } @paths;
 	return if !@uncompressed;
-	$self->{gzip} = PgQuorum::Child->start([ qw(gzip --force --synchronous), @uncompressed ],
+	$self->{gzip} = PgQuorum::Base::Child->start([ qw(gzip --force --synchronous), @uncompressed ],
 		output => \my $ignored);
 	warning($self->{gzip}->error) if $self->{gzip}->error;
 	return;

@@ -15,7 +15,7 @@ use strict;
 use warnings;
 use parent 'PgQuorum::Launcher::Instance';
 use Fcntl ':DEFAULT';
-use PgQuorum::Files;
+use PgQuorum::Base::Files;
 use PgQuorum::Launcher::Process;
 
 # Open a file or a folder for the server, whose user may not be able to.  $flags are added to those

@@ -13,7 +13,7 @@ package PgQuorum::Launcher::Systemd;
 use strict;
 use warnings;
 use Socket qw(AF_UNIX SOCK_DGRAM pack_sockaddr_un);
-use PgQuorum::Common;
+use PgQuorum::Base::Common;
 use PgQuorum::Launcher::Log;
 
 my $has_been_ready;

@@ -19,8 +19,8 @@ use strict;
 use warnings;
 use Digest::SHA 'sha256_hex';
 use Fcntl qw(:DEFAULT :flock);
-use PgQuorum::Common;
-use PgQuorum::Inspect;
+use PgQuorum::Backup::Inspect;
+use PgQuorum::Base::Common;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Migration;
 
@@ -120,7 +120,7 @@ sub wal_record_types
 sub read_position
 {
 	my ($path, $in) = @_;
-	return PgQuorum::Inspect::try_facts('position', { name => $path, in => $in });
+	return PgQuorum::Backup::Inspect::try_facts('position', { name => $path, in => $in });
 }
 
 # The label of a snapshot file that our server has written, in hexadecimal digits.  It says which
@@ -202,7 +202,7 @@ sub provide_folder
 	my ($self, $instance, $name) = @_;
 	my $from = $self->folder($name);
 	my $to = $instance->file("etcd/member/$name");
-	if (!PgQuorum::Common::is_other($instance->{user}))
+	if (!PgQuorum::Base::Common::is_other($instance->{user}))
 	{
 		symlink($from, $to) or fail("could not create a link to \"$from\": $!");
 		return;

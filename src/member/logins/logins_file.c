@@ -8,7 +8,7 @@
  * then perhaps one that has never heard of some of its roles.
  *
  * The lines are "revoked STAMP NAME", with the name in hexadecimal, "role OID",
- * and "end".  cli/PgQuorum/Access.pm reads them too.
+ * and "end".  cli/PgQuorum/Cluster/Access.pm reads them too.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

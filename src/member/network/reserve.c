@@ -44,7 +44,7 @@
 
 /*
  * Clients that are refused hold some of the operator's connections during their
- * login.  cli/PgQuorum/Sizes.pm has this number too.
+ * login.  cli/PgQuorum/Member/Sizes.pm has this number too.
  */
 #define OPERATOR_CONNECTIONS	20
 

@@ -162,7 +162,7 @@ send_chunk(ImportRun *run, Quorum__CopyChunk *chunk, char *bytes, size_t len)
 	run->result = result->revision;
 	if (request.last)
 	{
-		/* for cli/PgQuorum/Import.pm: an error from here on undoes nothing */
+		/* for cli/PgQuorum/Backup/Import.pm: an error from here on undoes nothing */
 		ereport(DEBUG1, (errmsg_internal("import has replaced the store")));
 		if (run->keys_only)
 			import_report_parts(run);
@@ -197,7 +197,7 @@ accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 	if (run->import == 0 && run->revision == IMPORT_BUMP)
 		renumber_note(run->numbers, chunk);
 
-	/* cli/PgQuorum/Import.pm reads these, which come before the chunk is sent */
+	/* cli/PgQuorum/Backup/Import.pm reads these, which come before the chunk is sent */
 	if (run->import == 0)
 		ereport(DEBUG1, (errmsg_internal("import checks chunk " UINT64_FORMAT,
 										 (uint64) next.next)));

@@ -92,11 +92,11 @@ sub in_backup
 
 sub cases
 {
-	my $replace = 'cli/PgQuorum/Files.pm write_and_rename_drafts rename';
+	my $replace = 'cli/PgQuorum/Base/Files.pm write_and_rename_drafts rename';
 	return (
 		in_create(
 			name => 'a folder of create',
-			sites => ['cli/PgQuorum/Common.pm make_folder rename'],
+			sites => ['cli/PgQuorum/Base/Common.pm make_folder rename'],
 			call => qr/^perl rename \S+\.new /),
 		in_create(
 			name => 'a file of create',
@@ -104,11 +104,11 @@ sub cases
 			call => qr/^perl rename \S+\.new-\w+ /),
 		in_renewal(
 			name => 'the folder of new certificates',
-			sites => ['cli/PgQuorum/Certificates.pm make mv'],
+			sites => ['cli/PgQuorum/Member/Certificates.pm make mv'],
 			call => qr{^mv rename \S+/work \S+/ready$}),
 		in_renewal(
 			name => 'one of the new certificates',
-			sites => ['cli/PgQuorum/Certificates.pm move_ready_files mv'],
+			sites => ['cli/PgQuorum/Member/Certificates.pm move_ready_files mv'],
 			call => qr{^mv rename \S+/ready/},
 			is_drawn => 1),
 		in_renewal(
@@ -120,7 +120,7 @@ sub cases
 			is_drawn => 1),
 		in_backup(
 			name => 'the second name of an earlier backup',
-			sites => ['cli/PgQuorum/Common.pm link_file link'],
+			sites => ['cli/PgQuorum/Base/Common.pm link_file link'],
 			call => qr/^perl link \S+ \S+\.kept$/),
 		in_backup(
 			name => 'the name of a backup',

@@ -99,7 +99,7 @@ sub cases
 			call => qr{^perl rename \S+/data\.new \S+/data$}),
 		in_first_start(
 			name => 'a file of the first start',
-			sites => ['cli/PgQuorum/Files.pm write_and_rename_drafts rename'],
+			sites => ['cli/PgQuorum/Base/Files.pm write_and_rename_drafts rename'],
 			call => qr/^perl rename \S+\.new-\w+ /,
 			is_drawn => 1),
 		in_stop(

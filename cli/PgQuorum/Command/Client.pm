@@ -1,0 +1,340 @@
+# PgQuorum::Command::Client - the command "client": all that a client of etcd's API needs to get in.
+#
+# That is a user of the store, a role of the same name that may use prefixes, a certificate, and a
+# password.  The command makes only what is missing.  The password stays in the file NAME.password,
+# beside the certificate.  So a repetition prints the same lines, and after a restore it gives the
+# user the password that the client has.
+#
+# $option is the hash of the command's options.  $name has passed Roles::check_name().
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Command/Client.pm
+
+package PgQuorum::Command::Client;
+
+use strict;
+use warnings;
+use Fcntl qw(O_NOFOLLOW O_RDONLY);
+use JSON::PP;
+use List::Util 'first';
+use PgQuorum::Base::Address;
+use PgQuorum::Base::ClientUrl;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Files;
+use PgQuorum::Cluster::Connected;
+use PgQuorum::Cluster::Gateway;
+use PgQuorum::Cluster::Majority;
+use PgQuorum::Cluster::Trust;
+use PgQuorum::Command::ClientCertificate;
+use PgQuorum::Command::Roles;
+use PgQuorum::Member;
+
+sub prefixes_of
+{
+	my ($option) = @_;
+	return @{ $option->{prefix} // [] };
+}
+
+sub check_request
+{
+	my ($member, $option, $name) = @_;
+	fail('the user "root" is not for a client', 'Choose another name.') if $name eq 'root';
+	if (!prefixes_of($option))
+	{
+		fail('the client needs a prefix for its keys',
+			'Add --prefix. For Patroni that is its namespace and its scope: /service/demo/.');
+	}
+	$member->must_run;
+	PgQuorum::Command::ClientCertificate::check_request($member, $option, $name);
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The password
+
+sub password_file
+{
+	my ($option, $name) = @_;
+	return PgQuorum::Command::ClientCertificate::folder_of($option, $name) . "/$name.password";
+}
+
+# The password in the client's folder, or undef.  It gets printed, so no link is followed.
+sub kept_password
+{
+	my ($option, $name) = @_;
+	my $path = password_file($option, $name);
+	return if !-e $path;
+	sysopen(my $in, $path, O_RDONLY | O_NOFOLLOW) or fail("could not open \"$path\": $!");
+	my $text = read_all($in) // fail("could not read \"$path\": $!");
+	my ($password) = plain_text($text, "\"$path\"") =~ /\A\s*([!-~]+)\s*\z/a;
+	return $password // fail(
+		"\"$path\" does not have one word of printable ASCII",
+		'Correct it, or remove it and add --new-password.');
+}
+
+sub keep_password
+{
+	my ($option, $name, $password) = @_;
+	my $path = password_file($option, $name);
+	replace_files(PgQuorum::Command::ClientCertificate::client_file($option, $path, "$password\n", oct(600)))
+	  or fail("could not write \"$path\": $!");
+	sync_paths(PgQuorum::Command::ClientCertificate::folder_of($option, $name));
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The user
+
+# A condition in SQL on a row of quorum.roles: it permits to read and write below the prefix.
+sub permits_prefix
+{
+	my ($prefix) = @_;
+	my $key = PgQuorum::Member::quote($prefix);
+
+	# No byte of UTF-8 is 255, so the range ends where the last one is greater by one.
+	my $end = unpack('H*', $prefix =~ s/(.)\z/chr(ord($1) + 1)/esr);
+	return "permission = 'readwrite' AND key = $key AND range_end_bytes = decode('$end', 'hex')";
+}
+
+# The role that gives the user a prefix.  It has the user's name, unless other users would get the
+# prefix with it.  Then it is NAME+2, or the next such name that is free.
+sub role_for
+{
+	my ($member, $name, $prefix) = @_;
+	my $is_granted = "'$name' = ANY (users) AND " . permits_prefix($prefix);
+	my $shared = run_secretly($member, <<"SQL");
+SELECT name FROM quorum.roles WHERE name = '$name' OR starts_with(name, '$name+')
+GROUP BY name HAVING bool_or('$name' <> ANY (users)) AND bool_or($is_granted) IS NOT TRUE
+SQL
+	my %is_shared = map { ($_ => 1) } split(/\n/, $shared);
+	return first { !$is_shared{$_} } $name, map { "$name+$_" } 2 .. keys(%is_shared) + 1;
+}
+
+# What the store must have, in order.  Each is a condition in SQL, and the call that makes it true.
+sub requirements
+{
+	my ($member, $option, $name, $password) = @_;
+	my $secret = PgQuorum::Member::quote($password);
+	my $user = "SELECT FROM quorum.users WHERE name = '$name'";
+	my @requirements = ([ "EXISTS ($user)", "user_add('$name', $secret)" ]);
+	for my $prefix (prefixes_of($option))
+	{
+		my $key = PgQuorum::Member::quote($prefix);
+		my $role = role_for($member, $name, $prefix);
+		my $rows = "SELECT FROM quorum.roles WHERE name = '$role'";
+		push(
+			@requirements,
+			[ "EXISTS ($rows)", "role_add('$role')" ],
+			[
+				"EXISTS ($rows AND " . permits_prefix($prefix) . ')',
+				"role_grant_permission('$role', 'readwrite', $key, prefix => true)"
+			],
+			[ "EXISTS ($user AND '$role' = ANY (roles))", "user_grant_role('$name', '$role')" ]);
+	}
+
+	# A password can be checked only while authentication is enabled.
+	my $is_right = "CASE WHEN has_password AND (quorum.auth_status()).enabled "
+	  . "THEN quorum.user_check_password('$name', $secret) ELSE has_password END";
+	return (
+		@requirements,
+		[
+			"coalesce((SELECT $is_right FROM quorum.users WHERE name = '$name'), false)",
+			"user_change_password('$name', $secret)"
+		]);
+}
+
+sub run_secretly
+{
+	my ($member, $sql) = @_;
+	my $outcome = 'the client is not set up';
+	return PgQuorum::Cluster::Majority::change($member, $outcome, PgQuorum::Command::Roles::STOP_LOGGING . $sql);
+}
+
+# End the command rather than lock out a client of this name that has its files elsewhere.
+sub require_no_password
+{
+	my ($member, $option, $name) = @_;
+	my $query = "SELECT has_password FROM quorum.users WHERE name = '$name'";
+	return if run_secretly($member, $query) ne 't';
+	return fail(
+		"the user \"$name\" has a password, which is not in \""
+		  . password_file($option, $name) . '"',
+		'Give each machine its own name, or copy the folder. --new-password ends the old one.');
+}
+
+# Before the user gets $password in place of another one: name its clients, and ask if there may be
+# any.  While authentication is off, only a password that is $is_new is known to be another one.
+sub confirm_password
+{
+	my ($member, $option, $name, $password, $is_new) = @_;
+	my $secret = PgQuorum::Member::quote($password);
+	my $differs = 'CASE WHEN has_password AND (quorum.auth_status()).enabled '
+	  . "THEN NOT quorum.user_check_password('$name', $secret) ELSE false END";
+	my $condition = $is_new ? 'has_password' : $differs;
+	return
+	  if run_secretly($member, "SELECT $condition FROM quorum.users WHERE name = '$name'") ne 't';
+
+	my $ask = sub {
+		plan("The user \"$name\" will get another password, and its present one will end.");
+		my $heading = 'These clients will need the new password, if they log in with one:';
+		confirm($option) if PgQuorum::Cluster::Connected::announce_name($member, $name, $heading);
+	};
+	return keep_stdout_for_data($ask);
+}
+
+# With $sets_password, the user gets the password even if it seems to have it.
+sub set_up_user
+{
+	my ($member, $option, $name, $password, $sets_password) = @_;
+	my @requirements = requirements($member, $option, $name, $password);
+	my ($has_password, $change_password) = @{ pop @requirements };
+	my @steps = map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } @requirements;
+	my $is_right = run_secretly($member, join('', @steps, "SELECT $has_password")) =~ /^t\z/m;
+	return if $is_right && !$sets_password;
+	run_secretly($member, "SELECT quorum.$change_password");
+	return;
+}
+
+sub report_permissions
+{
+	my ($member, $option, $name) = @_;
+	my @prefixes = prefixes_of($option);
+	for my $prefix (@prefixes)
+	{
+		relay("The user \"$name\" may read and write the keys that begin with \"$prefix\".\n");
+		my $role = role_for($member, $name, $prefix);
+		next if $role eq $name;
+		relay("That is by the role \"$role\", since other users have the role \"$name\".\n");
+	}
+	my $keys = join(', ', map { PgQuorum::Member::quote($_) } @prefixes);
+	my $others = run_secretly($member,
+		"SELECT string_agg(key, ', ') FROM quorum.roles WHERE '$name' = ANY (users) AND key NOT IN ($keys)"
+	);
+	relay("It keeps its permissions for: $others\n") if $others ne '';
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The lines of the configuration
+
+# HOST:PORT of the best URL with TLS in a row of quorum.members, or undef.  Warns if a client on
+# another machine could not use it.
+sub endpoint_of
+{
+	my ($record) = @_;
+	my @urls = PgQuorum::Base::ClientUrl::of_setting(join(',', @{ $record->{client_urls} // [] }));
+	@urls = grep { $_->{tls} && defined $_->{host} } @urls;
+	my $url = (first { !PgQuorum::Base::ClientUrl::is_local($_) } @urls) // $urls[0] // return;
+
+	my ($host) = PgQuorum::Base::Address::of_conninfo($record->{conninfo} // '');
+	my $is_hidden = PgQuorum::Base::ClientUrl::is_local($url)
+	  && !PgQuorum::Base::Address::is_for_this_machine_only($host // 'localhost');
+	my $problem =
+	  $is_hidden
+	  ? "$url->{text} is served only to its own machine"
+	  : PgQuorum::Cluster::Gateway::connection_problem($url);
+	warning("member \"$record->{name}\": $problem") if defined $problem;
+	return PgQuorum::Base::Address::with_port(@$url{qw(host port)});
+}
+
+# The endpoints of rows of quorum.members.  Ends the command if there are none.
+sub endpoints
+{
+	my (@records) = @_;
+	my (@endpoints, @missing);
+	for my $record (@records)
+	{
+		my $endpoint = endpoint_of($record);
+		push(@endpoints, $endpoint) if defined $endpoint;
+		push(@missing, $record->{name}) if !defined $endpoint;
+	}
+	fail("no member serves etcd's API with TLS",
+		'Run "pg_quorum serve https://ADDRESS:2379" on each.')
+	  if !@endpoints;
+	warning("member \"$_\" does not serve etcd's API with TLS, and is left out") for @missing;
+	return @endpoints;
+}
+
+# The settings that lead to the members, as pairs.  Patroni goes on to every advertised URL, so
+# use_proxies must keep it from sending its password to one without TLS.
+sub address_settings
+{
+	my ($member) = @_;
+	my $json = run_secretly($member, 'SELECT json_agg(m ORDER BY name) FROM quorum.members m');
+	my @records = @{ JSON::PP->new->decode($json) };
+	my $hosts = [ hosts => [ endpoints(@records) ] ];
+	my $plain = first { !/\Ahttps:/i } map { @{ $_->{client_urls} // [] } } @records;
+	return $hosts if !defined $plain;
+	warning("a member advertises $plain, so Patroni needs use_proxies; "
+		  . 'with that, version 3.0 does not start while the first host is down');
+	return ($hosts, [ use_proxies => JSON::PP::true ]);
+}
+
+sub print_configuration
+{
+	my ($option, $name, $password, @addresses) = @_;
+	my $folder = PgQuorum::Command::ClientCertificate::folder_of($option, $name);
+
+	# JSON is YAML too.
+	my $json = JSON::PP->new->allow_nonref->space_after;
+	my @lines = (
+		@addresses,
+		[ protocol => 'https' ],
+		[ cacert => "$folder/ca.crt" ],
+		[ cert => "$folder/$name.crt" ],
+		[ key => "$folder/$name.key" ],
+		[ username => $name ],
+		[ password => $password ]);
+	say_line('etcd3:');
+	say_line("  $_->[0]: " . $json->encode($_->[1])) for @lines;
+	return;
+}
+
+# ---------------------------------------------------------------------------
+# The command
+
+# Has the client all that it needs?
+sub is_set_up
+{
+	my ($member, $option, $name) = @_;
+	check_request($member, $option, $name);
+	return 0 if !PgQuorum::Command::ClientCertificate::are_in_place($option, password_file($option, $name));
+	return 0 if !PgQuorum::Command::ClientCertificate::is_current($member, $option, $name);
+	my @requirements = requirements($member, $option, $name, kept_password($option, $name));
+	return run_secretly($member, 'SELECT ' . join(' AND ', map { $_->[0] } @requirements)) eq 't';
+}
+
+# "pg_quorum client NAME".  The standard output gets only the lines of the configuration.
+sub command
+{
+	my ($member, $option, $name) = @_;
+	check_request($member, $option, $name);
+	my @addresses = address_settings($member);
+	my $replaces_password = $option->{'new-password'} && !$option->{'if-needed'};
+	my $kept = $replaces_password ? undef : kept_password($option, $name);
+	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
+	my $password = $kept // PgQuorum::Cluster::Trust::random_word();
+	confirm_password($member, $option, $name, $password, !defined $kept);
+
+	if (!PgQuorum::Command::ClientCertificate::stays($member, $option, $name))
+	{
+		keep_stdout_for_data(sub { PgQuorum::Command::ClientCertificate::issue($member, $option, $name) });
+	}
+	PgQuorum::Command::ClientCertificate::require_readable($option, $name);
+
+	# The file comes before the store, so that no interruption loses the password.
+	my $is_kept = defined $kept
+	  && PgQuorum::Command::ClientCertificate::are_in_place($option, password_file($option, $name));
+	keep_password($option, $name, $password) if !$is_kept;
+	my $is_enforced = run_secretly($member, 'SELECT enabled FROM quorum.auth_status()') eq 't';
+	set_up_user($member, $option, $name, $password, !$is_enforced);
+
+	report_permissions($member, $option, $name);
+	warning('it may do everything else too, until you run "pg_quorum auth on"') if !$is_enforced;
+	print_configuration($option, $name, $password, @addresses);
+	return;
+}
+
+1;

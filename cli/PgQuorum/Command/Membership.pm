@@ -1,0 +1,384 @@
+# PgQuorum::Command::Membership - the commands "remove", "replace", "leave", "promote" and "transfer".
+#
+# They change the members, or the leader, of a cluster that has a majority.  The leader refuses
+# a change that would cost the majority.
+#
+# $member is the member on this machine (Member.pm), and $option the hash of the command's
+# options.  $target is the row of quorum.members for the member that is changed.  SQL names it by
+# its id, so that a change never hits a later member with the same name.  An "assessment" is what
+# quorum.assess() says about a change; see Judge.pm.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Command/Membership.pm
+
+package PgQuorum::Command::Membership;
+
+use strict;
+use warnings;
+use JSON::PP;
+use List::Util qw(any first);
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Error;
+use PgQuorum::Cluster::Judge;
+use PgQuorum::Cluster::Lost;
+use PgQuorum::Cluster::Majority;
+use PgQuorum::Cluster::Peers;
+use PgQuorum::Command::Actions;
+use PgQuorum::Command::Departure;
+use PgQuorum::Member::Certificates;
+
+# How long the leader may take to notice that a member is dead, a learner to catch up, and the
+# members to elect a leader
+use constant WAIT_SECONDS => 30;
+
+# Returns the rows of quorum.members as hashes, ordered by name, after a linearizable read.
+# Ends the command if the member takes no part in a cluster, or reaches no majority.
+sub current_members
+{
+	my ($member) = @_;
+	my $role = $member->must_run->role;
+	if (!PgQuorum::Cluster::Peers::is_active_role($role))
+	{
+		fail("this member is $role, and cannot change the cluster",
+			'Run this command on another member.');
+	}
+	my $json = PgQuorum::Cluster::Majority::change(
+		$member,
+		'nothing was changed',
+		'SELECT json_agg(m ORDER BY name) FROM quorum.members m');
+	return @{ JSON::PP->new->decode($json) };
+}
+
+# The row among @members that has $name as its name, or else as its id.  Ends the command if
+# there is none.
+sub find_member
+{
+	my ($name, @members) = @_;
+	my $target = first { $_->{name} eq $name } @members;
+	$target //= first { $_->{id} eq $name } @members;
+	return $target if $target;
+
+	my $names = join(', ', map { $_->{name} || $_->{id} } @members);
+	return fail("the cluster has no member \"$name\"", "Its members are: $names.");
+}
+
+# Call quorum.$function() with the target's id.  Returns the error, or '' after a success.
+sub try_change
+{
+	my ($member, $function, $target) = @_;
+	my ($status, $output) = PgQuorum::Cluster::Majority::execute(
+		$member,
+		'the cluster has not confirmed the change',
+		"SELECT quorum.$function('$target->{id}'::text)");
+	return $status == 0 ? '' : $output;
+}
+
+# Remove the target from the cluster; with --force, even if too few members would be left
+# running.  Returns the error, or '' after a success.
+sub try_removal
+{
+	my ($member, $option, $target) = @_;
+	my $error = try_change($member, 'member_remove', $target);
+	if ($option->{force} && PgQuorum::Base::Error::has_reason($error, qw(not_enough_started unhealthy)))
+	{
+		my $forced_removal = "SELECT quorum.member_remove('$target->{id}'::text, true)";
+		my ($status, $output) = $member->execute($forced_removal);
+		$error = $status == 0 ? '' : $output;
+	}
+
+	# An earlier attempt, whose answer was lost, may have removed the target.
+	return '' if PgQuorum::Base::Error::has_reason($error, 'member_not_found');
+	return $error;
+}
+
+# Remove the member of another machine, after noting that its machine keeps the key of the
+# certificate authority.  Ends the command if the cluster refuses.
+sub remove_other_member
+{
+	my ($member, $option, $target) = @_;
+	PgQuorum::Cluster::Lost::note_lost($member, $target);
+	my $error = try_removal($member, $option, $target);
+	if ($error)
+	{
+		fail(
+			"could not remove member \"$target->{name}\": "
+			  . PgQuorum::Cluster::Peers::error_in_one_line($error),
+			'See "pg_quorum doctor".');
+	}
+	return;
+}
+
+# "pg_quorum remove NAME": ask the user, and remove the member with this name or id.  Ends the
+# command if that is the member of this machine, or if the removal is refused.
+sub remove
+{
+	my ($member, $option, $name) = @_;
+	my $target = find_member($name, current_members($member));
+	if ($target->{is_self})
+	{
+		my $hint =
+		  $member->is_launched ? 'Run this command on another member.' : 'Run "pg_quorum leave".';
+		fail("\"$name\" is the member of this machine", $hint);
+	}
+
+	my $assessment = PgQuorum::Cluster::Judge::require_safe($member, $option, 'remove', $target->{id});
+	my $standing = $assessment->{standing} // '';
+	my $although = $standing eq 'works' || $standing eq 'fresh' ? ', although it works' : '';
+	plan(   "Member \"$name\" will be removed from the cluster$although. "
+		  . 'It can come back only with a fresh copy of the data.');
+	plan($assessment->{cause}) if $assessment->{safe};
+	confirm($option);
+
+	remove_other_member($member, $option, $target);
+	my $report = "Member \"$name\" is removed.";
+	if (!$member->is_launched)
+	{
+		$report .= ' Its machine still has data and keys of the cluster, '
+		  . 'which "pg_quorum leave" and then "pg_quorum destroy" remove there.';
+	}
+	say_line($report);
+	PgQuorum::Cluster::Lost::advise_revoke($member, $option, $target->{name} || $name);
+	return;
+}
+
+# Does the target answer this machine, as a member that takes part in a cluster?
+sub answers_this_machine
+{
+	my ($member, $target) = @_;
+	my $peer = PgQuorum::Cluster::Peers->at($member, $target);
+	return 0 if !$peer->ask;
+	return $peer->reported('member_id') eq $target->{id} && $peer->takes_part;
+}
+
+# Returns the assessment of replacing the target.  Without --force, ends the command if the
+# target is alive.  This machine asks it too, because it may only be cut off from the leader.
+sub assess_replacement
+{
+	my ($member, $option, $target) = @_;
+	my $answers = answers_this_machine($member, $target);
+	if (!$answers && !$option->{force})
+	{
+		# Give the leader the time to notice that the target is dead.
+		wait_for(
+			WAIT_SECONDS,
+			sub {
+				my $assessment = PgQuorum::Cluster::Judge::ask($member, 'replace', $target->{id});
+				return $assessment->{reason} ne 'member_works';
+			});
+	}
+
+	my $assessment = PgQuorum::Cluster::Judge::require_safe($member, $option, 'replace', $target->{id});
+	my $standing = $assessment->{standing} // '';
+	my $is_broken = $standing eq 'damaged' || $standing eq 'suspended';
+	if ($answers && !$is_broken && !$option->{force})
+	{
+		fail(
+			"member \"$target->{name}\" is alive: it answers this machine",
+			'See "pg_quorum doctor" there. To replace it all the same, add --force.');
+	}
+	return $assessment;
+}
+
+# Ask the user whether the target, which the user has called $name, shall be replaced.  Returns
+# only if the command may go on.
+sub confirm_replacement
+{
+	my ($member, $option, $target, $name) = @_;
+	if ($target->{is_self})
+	{
+		fail("member \"$name\" is alive: it is the one on this machine",
+			'To take it out, run "pg_quorum leave".');
+	}
+
+	progress("asking member $name");
+	my $assessment = assess_replacement($member, $option, $target);
+	my $state = 'does not answer';
+	if (($assessment->{standing} // 'silent') ne 'silent')
+	{
+		$state = 'still answers at its address ("pg_quorum doctor" there may know a way back)';
+	}
+	plan(   "Member \"$name\" $state. "
+		  . 'It will be removed from the cluster, so that a new one can join with its name.');
+	confirm($option);
+	return;
+}
+
+# "pg_quorum replace NAME": remove a dead member, and print the command with which a new one
+# joins under its name.  Can be repeated after an interruption.
+sub replace
+{
+	my ($member, $option, $name) = @_;
+	my @members = current_members($member);
+
+	# The file has the name that the last "replace" was given.  A repeated command can so tell
+	# a member that is removed already from a mistyped name.
+	my $file = $member->file('replaced');
+	my $is_repeated = -e $file && read_file($file) eq "$name\n";
+	my $is_member = any { $_->{name} eq $name } @members;
+	if ($is_member || !$is_repeated)
+	{
+		my $target = find_member($name, @members);
+		confirm_replacement($member, $option, $target, $name);
+		write_file($file, "$name\n", oct(644));
+		remove_other_member($member, $option, $target);
+
+		# The user may have given the id.
+		$name = $target->{name};
+	}
+
+	say_line("Member \"$name\" is removed. "
+		  . 'If its machine is used again, run "pg_quorum destroy" there first.');
+	PgQuorum::Cluster::Lost::advise_revoke($member, $option, $name);
+	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
+	if ($urls ne '')
+	{
+		say_line("This member serves etcd's API at $urls. "
+			  . 'The new one serves it only if its "join" has --client-url.');
+	}
+	PgQuorum::Command::Actions::invite($member, $option, $name);
+	return;
+}
+
+# Remove the member of this machine from its cluster, unless it is removed already.  Ends the
+# command if the cluster refuses.
+sub remove_local_member
+{
+	my ($member, $option) = @_;
+	my $outcome = 'the member has not left the cluster';
+	return if $member->role eq 'removed';
+
+	# If an interrupted command has removed the member, it may learn of that only by this query.
+	my ($status, $output) =
+	  PgQuorum::Cluster::Majority::execute($member, $outcome, 'SELECT member_id FROM quorum.status');
+	return if $member->role eq 'removed';
+	my $id = $member->output_or_fail($outcome, $status, $output);
+
+	my $assessment = PgQuorum::Cluster::Judge::require_safe($member, $option, 'remove');
+	plan($assessment->{cause}) if $assessment->{safe};
+	my $error = try_removal($member, $option, { id => $id });
+	if ($error && $member->role ne 'removed')
+	{
+		fail($outcome, PgQuorum::Cluster::Peers::error_in_one_line($error));
+	}
+	return;
+}
+
+# "pg_quorum leave": remove the member of this machine from its cluster, and stop it.  Its data
+# stays.  Can be repeated after an interruption.
+sub leave
+{
+	my ($member, $option) = @_;
+	$member->start;
+	plan("Member \"$member->{name}\" will leave the cluster, and stop.");
+	remove_local_member($member, $option);
+	$member->stop;
+
+	# A new authority replaces all keys with which this machine could log in to the others.
+	PgQuorum::Member::Certificates::make($member, authority => 1);
+	PgQuorum::Command::Departure::note($member);
+	say_line("Member \"$member->{name}\" has left the cluster. "
+		  . 'Its data is still there; "pg_quorum destroy" removes it.');
+	return;
+}
+
+# "pg_quorum promote NAME": make a learner a voter.  Ends the command if the learner does not
+# catch up in time, or the cluster refuses for another reason.
+sub promote
+{
+	my ($member, undef, $name) = @_;
+	my $target = find_member($name, current_members($member));
+	if (!$target->{is_learner})
+	{
+		say_line("Member \"$name\" has a vote already.");
+		return;
+	}
+
+	plan("Member \"$name\" will get a vote.");
+	my $error;
+	wait_for(
+		WAIT_SECONDS,
+		sub {
+			$error = try_change($member, 'member_promote', $target);
+			return !PgQuorum::Base::Error::has_reason($error, 'learner_not_ready');
+		});
+
+	# An earlier attempt, whose answer was lost, may have promoted the target.
+	if ($error && !PgQuorum::Base::Error::has_reason($error, 'not_a_learner'))
+	{
+		fail("could not promote member \"$name\": " . PgQuorum::Cluster::Peers::error_in_one_line($error),
+			'See "pg_quorum status".');
+	}
+	say_line("Member \"$name\" has a vote.");
+	return;
+}
+
+# Wait until the cluster has a leader.  Returns its row of quorum.members, and then all rows.
+sub await_members_with_leader
+{
+	my ($member) = @_;
+	my (@members, $leader);
+	my $has_leader = wait_for(
+		WAIT_SECONDS,
+		sub {
+			@members = current_members($member);
+			$leader = first { $_->{is_leader} } @members;
+			return defined $leader;
+		});
+	fail('the members are electing a leader', 'See "pg_quorum doctor".') if !$has_leader;
+	return ($leader, @members);
+}
+
+# The members to which "transfer" offers the leadership, in this order.  Without a name, its aim
+# is that this machine does not lead, so any other leader may stay.
+sub transfer_candidates
+{
+	my ($name, $leader, @members) = @_;
+	return find_member($name, @members) if defined $name;
+	return $leader if !$leader->{is_self};
+
+	my @other_voters = grep { !$_->{is_learner} && !$_->{is_self} } @members;
+	my @longest_log_first =
+	  sort { ($b->{match_index} // 0) <=> ($a->{match_index} // 0) } @other_voters;
+	return @longest_log_first;
+}
+
+# "pg_quorum transfer [NAME]": hand the leadership over to the named member, or else to a voter
+# on another machine.  Ends the command if no candidate takes it.
+sub transfer
+{
+	my ($member, undef, $name) = @_;
+	my ($leader, @members) = await_members_with_leader($member);
+	my @candidates = transfer_candidates($name, $leader, @members);
+	fail('no other member has a vote') if !@candidates;
+	if ($candidates[0] == $leader)
+	{
+		say_line("Member \"$leader->{name}\" leads already.");
+		return;
+	}
+	if ($candidates[0]{is_learner})
+	{
+		fail(
+			"member \"$name\" is a learner, and cannot lead",
+			"Run \"pg_quorum promote $name\" first.");
+	}
+
+	my $successor = defined $name ? "\"$name\"" : 'another voter';
+	plan("Member \"$leader->{name}\" will hand the leadership over to $successor.");
+	my @problems;
+	for my $target (@candidates)
+	{
+		my $error = try_change($member, 'move_leader', $target);
+		if (!$error)
+		{
+			say_line("Member \"$target->{name}\" leads.");
+			return;
+		}
+		push(@problems, "$target->{name}: " . PgQuorum::Cluster::Peers::error_in_one_line($error));
+	}
+	return fail(join("\n  ", 'the leadership was not transferred', @problems),
+		'See "pg_quorum doctor".');
+}
+
+1;

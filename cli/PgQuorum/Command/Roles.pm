@@ -1,0 +1,485 @@
+# PgQuorum::Command::Roles - the command "role": PostgreSQL roles for applications, on all members.
+#
+# Raft does not replicate PostgreSQL's roles.  So the cluster stores a "login" for each such role,
+# and every member creates, changes and drops its own role to match (src/member/logins/logins.c).
+# Here a login is a hash:
+#
+#   privileges   "reader", "writer" or "admin"
+#   method       how it logs in: "password" or "certificate"
+#
+# $option is the hash of the command's options.  $name, the name of a role, has passed
+# check_name() and so needs no escaping in SQL.
+#
+# Copyright (c) 2026, pg_quorum developers
+#
+# IDENTIFICATION
+#   cli/PgQuorum/Command/Roles.pm
+
+package PgQuorum::Command::Roles;
+
+use strict;
+use warnings;
+use List::Util 'any';
+use MIME::Base64 'decode_base64';
+use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
+use PgQuorum::Base::Address;
+use PgQuorum::Base::Common;
+use PgQuorum::Base::Error;
+use PgQuorum::Cluster::Access;
+use PgQuorum::Cluster::Connected;
+use PgQuorum::Cluster::Majority;
+use PgQuorum::Cluster::Trust;
+use PgQuorum::Command::Auth;
+use PgQuorum::Command::Drivers;
+use PgQuorum::Member;
+
+# The order of the privileges, and what each allows
+my %RANK = (reader => 1, writer => 2, admin => 3);
+my %ALLOWED_ACTIONS =
+  (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
+
+# SQL that keeps the following statements of its session out of the server's log
+use constant STOP_LOGGING => 'SET log_statement = none; SET log_min_error_statement = panic; '
+  . 'SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;';
+
+# End the command unless $name can be that of a role and of a client's certificate.  Such a name
+# is safe in a literal of SQL, and as a part of a file's name.
+sub check_name
+{
+	my ($name) = @_;
+	if ($name !~ /\A\w[\w.@-]{0,62}\z/a)
+	{
+		fail("\"$name\" cannot be used as a name",
+			'Use at most 63 letters, digits, dots, hyphens, underscores and "@".');
+	}
+	if ($name =~ /\A(?:quorum|pg)_/i)
+	{
+		fail("the name \"$name\" is reserved",
+			'Names that begin with "quorum_" or "pg_" belong to the members.');
+	}
+	return;
+}
+
+# Show $prompt, and return a line from the terminal, which does not echo it.
+sub read_without_echo
+{
+	my ($prompt) = @_;
+	my $terminal = POSIX::Termios->new;
+	$terminal->getattr(STDIN_FILENO);
+	my $original_flags = $terminal->getlflag;
+	my $restore_echo = sub {
+		$terminal->setlflag($original_flags);
+		$terminal->setattr(STDIN_FILENO, TCSANOW);
+		relay("\n");
+	};
+	my $on_signal = sub {
+		$restore_echo->();
+		fail('nothing was changed');
+	};
+	local @SIG{qw(INT TERM)} = ($on_signal, $on_signal);
+
+	$terminal->setlflag($original_flags & ~ECHO);
+	$terminal->setattr(STDIN_FILENO, TCSANOW) or fail("could not hide the password: $!");
+	relay($prompt);
+	my $line = readline(STDIN);
+	$restore_echo->();
+	return $line // '';
+}
+
+# Read a password from the standard input, and twice if that is a terminal.  It is no argument of
+# the command, because every user of the machine can see those.
+sub read_password
+{
+	my $password;
+	if (isatty(STDIN_FILENO))
+	{
+		$password = read_without_echo('Password: ');
+		my $repetition = read_without_echo('Again: ');
+		fail('the passwords differ') if $repetition ne $password;
+	}
+	else
+	{
+		$password = readline(STDIN) // '';
+	}
+
+	$password =~ s/\r?\n\z//;
+	if ($password eq '')
+	{
+		fail('the password is missing',
+			'Pass it on the standard input, or add --new-password to get a random one.');
+	}
+
+	# Clients normalize other characters (SASLprep), and the verifier would have to match that.
+	fail('the password has characters other than printable ASCII') if $password =~ /[^ -~]/;
+	return $password;
+}
+
+# The input can be read only once.
+my $given_password;
+
+sub given_password
+{
+	return $given_password //= read_password();
+}
+
+# Returns a hash of the cluster's logins by their names, as far as this member knows them.  Ends
+# the command if the query fails.
+sub logins
+{
+	my ($member) = @_;
+	my $rows = $member->answer('the roles are not known',
+		q{SELECT concat_ws(' ', privileges, method, name) FROM quorum.logins()});
+	my %logins;
+	for my $row (split(/\n/, $rows))
+	{
+		my ($privileges, $method, $name) = $row =~ /(\w+) (\w+) (.*)/;
+		next if !defined $name;
+		$logins{$name} = { privileges => $privileges, method => $method };
+	}
+	return %logins;
+}
+
+sub describe_login
+{
+	my ($name, $login) = @_;
+	my $actions = $ALLOWED_ACTIONS{ $login->{privileges} };
+	return "Role \"$name\" may $actions the store, and logs in with a $login->{method}.";
+}
+
+# Print a line for each setting of quorum.prefix that these roles have on this member.  Only a
+# terminal gets them, because a script would not expect them.
+sub show_prefixes
+{
+	my ($member, @names) = @_;
+	return if !isatty(STDOUT_FILENO);
+	my $names = join(', ', map { PgQuorum::Member::quote($_) } @names);
+	my $lines = $member->answer('the prefixes are not known', <<"SQL");
+SELECT format('The prefix of "%s"%s is "%s".', rolname, ' in database "' || datname || '"', option_value)
+FROM pg_db_role_setting
+	JOIN pg_roles r ON r.oid = setrole
+	LEFT JOIN pg_database d ON d.oid = setdatabase,
+	pg_options_to_table(setconfig)
+WHERE rolname IN ($names) AND lower(option_name) = 'quorum.prefix'
+ORDER BY rolname, datname NULLS FIRST
+SQL
+	say_line($lines) if $lines ne '';
+	return;
+}
+
+# Make this member's roles match the logins now.  Its worker would do that too, but could report
+# a failure only in the log.  Ends the command if the call fails, or warns about the role $name;
+# that may be ''.
+sub apply_logins
+{
+	my ($member, $name) = @_;
+
+	# The shell adds psql's standard error to its output, so that warnings are seen after a success.
+	my @psql = ('sh', '-c', 'exec "$@" 2>&1', 'sh', $member->psql('-At'));
+	my ($status, $output) =
+	  capture($member->{user}, REQUIRE_EXTENSION . 'SELECT quorum.apply_logins()', @psql);
+	my $cause = PgQuorum::Base::Error::of_role($output, $name);
+	fail('the cluster has the change, but not this member', $cause) if defined $cause;
+	if ($status != 0)
+	{
+		$output =~ s/\s+\z//;
+		fail('the cluster has the change, but perhaps not this member', $output || undef);
+	}
+	return;
+}
+
+# "role NAME --drop".  If there is no such login, the user is not asked, and the rest is done all
+# the same, so that the command can be repeated.
+sub drop_role
+{
+	my ($member, $option, $name) = @_;
+
+	# Bring the member up to date, and make sure of a majority before the question.
+	PgQuorum::Cluster::Majority::change($member, 'nothing was changed', '');
+	my %logins = logins($member);
+	my $has_existed = exists $logins{$name};
+	my $facts = PgQuorum::Cluster::Access::auth_facts($member, $name);
+	if ($has_existed)
+	{
+		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
+			  . 'Certificates for this name will be revoked.');
+		PgQuorum::Cluster::Connected::announce_name($member, $name, 'These clients will be shut out:');
+		confirm($option);
+	}
+
+	PgQuorum::Cluster::Majority::change(
+		$member,
+		'the role was not dropped',
+		"SELECT quorum.login_drop('$name')");
+	PgQuorum::Cluster::Access::verify_shut_out($member, $name, $facts);
+	apply_logins($member, $name);
+
+	my $not_revoked =
+	  "certificates for \"$name\" may still work in etcd's API; \"pg_quorum revoke $name\" ends them";
+	if (!$has_existed)
+	{
+		say_line("The cluster has no role \"$name\".");
+		warning($not_revoked);
+		return;
+	}
+	say_line("Role \"$name\" is dropped.");
+	my $is_revoked = PgQuorum::Cluster::Access::enforced_stamp($member, $name);
+	warning("$not_revoked once all members are upgraded") if !$is_revoked;
+	return;
+}
+
+# End the command if the cluster would not take a login for the role $name, without changing
+# anything.  login_set() checks the role first.  Only then does it refuse these arguments, which
+# contradict each other, with invalid_parameter_value.
+sub require_acceptable_role
+{
+	my ($member, $name) = @_;
+	PgQuorum::Cluster::Majority::change(
+		$member,
+		'nothing was changed',
+		"DO \$\$ BEGIN PERFORM quorum.login_set('$name', verifier => '', certificate => true); "
+		  . 'EXCEPTION WHEN invalid_parameter_value THEN NULL; END $$');
+	return;
+}
+
+# Store the login in the cluster.  An option that is not given, or an undef $password, keeps the
+# value that the login has.
+sub store_login
+{
+	my ($member, $option, $name, $password) = @_;
+	my $verifier = defined $password ? PgQuorum::Cluster::Trust::verifier($password) : undef;
+	my @values = ($name, $option->{privileges}, $verifier, $option->{certificate});
+	my $arguments = join(', ', map { defined $_ ? "'$_'" : 'NULL' } @values);
+	PgQuorum::Cluster::Majority::change(
+		$member,
+		'the role was not changed',
+		STOP_LOGGING . "SELECT quorum.login_set($arguments)");
+	return;
+}
+
+# Where applications connect: this member and all voters
+sub servers
+{
+	my ($member) = @_;
+	my @servers = grep { $_->{host} && (!$_->{is_learner} || $_->{is_self}) } $member->records;
+	@servers = ({ host => $member->{address}, port => $member->{port} }) if !@servers;
+
+	# The members of a larger cluster try each other's addresses all the time.
+	PgQuorum::Base::Address::warn_if_unreachable(@{ $servers[0] }{qw(host port)}) if @servers == 1;
+	return @servers;
+}
+
+# Scripts take the string from the last line.  $driver may be undef.
+sub show_connection_string
+{
+	my ($member, $name, $method, $driver) = @_;
+	my @notes =
+	  defined $driver
+	  ? PgQuorum::Command::Drivers::notes($driver)
+	  : 'With --driver, the string suits your driver, and also leaves a member that is cut off.';
+	say_line($_) for @notes;
+	say_line('Applications connect with this, and a copy of ' . $member->file('tls/ca.crt') . ':');
+
+	my $login = { name => $name, method => $method, servers => [ servers($member) ] };
+	my $string =
+	  defined $driver
+	  ? PgQuorum::Command::Drivers::string($driver, $login)
+	  : PgQuorum::Command::Drivers::plain_string($login);
+	say_line("  $string");
+	return;
+}
+
+# Warn of the access that the change from the login $old, which may be undef, to $new has not ended.
+sub warn_of_remaining_access
+{
+	my ($member, $name, $old, $new, $has_new_password) = @_;
+	if ($old && ($has_new_password || $old->{method} ne $new->{method}))
+	{
+		warning(
+			"open sessions of \"$name\" go on, and so do its certificates; \"pg_quorum revoke $name\" ends both"
+		);
+	}
+
+	# etcd's API ignores the privileges of a login.  Say so if the user has restricted them.
+	my $was_admin = $old && $old->{privileges} eq 'admin';
+	my $is_restricted =
+	  $new->{privileges} eq 'reader' || ($new->{privileges} eq 'writer' && $was_admin);
+	return if !$is_restricted || $new->{method} ne 'certificate';
+
+	my $facts = PgQuorum::Cluster::Access::auth_facts($member, $name);
+	my $allowed =
+	  $facts->{has_authentication}
+	  ? 'what the user of this name may do'
+	  : 'everything, until authentication is enabled';
+	warning(
+		"these privileges hold in SQL only: in etcd's API, a certificate for \"$name\" allows $allowed"
+	);
+	return;
+}
+
+# Tell the user what the role may do, and how applications connect.
+sub report_login
+{
+	my ($member, $option, $name, $login, $has_new_password) = @_;
+	say_line(describe_login($name, $login));
+	if ($login->{method} eq 'certificate')
+	{
+		say_line("\"pg_quorum client-certificate $name\" makes one.");
+	}
+	elsif (!$has_new_password)
+	{
+		say_line('It keeps its password; --new-password makes another one.');
+	}
+	show_prefixes($member, $name);
+	show_connection_string($member, $name, $login->{method}, $option->{driver});
+	return;
+}
+
+# "role NAME": create the role, or change it as the options say.
+sub create_or_change_role
+{
+	my ($member, $option, $name) = @_;
+	require_acceptable_role($member, $name);
+	my %logins_before = logins($member);
+	my $old = $logins_before{$name};
+
+	# A new role gets a random password, unless an option says how it logs in.
+	my $has_method = $old || $option->{password} || $option->{certificate};
+	my $is_random = $option->{'new-password'} || !$has_method;
+	my $password;
+	if ($option->{password})
+	{
+		$password = given_password();
+	}
+	elsif ($is_random)
+	{
+		$password = PgQuorum::Cluster::Trust::random_word();
+	}
+
+	my $kept_or_made = $old ? 'kept' : 'made';
+	plan(
+		"Role \"$name\" will be $kept_or_made on all members, also on those that are down or join later."
+	);
+	my $privileges = $option->{privileges};
+	if ($old && $privileges && $RANK{$privileges} < $RANK{ $old->{privileges} })
+	{
+		plan('Its sessions will end, because it loses privileges.');
+	}
+
+	# Show the password as soon as the cluster has it, because the later steps can fail.
+	store_login($member, $option, $name, $password);
+	say_line("Its password is shown only now:\n  $password") if $is_random;
+	say_line("Its open sessions go on; \"pg_quorum revoke $name\" ends them.")
+	  if $old && defined $password;
+	apply_logins($member, $name);
+
+	my %logins_after = logins($member);
+	my $new = $logins_after{$name};
+	fail("another command has dropped role \"$name\" meanwhile") if !$new;
+	if (defined $privileges && $new->{privileges} ne $privileges)
+	{
+		fail("another command has changed role \"$name\" meanwhile");
+	}
+
+	my $has_new_password = defined $password;
+	report_login($member, $option, $name, $new, $has_new_password);
+	PgQuorum::Cluster::Access::verify_members($member, $name);
+	warn_of_remaining_access($member, $name, $old, $new, $has_new_password);
+	PgQuorum::Command::Auth::warn_of_roles_without_user($member, $name);
+	return;
+}
+
+# "role NAME --driver" without a change.  Returns false if the role must be made or changed first.
+sub show_existing_role
+{
+	my ($member, $option, $name) = @_;
+	return 0 if any { $option->{$_} } qw(privileges password new-password certificate);
+	my %logins = logins($member);
+	return 0 if !$logins{$name};
+	report_login($member, $option, $name, $logins{$name}, 0);
+	return 1;
+}
+
+# "role" without a name
+sub list_roles
+{
+	my ($member) = @_;
+	my %logins = logins($member);
+	if (!%logins)
+	{
+		say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.');
+		return;
+	}
+	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
+	show_prefixes($member, keys %logins);
+	PgQuorum::Cluster::Access::warn_of_own_changes($member);
+	PgQuorum::Command::Auth::warn_of_roles_without_user($member);
+	return;
+}
+
+# End the command if the options exclude each other, or need the name of a role that is not given.
+sub check_options
+{
+	my ($option, $name) = @_;
+	my @exclusive = grep { $option->{$_} } qw(password new-password certificate drop);
+
+	# These go with any way to log in, but need a role that stays.
+	if ($option->{drop} || !defined $name)
+	{
+		push(@exclusive, grep { $option->{$_} } qw(privileges driver));
+	}
+	fail("--$exclusive[0] needs the name of a role") if @exclusive && !defined $name;
+	fail("--$exclusive[0] and --$exclusive[1] do not go together") if @exclusive > 1;
+
+	# Each has the last line of the output.
+	if ($option->{driver} && $option->{'if-needed'})
+	{
+		fail('--driver and --if-needed do not go together',
+			'With --driver alone, the command changes no role that exists.');
+	}
+	return;
+}
+
+sub has_password
+{
+	my ($member, $name, $password) = @_;
+	apply_logins($member, $name);
+
+	# A password that a statement has set here tells nothing of the cluster's.
+	my @problems = grep { ($_->{name} // '') eq $name } PgQuorum::Cluster::Access::own_problems($member);
+	return 0 if PgQuorum::Cluster::Access::has_problem(\@problems, 'other_password');
+	my $verifier = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname = '$name'");
+	my ($salt) = $verifier =~ /:(.*?)\$/;
+	return defined $salt && PgQuorum::Cluster::Trust::verifier($password, decode_base64($salt)) eq $verifier;
+}
+
+# Is the role as the options of the command say?  For --new-password, any password will do.
+sub is_as_asked
+{
+	my ($member, $option, $name) = @_;
+	check_options($option, $name);
+	check_name($name);
+	PgQuorum::Cluster::Majority::change($member->must_run, 'nothing was changed', '');
+	my %logins = logins($member);
+	my $login = $logins{$name};
+	return !$login if $option->{drop};
+	return 0 if !$login || ($option->{privileges} // $login->{privileges}) ne $login->{privileges};
+	return $login->{method} eq 'certificate' if $option->{certificate};
+	return $login->{method} eq 'password' if $option->{'new-password'};
+	return !$option->{password} || has_password($member, $name, given_password());
+}
+
+# "pg_quorum role [NAME]": create, change or drop a role, or without a name list the roles.  Ends
+# the command if the member does not run, or if the cluster does not take the change.
+sub command
+{
+	my ($member, $option, $name) = @_;
+	check_options($option, $name);
+	check_name($name) if defined $name;
+	$member->must_run;
+	return list_roles($member) if !defined $name;
+	return drop_role($member, $option, $name) if $option->{drop};
+	return if $option->{driver} && show_existing_role($member, $option, $name);
+	return create_or_change_role($member, $option, $name);
+}
+
+1;
