@@ -71,8 +71,10 @@ sub restore
 	my ($cluster, $from) = @_;
 	return unlike(
 		output_of(
-			"$FindBin::RealBin/../../scripts/restore", qw(--replace --everything --yes --revision bump),
-			$from, $cluster->conninfo(1)),
+			"$FindBin::RealBin/../../scripts/restore",
+			qw(--replace --everything --yes --revision bump),
+			$from,
+			$cluster->conninfo(1)),
 		qr/^failed/,
 		'restored');
 }

@@ -490,7 +490,8 @@ sub join_member
 sub restore
 {
 	my $member = $dice->one_of(running());
-	my $output = command($member, qw(restore --replace --everything --yes), $members->home('backup'));
+	my $output =
+	  command($member, qw(restore --replace --everything --yes), $members->home('backup'));
 	check('a restore');
 	return names_differences($output, [ running() ], @names);
 }

@@ -120,7 +120,8 @@ sql(q{SELECT quorum.user_add('root'), quorum.user_grant_role('root', 'root'), qu
 like(
 	(   $cluster->node(1)->psql(
 			'postgres',
-			q{SELECT quorum.import('SELECT chunk FROM backup ORDER BY n', 'bump', true, everything => true)}))[2],
+			q{SELECT quorum.import('SELECT chunk FROM backup ORDER BY n', 'bump', true, everything => true)}
+		))[2],
 	qr/user "eve" of the backup can now log in.*role "new" is in the backup, but stays dropped/s,
 	'an import says who is back, and who is not');
 is(problems(), '', 'the member follows again');

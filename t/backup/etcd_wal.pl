@@ -58,7 +58,8 @@ like(
 	restore(qw(--replace --yes), $crashed),
 	qr/^failed.*cannot be imported alone/s,
 	'the writes of the WAL are not applied without their users and leases');
-my ($raised) = restore(qw(--replace --everything --yes), '--revision', 'bump', $crashed) =~ /revision (\d+)/;
+my ($raised) =
+  restore(qw(--replace --everything --yes), '--revision', 'bump', $crashed) =~ /revision (\d+)/;
 is(all_of($cluster->endpoint(1), $raised - $revision),
 	$keys, 'with raised revisions, the transactions have the same outcome');
 is($cluster->sql(1, 'SELECT compacted_revision = revision FROM quorum.status'),

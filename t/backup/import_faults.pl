@@ -150,7 +150,8 @@ ok($cluster->hear($waiter, qr/END/, 180), 'the wait for a lock whose keys were r
 $cluster->send_to($exporter, "SELECT take('c', 1000); COMMIT;\n\\echo END");
 $cluster->hear($exporter, qr/END/, 180);
 $cluster->close_session($_) for $gate, $importer, $exporter, $waiter;
-$cluster->sql($home, q{SELECT quorum.import('SELECT chunk FROM slow ORDER BY n', 'bump', true, true)});
+$cluster->sql($home,
+	q{SELECT quorum.import('SELECT chunk FROM slow ORDER BY n', 'bump', true, true)});
 is($cluster->sql($home, $without_locks),
 	$replaced, 'an export that had begun has the keys that were replaced');
 

@@ -261,7 +261,8 @@ sub restore_across
 	succeeds($members->command($from, 'backup', $file), "$from makes a backup");
 	my $saved = dclone($model);
 	write_at_random("after the backup of $from");
-	succeeds($members->command($to, 'restore', $file, qw(--replace --everything --yes)), "$to restores it");
+	succeeds($members->command($to, 'restore', $file, qw(--replace --everything --yes)),
+		"$to restores it");
 	my $revision = sql($to, 'SELECT quorum.revision()');
 	cmp_ok($revision, '>', $model->{revision}, 'with a higher revision');
 	$model->restore($saved, $revision);

@@ -137,8 +137,8 @@ sub interrupt
 	  . '*PgQuorum::Cluster::Rollover::send_files = sub { my $sent = &$send; kill(9, $$) if !--$left; $sent }; do($0 = shift)';
 	$members[0]->run(
 		[
-			'perl', "-I$cli", '-MPgQuorum::Cluster::Rollover', '-e', $program, $taken, "$cli/pg_quorum",
-			qw(renew --authority --keep-clients)
+			'perl', "-I$cli", '-MPgQuorum::Cluster::Rollover',
+			'-e', $program, $taken, "$cli/pg_quorum", qw(renew --authority --keep-clients)
 		]);
 	causes('authority-change', diagnosis(first { file($_, 'ca.key') =~ /unfinished/ } @members));
 	return link_anew("killed after $taken", @members);

@@ -359,7 +359,8 @@ sub reported_of
 	my $now = 0;
 	no warnings qw(once redefine);    ## no critic (ProhibitNoWarnings)
 	local *PgQuorum::Cluster::Diagnosis::clock_gettime = sub { return $now };
-	local *PgQuorum::Cluster::Diagnosis::wait_for = sub { $now += 0.5 until $_[1]->() || $now > $_[0] };
+	local *PgQuorum::Cluster::Diagnosis::wait_for =
+	  sub { $now += 0.5 until $_[1]->() || $now > $_[0] };
 	local *PgQuorum::Cluster::Diagnosis::ask = sub {
 		my @ids = grep { $_ ne '.' } $seconds[$now] // '.';
 		return { findings => [ map { { id => $_, severity => 'critical', text => '' } } @ids ] };

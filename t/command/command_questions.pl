@@ -25,7 +25,8 @@ sub at_terminal
 	  "package PgQuorum::Base::Common; \$SILENCE_TO_GIVE_UP = $seconds; $code; say_line('done')";
 	my ($input, $screen) = ('', '');
 	my $run =
-	  IPC::Run::start([ qw(script -qec), 'exec perl -MPgQuorum::Base::Common -e "$CODE"', '/dev/null' ],
+	  IPC::Run::start(
+		[ qw(script -qec), 'exec perl -MPgQuorum::Base::Common -e "$CODE"', '/dev/null' ],
 		'<', \$input, '>&', \$screen, IPC::Run::timeout(180));
 	if ($cue)
 	{

@@ -62,7 +62,8 @@ sub losses
 {
 	my ($command) = @_;
 	my @own =
-	  grep { !$command->{raw} || /\A(?:name|data)\z/ } PgQuorum::Usage::Commands::options_of($command);
+	  grep { !$command->{raw} || /\A(?:name|data)\z/ }
+	  PgQuorum::Usage::Commands::options_of($command);
 	my @foreign = $command->{raw} ? () : sort keys %definitions;
 	my @names =
 	  map { $dice->one_of(@own, @own, $dice->one_of(@foreign) // ()) } 1 .. $dice->one_of(1, 2, 3);
@@ -169,7 +170,8 @@ sub outcome
 my @cases;
 for my $call (@calls)
 {
-	for my $name (PgQuorum::Usage::Commands::options_of(PgQuorum::Usage::Commands::named($call->[0])))
+	for
+	  my $name (PgQuorum::Usage::Commands::options_of(PgQuorum::Usage::Commands::named($call->[0])))
 	{
 		next if is_fulfilled_anyway($name, @$call) || any { $_ eq "--$name" } @$call;
 		next if takes_value($name) && !defined $other_value{$name};

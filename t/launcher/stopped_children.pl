@@ -52,7 +52,8 @@ sub status_of_script
 {
 	my ($script) = @_;
 	return in_launcher(
-		sub { PgQuorum::Base::Child->start([ 'sh', '-c', $script ], output => \my $output)->finish });
+		sub { PgQuorum::Base::Child->start([ 'sh', '-c', $script ], output => \my $output)->finish }
+	);
 }
 
 is(status_of_script('exec >&-; kill -STOP $$; exit 3'), 3, 'a program that has closed its output');

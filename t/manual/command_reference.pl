@@ -32,7 +32,10 @@ agree(
 			join(' ', quoted($_->[0]), sort { $a cmp $b } quoted($_->[1]))
 		} rows($page, 'command')
 	],
-	[ map { join(' --', PgQuorum::Usage::Help::synopsis($_), sort @{ $_->{options} // [] }) } @commands ],
+	[
+		map { join(' --', PgQuorum::Usage::Help::synopsis($_), sort @{ $_->{options} // [] }) }
+		  @commands
+	],
 	'commands, with their arguments and options');
 
 my %meaning = map { (quoted($_->[0]), $_->[1]) } rows($page, 'option');

@@ -89,7 +89,8 @@ sub of_path
 	my ($class, $path) = @_;
 	open(my $in, '<:raw', $path)    ## no critic (RequireBriefOpen)
 	  or return $class->new(unknown => "$!");
-	return $class->of_facts(PgQuorum::Backup::Inspect::try_facts('describe', { name => $path, in => $in }));
+	return $class->of_facts(
+		PgQuorum::Backup::Inspect::try_facts('describe', { name => $path, in => $in }));
 }
 
 # Returns the facts about the first chunks of a member's store, or undef and the cause of a failure.

@@ -108,7 +108,8 @@ sub write_copy
 	}
 
 	# The server sorts the store in temporary files, perhaps on the same disk.
-	my $spare = PgQuorum::Backup::Room::of_folder($member, $folder, offline => $store->{offline})->{spare};
+	my $spare =
+	  PgQuorum::Backup::Room::of_folder($member, $folder, offline => $store->{offline})->{spare};
 	my $room = $spare - $store_bytes;
 	fail("there is too little room in \"$folder\"") if $room < $store_bytes;
 

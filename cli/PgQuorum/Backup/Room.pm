@@ -68,7 +68,8 @@ sub of_folder
 		@room{qw(spare usable)} = @figures if @figures;
 		return;
 	};
-	PgQuorum::Backup::Export::each_line($member, [ 'BEGIN READ WRITE', $DECLARE, $call, 'ROLLBACK' ],
+	PgQuorum::Backup::Export::each_line($member,
+		[ 'BEGIN READ WRITE', $DECLARE, $call, 'ROLLBACK' ],
 		$on_line, offline => $how{offline});
 	return \%room;
 }

@@ -47,7 +47,8 @@ sub copy_for_server
 
 	# An orderly exit removes the copy.
 	local @SIG{qw(INT TERM HUP)} = (sub { fail('nothing was restored') }) x 3;
-	my $append = sub { write_all($copy, $_[0]) or PgQuorum::Backup::Unpack::fail_to_store($file->{name}) };
+	my $append =
+	  sub { write_all($copy, $_[0]) or PgQuorum::Backup::Unpack::fail_to_store($file->{name}) };
 	PgQuorum::Backup::Snapshot::each_chunk($file, $file->{size}, $append);
 	return $copy;
 }

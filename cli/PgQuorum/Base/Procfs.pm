@@ -74,7 +74,8 @@ sub holders
 		for my $viewer (uniq(user_name($>), $user))
 		{
 			push @pids,
-			  PgQuorum::Base::Common::with_rights_of($viewer, sub { visible_holders($handle, $name) });
+			  PgQuorum::Base::Common::with_rights_of($viewer,
+				sub { visible_holders($handle, $name) });
 		}
 		my @others = grep { $_ != $$ && $_ != getppid() } uniq(@pids);
 		return write_all(\*STDOUT, join(' ', @others));

@@ -40,7 +40,8 @@ sub of_member
 sub of_cluster
 {
 	my ($member) = @_;
-	my @others = map { PgQuorum::Cluster::Peers->at($member, $_) } grep { !$_->{is_self} } $member->records;
+	my @others =
+	  map { PgQuorum::Cluster::Peers->at($member, $_) } grep { !$_->{is_self} } $member->records;
 	if (!$member->is_launched)
 	{
 		progress('asking the members');

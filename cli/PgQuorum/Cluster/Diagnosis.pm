@@ -112,7 +112,8 @@ sub ask
 		  : 'Start the member.';
 		my $stopped =
 		  finding('stopped', 'critical', $text, $member->start_command, $member->{name});
-		my @obstacles = $member->is_launched ? () : PgQuorum::Cluster::Installation::check_start($member);
+		my @obstacles =
+		  $member->is_launched ? () : PgQuorum::Cluster::Installation::check_start($member);
 		return cannot_tell($member, 'is not running', @obstacles, $stopped);
 	}
 	if (my $objection = PgQuorum::Migration::objection_in($member, $output))
@@ -125,7 +126,10 @@ sub ask
 		return cannot_tell($member, 'needs an upgrade', $finding);
 	}
 
-	return cannot_tell($member, 'does not answer', PgQuorum::Cluster::NoAnswer::explain($member, $output));
+	return cannot_tell(
+		$member,
+		'does not answer',
+		PgQuorum::Cluster::NoAnswer::explain($member, $output));
 }
 
 # Have all findings lasted for their GRACE_SECONDS?  $first_seen has the time from which each id is
@@ -232,7 +236,8 @@ sub source_address
 	my (@hosts) = @_;
 	for my $host (@hosts)
 	{
-		next if !PgQuorum::Base::Address::is_ip($host) || PgQuorum::Base::Address::is_loopback($host);
+		next
+		  if !PgQuorum::Base::Address::is_ip($host) || PgQuorum::Base::Address::is_loopback($host);
 		my $socket = PgQuorum::Base::Address::open_socket(
 			PeerHost => $host,
 			PeerPort => PgQuorum::Base::Address::DISCARD_PORT,
@@ -260,7 +265,8 @@ sub check_address
 	my ($recorded) = hosts_of(grep { $_->{is_self} } @records);
 	if ($recorded && !PgQuorum::Base::Address::is_same_host($recorded, $address))
 	{
-		my $right_one = first { PgQuorum::Base::Address::is_on_this_machine($_) } $recorded, $address;
+		my $right_one = first { PgQuorum::Base::Address::is_on_this_machine($_) } $recorded,
+		  $address;
 		my $text = "The cluster has the address $recorded for this member, "
 		  . "but it was set up for $address. Move it to the right one.";
 		return advise_move($member, $diagnosis, $text, $right_one);
@@ -347,7 +353,9 @@ sub check_one_machine
 	return if @hosts < 2 || has_finding($diagnosis, 'one-machine');
 	for my $host (@hosts)
 	{
-		return if !PgQuorum::Base::Address::is_ip($host) || !PgQuorum::Base::Address::is_on_this_machine($host);
+		return
+		  if !PgQuorum::Base::Address::is_ip($host)
+		  || !PgQuorum::Base::Address::is_on_this_machine($host);
 	}
 	my $text = 'All members run on this machine. If it fails, nothing works.';
 	return finding('one-machine', 'advice', $text);
@@ -425,7 +433,8 @@ sub of_remains
 sub with_machine
 {
 	my ($member) = @_;
-	my @missing = $member->is_launched ? () : PgQuorum::Cluster::Installation::check_programs($member);
+	my @missing =
+	  $member->is_launched ? () : PgQuorum::Cluster::Installation::check_programs($member);
 	return cannot_tell($member, 'has no PostgreSQL', @missing) if @missing;
 
 	my $diagnosis = is_incomplete($member) ? diagnose_incomplete($member) : watched($member);

@@ -22,7 +22,8 @@ sub check_unit
 {
 	my ($member) = @_;
 	return if $member->has_old_layout;
-	return if !PgQuorum::Member::Unit::can_use_systemd() || PgQuorum::Member::Unit::is_replaced($member);
+	return
+	  if !PgQuorum::Member::Unit::can_use_systemd() || PgQuorum::Member::Unit::is_replaced($member);
 	my $unit = PgQuorum::Member::Unit::unit_name($member);
 	my $file = PgQuorum::Member::Unit::unit_file($member);
 	my $is_enabled = PgQuorum::Member::Unit::is_enabled($unit);

@@ -45,7 +45,8 @@ my @MEMBERS_NOT_HEARD = qw(not_enough_started unhealthy);
 sub fail_without_majority
 {
 	my ($outcome, $error) = @_;
-	$outcome = 'the outcome is unknown' if PgQuorum::Base::Error::has_reason($error, @OUTCOME_UNKNOWN);
+	$outcome = 'the outcome is unknown'
+	  if PgQuorum::Base::Error::has_reason($error, @OUTCOME_UNKNOWN);
 	return fail("$outcome: this member reaches no majority",
 		'Run "pg_quorum doctor", which names the missing members and the way out.');
 }

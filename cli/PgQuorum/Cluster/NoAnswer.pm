@@ -30,7 +30,8 @@ sub advise_replacement
 {
 	my ($member) = @_;
 	my $verdict = 'Files of this member are damaged or lost, so a restart does not help.';
-	return "$verdict " . PgQuorum::Cluster::Remains::way_out($member->{name}) if !$member->is_launched;
+	return "$verdict " . PgQuorum::Cluster::Remains::way_out($member->{name})
+	  if !$member->is_launched;
 	return
 		"$verdict Remove it with \"etcdctl member remove\", "
 	  . 'and add a new member with an empty data directory. '

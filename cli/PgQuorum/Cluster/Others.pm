@@ -69,7 +69,8 @@ sub addresses_in
 		my ($host, $port) = PgQuorum::Base::Address::parse_argument($word);
 		$port //= $own_port;
 		next
-		  if $port == $own_port && PgQuorum::Base::Address::is_same_host($host, $option->{address} // '');
+		  if $port == $own_port
+		  && PgQuorum::Base::Address::is_same_host($host, $option->{address} // '');
 		push(@addresses, [ $host, $port ]);
 	}
 	return @addresses;

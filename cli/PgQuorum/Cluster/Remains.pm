@@ -177,7 +177,8 @@ sub judge_others
 			'was begun by "pg_quorum join"',
 			"Repeat that. To give up this member, run \"pg_quorum destroy --name $self->{name}\".");
 	}
-	my @traces = $member->is_made ? () : PgQuorum::Cluster::Others::traces($option, $member->{port});
+	my @traces =
+	  $member->is_made ? () : PgQuorum::Cluster::Others::traces($option, $member->{port});
 	return $self if !@traces;
 	return $self->in_state(
 		'elsewhere',

@@ -335,7 +335,8 @@ sub new_authority
 
 	# Of the old authority and those before it, the ones that are still valid for clients
 	my @still_valid;
-	push(@still_valid, $old_for_clients) if PgQuorum::Member::Certificates::expiry_date($old->{root});
+	push(@still_valid, $old_for_clients)
+	  if PgQuorum::Member::Certificates::expiry_date($old->{root});
 	push(@still_valid, grep { PgQuorum::Member::Certificates::expiry_date($_) } @earlier);
 
 	my %notes = (
@@ -424,7 +425,8 @@ sub send_authority
 	my @of_operator = grep { !is_signed_by_pg_quorum($_) } @{ $peer->{authorities} };
 	my $ca_key = with_notes($authority->{key}, $notes);
 	my $ca_crt = as_pem($authority->{root}, noted('trusts', $notes), @of_operator);
-	my $member_crt = PgQuorum::Member::Certificates::chain_text($certificate, $notes, $authority->{root});
+	my $member_crt =
+	  PgQuorum::Member::Certificates::chain_text($certificate, $notes, $authority->{root});
 
 	# TLS checks a certificate only when a connection begins.  So connections must end with the
 	# trust in a revoked authority, which a peer that was left out may have too.
@@ -476,7 +478,8 @@ sub run_first_step
 	my %certificate_and_key;
 	for my $peer ($self->present)
 	{
-		my @pair = PgQuorum::Member::Certificates::reissue($self->{member}, $authority, $peer->{chain}[0]);
+		my @pair =
+		  PgQuorum::Member::Certificates::reissue($self->{member}, $authority, $peer->{chain}[0]);
 		$certificate_and_key{ $peer->{id} } = \@pair;
 	}
 	PgQuorum::Member::Certificates::end_work($self->{member});

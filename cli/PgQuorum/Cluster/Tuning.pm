@@ -71,8 +71,10 @@ sub own_url
 
 	my $host = $url->{host};
 	$host = $address
-	  if !PgQuorum::Base::Address::is_wildcard($host) && !PgQuorum::Base::Address::is_loopback($host);
-	return "$scheme://" . PgQuorum::Base::Address::with_port($host, $is_beside ? 'PORT' : $url->{port});
+	  if !PgQuorum::Base::Address::is_wildcard($host)
+	  && !PgQuorum::Base::Address::is_loopback($host);
+	return "$scheme://"
+	  . PgQuorum::Base::Address::with_port($host, $is_beside ? 'PORT' : $url->{port});
 }
 
 sub own_urls

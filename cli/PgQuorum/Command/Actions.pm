@@ -69,7 +69,8 @@ sub invite
 	my ($member, $option, $new_name) = @_;
 	if (defined(my $file = $option->{'token-file'}))
 	{
-		PgQuorum::Cluster::Others::write_token($file, PgQuorum::Cluster::Trust::make_token($member, TOKEN_MINUTES));
+		PgQuorum::Cluster::Others::write_token($file,
+			PgQuorum::Cluster::Trust::make_token($member, TOKEN_MINUTES));
 		return say_line("The token in \"$file\" lets machines join for an hour.");
 	}
 
@@ -176,7 +177,8 @@ sub stop
 {
 	my ($member, $option) = @_;
 	my $harm = PgQuorum::Member::Unit::runs_inside_unit($member) ? undef : harm_of($member, 'stop');
-	PgQuorum::Cluster::Judge::confirm_harm($option, $harm, otherwise => 'the member was not stopped')
+	PgQuorum::Cluster::Judge::confirm_harm($option, $harm,
+		otherwise => 'the member was not stopped')
 	  if defined $harm;
 	$member->stop;
 	return;

@@ -224,8 +224,8 @@ sub needed_kind
 	{
 		my $notes = $rollover->{own}{notes};
 		my @trusted_earlier = noted('trusts', $notes);
-		my $ends_earlier =
-		  PgQuorum::Cluster::Rollover::unfinished_change_of($notes) eq 'revoke' || !@trusted_earlier;
+		my $ends_earlier = PgQuorum::Cluster::Rollover::unfinished_change_of($notes) eq 'revoke'
+		  || !@trusted_earlier;
 		my @lost_with_key = $rollover->lost;
 		return 'revoke' if @lost_with_key || !$is_new || !$ends_earlier;
 	}

@@ -84,7 +84,8 @@ sub undescribed_name
 	if (defined $wanted)
 	{
 		my $is_known = any { $_ eq $wanted } @names;
-		$is_known ||= PgQuorum::Cluster::Remains->gather($wanted, {})->{state} ne 'new' if is_name($wanted);
+		$is_known ||= PgQuorum::Cluster::Remains->gather($wanted, {})->{state} ne 'new'
+		  if is_name($wanted);
 		return $is_known ? $wanted : undef;
 	}
 	if (@names > 1)

@@ -78,7 +78,8 @@ sub keep_password
 {
 	my ($option, $name, $password) = @_;
 	my $path = password_file($option, $name);
-	replace_files(PgQuorum::Command::ClientCertificate::client_file($option, $path, "$password\n", oct(600)))
+	replace_files(
+		PgQuorum::Command::ClientCertificate::client_file($option, $path, "$password\n", oct(600)))
 	  or fail("could not write \"$path\": $!");
 	sync_paths(PgQuorum::Command::ClientCertificate::folder_of($option, $name));
 	return;
@@ -149,7 +150,8 @@ sub run_secretly
 {
 	my ($member, $sql) = @_;
 	my $outcome = 'the client is not set up';
-	return PgQuorum::Cluster::Majority::change($member, $outcome, PgQuorum::Command::Roles::STOP_LOGGING . $sql);
+	return PgQuorum::Cluster::Majority::change($member, $outcome,
+		PgQuorum::Command::Roles::STOP_LOGGING . $sql);
 }
 
 # End the command rather than lock out a client of this name that has its files elsewhere.
@@ -300,7 +302,9 @@ sub is_set_up
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
-	return 0 if !PgQuorum::Command::ClientCertificate::are_in_place($option, password_file($option, $name));
+	return 0
+	  if !PgQuorum::Command::ClientCertificate::are_in_place($option,
+		password_file($option, $name));
 	return 0 if !PgQuorum::Command::ClientCertificate::is_current($member, $option, $name);
 	my @requirements = requirements($member, $option, $name, kept_password($option, $name));
 	return run_secretly($member, 'SELECT ' . join(' AND ', map { $_->[0] } @requirements)) eq 't';
@@ -320,7 +324,8 @@ sub command
 
 	if (!PgQuorum::Command::ClientCertificate::stays($member, $option, $name))
 	{
-		keep_stdout_for_data(sub { PgQuorum::Command::ClientCertificate::issue($member, $option, $name) });
+		keep_stdout_for_data(
+			sub { PgQuorum::Command::ClientCertificate::issue($member, $option, $name) });
 	}
 	PgQuorum::Command::ClientCertificate::require_readable($option, $name);
 

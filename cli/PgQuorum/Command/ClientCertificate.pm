@@ -117,12 +117,14 @@ sub example_url
 	my ($member) = @_;
 	return 'URL' if !$member->is_running;
 	my %settings = PgQuorum::Cluster::Gateway::running_settings($member);
-	my @urls = PgQuorum::Base::ClientUrl::of_setting($settings{'pg_quorum.listen_client_urls'} // '');
+	my @urls =
+	  PgQuorum::Base::ClientUrl::of_setting($settings{'pg_quorum.listen_client_urls'} // '');
 	my ($url) = grep { $_->{tls} && $_->{port} } @urls;
 	return 'URL' if !$url;
 
 	# A client cannot use the address that stands for all of the machine's.
-	my $host = PgQuorum::Base::Address::is_wildcard($url->{host}) ? $member->{address} : $url->{host};
+	my $host =
+	  PgQuorum::Base::Address::is_wildcard($url->{host}) ? $member->{address} : $url->{host};
 	return 'https://' . PgQuorum::Base::Address::with_port($host, $url->{port});
 }
 
@@ -220,7 +222,8 @@ sub issue
 	plan("A certificate for \"$name\" will be made in $folder, valid $validity.");
 	my $stamp = PgQuorum::Command::Revoke::last_stamp($member, $name);
 	my $serial = PgQuorum::Command::Revoke::serial_with_stamp($stamp);
-	my ($certificate, $key) = PgQuorum::Member::Certificates::for_client($member, $name, $days, $serial);
+	my ($certificate, $key) =
+	  PgQuorum::Member::Certificates::for_client($member, $name, $days, $serial);
 	verify_client_certificate($member, $certificate);
 
 	# The owner of the files may enter the folder, but not put links there for root to follow.

@@ -58,7 +58,8 @@ sub console_urls
 		my $scheme = $url->{tls} ? 'https' : 'http';
 		my $host = $url->{host};
 		$host = host_for_wildcard($member, $scheme) if PgQuorum::Base::Address::is_wildcard($host);
-		push(@urls, "$scheme://" . PgQuorum::Base::Address::with_port($host, $url->{port}) . '/console/');
+		push(@urls,
+			"$scheme://" . PgQuorum::Base::Address::with_port($host, $url->{port}) . '/console/');
 	}
 	return @urls;
 }

@@ -66,8 +66,9 @@ my @STEPS = qw(stop_old move_data remove_old_data copy_folder link_folder hand_o
 sub new
 {
 	my ($class, $old) = @_;
-	my %fields =
-	  (%$old{qw(name home address port version bin)}, user => PgQuorum::Member::Standalone::new_user());
+	my %fields = (
+		%$old{qw(name home address port version bin)},
+		user => PgQuorum::Member::Standalone::new_user());
 	my $new = bless \%fields, 'PgQuorum::Member';
 	$new->{data} = $new->file('data');
 	return bless { old => $old, new => $new }, $class;
@@ -76,8 +77,10 @@ sub new
 sub from_journal
 {
 	my ($class, $home, $name) = @_;
-	my %line = read_file(PgQuorum::Migration::OldLayout::journal_of($home, $name)) =~ /^(\w+) = (.*)$/mg;
-	return $class->new(PgQuorum::Migration::OldLayout->adopt({ %line, home => $home, name => $name }));
+	my %line =
+	  read_file(PgQuorum::Migration::OldLayout::journal_of($home, $name)) =~ /^(\w+) = (.*)$/mg;
+	return $class->new(
+		PgQuorum::Migration::OldLayout->adopt({ %line, home => $home, name => $name }));
 }
 
 sub journal
@@ -163,7 +166,8 @@ sub require_free_place
 	my $hint = 'Name a folder that does not exist yet with --data.';
 	require_mounted($place);
 	refuse("\"$place\" is in a folder that the member leaves", $hint)
-	  if any { $place ne $_ && PgQuorum::Migration::OldLayout::is_within($place, $_) } $source, $folder,
+	  if any { $place ne $_ && PgQuorum::Migration::OldLayout::is_within($place, $_) } $source,
+	  $folder,
 	  $old->config_folder;
 
 	my @others = grep { $_ ne 'lost+found' && "$place/$_" ne $source } files_in($place);
@@ -174,7 +178,8 @@ sub require_free_place
 		local $PgQuorum::Base::Common::ON_FAILURE = undef;
 		refuse($_[0], $hint);
 	};
-	PgQuorum::Member::Standalone::require_roots_folder($self->is_in_place ? dirname($place) : $place);
+	PgQuorum::Member::Standalone::require_roots_folder(
+		$self->is_in_place ? dirname($place) : $place);
 	return;
 }
 
@@ -193,7 +198,8 @@ sub require_movable_files
 	my ($source, $folder) = ($old->{source}, abs_path($old->file('.')));
 	for my $point (PgQuorum::Base::Volume::mount_points_in('/proc/self/mounts'))
 	{
-		my $is_in_way = PgQuorum::Migration::OldLayout::is_within($point, $source) && $point ne $source;
+		my $is_in_way =
+		  PgQuorum::Migration::OldLayout::is_within($point, $source) && $point ne $source;
 		$is_in_way ||= $point eq $folder && $old->{place} ne $folder;
 		next if !$is_in_way;
 		refuse("\"$point\" is a mount point", 'Mount it elsewhere, and put a link in its place.');

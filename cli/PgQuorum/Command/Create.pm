@@ -429,7 +429,8 @@ sub compare_with_server
 	my $member = $own->{member};
 	my $address = PgQuorum::Base::Address::with_port($host, $port);
 	my $other =
-	  PgQuorum::Cluster::Peers->at($member, { name => $address, conninfo => "host=$host port=$port" });
+	  PgQuorum::Cluster::Peers->at($member,
+		{ name => $address, conninfo => "host=$host port=$port" });
 	my $other_cluster = $other->ask ? $other->reported('cluster_id') : '';
 	my $own_cluster = $own->reported('cluster_id');
 
@@ -464,7 +465,9 @@ sub compare_with_server
 		}
 	}
 	my $is_known =
-	  $is_member || $was_member || PgQuorum::Member::Repeat::was_fulfilled($member, $option, 'through');
+		 $is_member
+	  || $was_member
+	  || PgQuorum::Member::Repeat::was_fulfilled($member, $option, 'through');
 	if (!$is_known)
 	{
 		fail_not_joined(
@@ -583,7 +586,8 @@ sub join_cluster
 	PgQuorum::Member::Repeat::note_success($member, $option);
 	report_joined($member, $stays_learner);
 	PgQuorum::Cluster::Links::require_both_directions($member);
-	PgQuorum::Cluster::Access::warn_of_changes_not_copied($member, initial_peers($member)) if !$was_made;
+	PgQuorum::Cluster::Access::warn_of_changes_not_copied($member, initial_peers($member))
+	  if !$was_made;
 	PgQuorum::Command::Doctor::show_members($member);
 	return fail_if_not_served($member, url_problem($member, $option));
 }

@@ -29,7 +29,10 @@ sub state_of
 sub note
 {
 	my ($member) = @_;
-	write_file($member->file('left'), state_of(PgQuorum::Backup::Contents->of_member($member)), oct(644));
+	write_file(
+		$member->file('left'),
+		state_of(PgQuorum::Backup::Contents->of_member($member)),
+		oct(644));
 	return;
 }
 

@@ -102,7 +102,8 @@ sub set_retention
 {
 	my ($member, $retention) = @_;
 	my $literal = PgQuorum::Member::quote($retention);
-	PgQuorum::Cluster::Majority::change($member, UNCHANGED, "SELECT quorum.set_retention($literal)");
+	PgQuorum::Cluster::Majority::change($member, UNCHANGED,
+		"SELECT quorum.set_retention($literal)");
 	return;
 }
 

@@ -64,7 +64,8 @@ sub is_up_to_date
 sub has_console_mode
 {
 	my ($member, $option) = @_;
-	return PgQuorum::Command::Console::current_setting($member->must_run, 'console') eq $option->{mode};
+	return PgQuorum::Command::Console::current_setting($member->must_run, 'console') eq
+	  $option->{mode};
 }
 
 sub has_retention
@@ -82,7 +83,8 @@ sub is_shut_out
 		fail('"revoke" does not take --if-needed for a client',
 			'The cluster does not know whether it has got a certificate since.');
 	}
-	my $survey = PgQuorum::Command::Authority::survey_members(PgQuorum::Cluster::Peers->own($member->must_run));
+	my $survey = PgQuorum::Command::Authority::survey_members(
+		PgQuorum::Cluster::Peers->own($member->must_run));
 	return 0 if !$survey->is_settled || $survey->all_noted('left-out');
 	return !$survey->lost && !$survey->all_noted('trusts') if $option->{'earlier-authorities'};
 
@@ -125,7 +127,8 @@ sub is_renewed
 	}
 	return 0 if !has_addresses($member, $option);
 	return 1 if !$option->{authority};
-	my $survey = PgQuorum::Command::Authority::survey_members(PgQuorum::Cluster::Peers->own($member));
+	my $survey =
+	  PgQuorum::Command::Authority::survey_members(PgQuorum::Cluster::Peers->own($member));
 	return 0 if !$survey->is_settled || $survey->all_noted('left-out');
 	return !$survey->is_key_exposed && !finds($member, 'authority');
 }
@@ -155,7 +158,8 @@ sub is_replaced
 {
 	my ($member, undef, $name) = @_;
 	my $record = record_of($member, $name) // return 1;
-	return $record->{is_self} || PgQuorum::Command::Membership::answers_this_machine($member, $record);
+	return $record->{is_self}
+	  || PgQuorum::Command::Membership::answers_this_machine($member, $record);
 }
 
 sub is_in_working_cluster
@@ -171,7 +175,8 @@ sub is_transferred
 	my ($member, undef, $name) = @_;
 	my ($leader, @members) = PgQuorum::Command::Membership::await_members_with_leader($member);
 	return
-	  any { $_ == $leader } PgQuorum::Command::Membership::transfer_candidates($name, $leader, @members);
+	  any { $_ == $leader }
+	  PgQuorum::Command::Membership::transfer_candidates($name, $leader, @members);
 }
 
 sub is_promoted
@@ -220,7 +225,8 @@ sub lacks_member
 	return 0 if PgQuorum::Command::Choose::find_launched($option);
 	my $roots_home = defined $ENV{PG_QUORUM_HOME} ? undef : PgQuorum::Member::ROOTS_HOME;
 	my @names = map { PgQuorum::Member::names($_) } PgQuorum::Member::home(), $roots_home // ();
-	push(@names, PgQuorum::Cluster::Remains::undescribed_names()) if !@names || defined $option->{name};
+	push(@names, PgQuorum::Cluster::Remains::undescribed_names())
+	  if !@names || defined $option->{name};
 	return none { $_ eq ($option->{name} // $_) } @names;
 }
 

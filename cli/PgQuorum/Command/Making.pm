@@ -173,7 +173,8 @@ sub has_survivors
 	my ($self, $remains) = @_;
 	my $member = $remains->{planned} // $remains->{member};
 	return 0 if $self->{option}{force} || $member->is_made;
-	$self->{survivors} = PgQuorum::Cluster::Remains->by_survivors($member) if !$self->{has_listened}++;
+	$self->{survivors} = PgQuorum::Cluster::Remains->by_survivors($member)
+	  if !$self->{has_listened}++;
 	$self->wait_because($self->{survivors}->in_sentences) if $self->{survivors};
 	return defined $self->{survivors};
 }

@@ -81,7 +81,8 @@ sub try_removal
 {
 	my ($member, $option, $target) = @_;
 	my $error = try_change($member, 'member_remove', $target);
-	if ($option->{force} && PgQuorum::Base::Error::has_reason($error, qw(not_enough_started unhealthy)))
+	if ($option->{force}
+		&& PgQuorum::Base::Error::has_reason($error, qw(not_enough_started unhealthy)))
 	{
 		my $forced_removal = "SELECT quorum.member_remove('$target->{id}'::text, true)";
 		my ($status, $output) = $member->execute($forced_removal);
@@ -123,7 +124,8 @@ sub remove
 		fail("\"$name\" is the member of this machine", $hint);
 	}
 
-	my $assessment = PgQuorum::Cluster::Judge::require_safe($member, $option, 'remove', $target->{id});
+	my $assessment =
+	  PgQuorum::Cluster::Judge::require_safe($member, $option, 'remove', $target->{id});
 	my $standing = $assessment->{standing} // '';
 	my $although = $standing eq 'works' || $standing eq 'fresh' ? ', although it works' : '';
 	plan(   "Member \"$name\" will be removed from the cluster$although. "
@@ -169,7 +171,8 @@ sub assess_replacement
 			});
 	}
 
-	my $assessment = PgQuorum::Cluster::Judge::require_safe($member, $option, 'replace', $target->{id});
+	my $assessment =
+	  PgQuorum::Cluster::Judge::require_safe($member, $option, 'replace', $target->{id});
 	my $standing = $assessment->{standing} // '';
 	my $is_broken = $standing eq 'damaged' || $standing eq 'suspended';
 	if ($answers && !$is_broken && !$option->{force})
@@ -251,7 +254,8 @@ sub remove_local_member
 
 	# If an interrupted command has removed the member, it may learn of that only by this query.
 	my ($status, $output) =
-	  PgQuorum::Cluster::Majority::execute($member, $outcome, 'SELECT member_id FROM quorum.status');
+	  PgQuorum::Cluster::Majority::execute($member, $outcome,
+		'SELECT member_id FROM quorum.status');
 	return if $member->role eq 'removed';
 	my $id = $member->output_or_fail($outcome, $status, $output);
 
@@ -307,7 +311,9 @@ sub promote
 	# An earlier attempt, whose answer was lost, may have promoted the target.
 	if ($error && !PgQuorum::Base::Error::has_reason($error, 'not_a_learner'))
 	{
-		fail("could not promote member \"$name\": " . PgQuorum::Cluster::Peers::error_in_one_line($error),
+		fail(
+			"could not promote member \"$name\": "
+			  . PgQuorum::Cluster::Peers::error_in_one_line($error),
 			'See "pg_quorum status".');
 	}
 	say_line("Member \"$name\" has a vote.");

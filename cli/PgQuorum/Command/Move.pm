@@ -142,15 +142,18 @@ sub listen_host_change
 		# The name may have stood for an IP address that this machine has lost.
 		my %is_new = map { ($_ => 1) } listen_ips_for($address);
 		return if any { $is_new{$_} } @hosts;
-		$old = first { PgQuorum::Base::Address::is_ip($_) && !PgQuorum::Base::Address::is_on_this_machine($_) }
-		  @hosts;
+		$old = first
+		{
+			PgQuorum::Base::Address::is_ip($_) && !PgQuorum::Base::Address::is_on_this_machine($_)
+		} @hosts;
 	}
 	return if !defined $old || PgQuorum::Base::Address::is_same_host($old, $address);
 
 	# A URL without TLS on the loopback is not meant for other machines.
 	my $is_plain =
 	  any { !$_->{tls} && ($_->{host} // '') eq $old } PgQuorum::Base::ClientUrl::of_setting($urls);
-	my ($was_local, $is_local) = map { !!PgQuorum::Base::Address::is_for_this_machine_only($_) } $old,
+	my ($was_local, $is_local) =
+	  map { !!PgQuorum::Base::Address::is_for_this_machine_only($_) } $old,
 	  $address;
 	return if $is_plain && $was_local && !$is_local;
 
@@ -233,7 +236,8 @@ sub examine_move
 	my $address = $option->{address} // $member->{address};
 
 	# An instance that takes no part must not redirect the member that it once was.
-	my $updates_record = $option->{address} && PgQuorum::Cluster::Peers::is_active_role($member->role);
+	my $updates_record =
+	  $option->{address} && PgQuorum::Cluster::Peers::is_active_role($member->role);
 	my $recorded_host = $updates_record ? recorded_host($member) : undef;
 	my $record_differs =
 	  $updates_record && !PgQuorum::Base::Address::is_same_host($recorded_host // '', $address);
@@ -307,7 +311,8 @@ sub require_servable_urls
 	return 1 if !@urls;
 
 	my $comes_later = $move->{is_needed} && !$move->{is_here} ? $move->{address} : '';
-	my @tried = grep { !PgQuorum::Base::Address::is_same_host($_->{host} // '/', $comes_later) } @urls;
+	my @tried =
+	  grep { !PgQuorum::Base::Address::is_same_host($_->{host} // '/', $comes_later) } @urls;
 
 	# During an unfinished move, the gateway has its ports at the former host too.
 	my @own_urls = PgQuorum::Cluster::Gateway::own_urls($member);
@@ -337,7 +342,8 @@ sub unserved_urls
 			push(@possible_hosts, $former_host);
 		}
 		my $local_host = first { PgQuorum::Base::Address::is_on_this_machine($_) } @possible_hosts;
-		my $answers = sub { !defined PgQuorum::Base::Address::connection_problem($local_host, $port) };
+		my $answers =
+		  sub { !defined PgQuorum::Base::Address::connection_problem($local_host, $port) };
 		next if $local_host && wait_for(PgQuorum::Cluster::Gateway::START_SECONDS, $answers);
 		push(@unserved, PgQuorum::Base::Address::with_port($host, $port));
 	}
@@ -488,7 +494,8 @@ sub renew_and_restart
 	$member->start;
 
 	my $has_new_urls = $can_try_urls && %gateway_settings;
-	my @failure = $has_new_urls ? PgQuorum::Command::Serve::failure($member, %gateway_settings) : ();
+	my @failure =
+	  $has_new_urls ? PgQuorum::Command::Serve::failure($member, %gateway_settings) : ();
 	if (@failure)
 	{
 		my %certificate = (urls => $moved_urls, hosts => \@hosts);
@@ -543,7 +550,8 @@ sub renew
 
 	# Members whose certificates do not fit each other meet again only if each restarts without
 	# waiting for the others.
-	my $is_urgent = $option->{authority} || PgQuorum::Member::Certificates::verification_error($member);
+	my $is_urgent =
+	  $option->{authority} || PgQuorum::Member::Certificates::verification_error($member);
 	my %restart_option =
 	  (force => $option->{force} || $is_urgent, yes => $option->{yes}, asks => 1);
 	PgQuorum::Command::Restart::in_turn($member, \%restart_option,

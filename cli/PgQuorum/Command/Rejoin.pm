@@ -651,7 +651,6 @@ sub join_cluster
 	my $is_listed_as_learner = $case->{is_member} && $listed->{is_learner};
 	my $is_learner = $role eq 'learner' || ($is_listed_as_learner && $role ne 'joining');
 
-
 	# The others may have got new settings of quorum.prefix while this member was out.
 	my $prefixes = PgQuorum::Cluster::Prefixes::compare($contact);
 	my @problems;

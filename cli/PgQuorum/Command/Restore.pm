@@ -84,8 +84,8 @@ sub load
 	my $revision = wanted_revision($option);
 	my @psql = as_user($member->{user}, $member->psql);
 	local $file->{staged} = PgQuorum::Backup::Staging::stage($member, $file);
-	PgQuorum::Backup::Import::load($file, { %$option{qw(replace everything)}, revision => $revision },
-		@psql);
+	PgQuorum::Backup::Import::load($file,
+		{ %$option{qw(replace everything)}, revision => $revision }, @psql);
 	my $size = PgQuorum::Backup::Contents::size_in_words($file->{size});
 	PgQuorum::Command::Backup::summary_at_terminal("Restored $size.");
 	return;

@@ -99,7 +99,8 @@ sub revoke_client
 		"All certificates made for \"$name\" so far will be refused on all members, and its connections will end."
 	);
 	my $may_be_connected =
-	  PgQuorum::Cluster::Connected::announce_name($member, $name, 'These clients will be shut out:');
+	  PgQuorum::Cluster::Connected::announce_name($member, $name,
+		'These clients will be shut out:');
 	if (!$is_known_client && !$may_be_connected)
 	{
 		plan(
@@ -137,7 +138,8 @@ sub command
 		  if defined($name // $option->{member});
 		return PgQuorum::Command::Authority::revoke_earlier($member, $option);
 	}
-	return PgQuorum::Command::Authority::revoke($member, $option, $name) if defined $option->{member};
+	return PgQuorum::Command::Authority::revoke($member, $option, $name)
+	  if defined $option->{member};
 	$member->must_run;
 	return list_revocations($member) if !defined $name;
 	return revoke_client($member, $option, $name);

@@ -202,7 +202,8 @@ sub drop_role
 	{
 		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
 			  . 'Certificates for this name will be revoked.');
-		PgQuorum::Cluster::Connected::announce_name($member, $name, 'These clients will be shut out:');
+		PgQuorum::Cluster::Connected::announce_name($member, $name,
+			'These clients will be shut out:');
 		confirm($option);
 	}
 
@@ -445,11 +446,13 @@ sub has_password
 	apply_logins($member, $name);
 
 	# A password that a statement has set here tells nothing of the cluster's.
-	my @problems = grep { ($_->{name} // '') eq $name } PgQuorum::Cluster::Access::own_problems($member);
+	my @problems =
+	  grep { ($_->{name} // '') eq $name } PgQuorum::Cluster::Access::own_problems($member);
 	return 0 if PgQuorum::Cluster::Access::has_problem(\@problems, 'other_password');
 	my $verifier = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname = '$name'");
 	my ($salt) = $verifier =~ /:(.*?)\$/;
-	return defined $salt && PgQuorum::Cluster::Trust::verifier($password, decode_base64($salt)) eq $verifier;
+	return defined $salt
+	  && PgQuorum::Cluster::Trust::verifier($password, decode_base64($salt)) eq $verifier;
 }
 
 # Is the role as the options of the command say?  For --new-password, any password will do.

@@ -67,7 +67,8 @@ sub give
 	my $password = $kept // PgQuorum::Cluster::Trust::random_word();
 	my $secret = PgQuorum::Member::quote($password);
 	PgQuorum::Cluster::Majority::change($member, FAILURE,
-		PgQuorum::Command::Roles::STOP_LOGGING . "SELECT quorum.user_change_password('root', $secret)");
+		PgQuorum::Command::Roles::STOP_LOGGING
+		  . "SELECT quorum.user_change_password('root', $secret)");
 
 	my $which = defined $kept ? "in \"$path\"" : $password;
 	relay(  "The user \"root\" has got the password $which\n"

@@ -142,7 +142,8 @@ sub is_served
 	my $urls = checked_urls($option, $argument);
 	my %wanted = wanted_settings($member, $option, $urls);
 	return 0 if PgQuorum::Cluster::Gateway::differing_settings($member, %wanted);
-	return !needs_new_certificate($member, $urls) && !defined PgQuorum::Cluster::Gateway::problem($member);
+	return !needs_new_certificate($member, $urls)
+	  && !defined PgQuorum::Cluster::Gateway::problem($member);
 }
 
 # Returns a message and a hint if the member does not have the settings %wanted, or does not serve
@@ -171,7 +172,8 @@ sub restore_settings
 {
 	my ($member, $former_text, %with) = @_;
 	$member->edit_settings(sub { return $former_text }, $member->config_folder . '/pg_quorum.conf');
-	PgQuorum::Member::Certificates::make($member, %with) if needs_new_certificate($member, $with{urls});
+	PgQuorum::Member::Certificates::make($member, %with)
+	  if needs_new_certificate($member, $with{urls});
 	return;
 }
 
@@ -202,7 +204,8 @@ sub try_settings
 	my ($member, $restart_option, %wanted) = @_;
 	my $urls = $wanted{'pg_quorum.listen_client_urls'};
 	my $former_urls = $member->sql('SHOW pg_quorum.listen_client_urls');
-	PgQuorum::Member::Certificates::make($member, urls => $urls) if needs_new_certificate($member, $urls);
+	PgQuorum::Member::Certificates::make($member, urls => $urls)
+	  if needs_new_certificate($member, $urls);
 	my $former_text = replace_settings($member, %wanted);
 	restart($member, $restart_option);
 	my @failure = failure($member, %wanted);
@@ -268,7 +271,8 @@ sub serve
 	my %rules = (
 		allows_plain => $option->{anonymous},
 		own_urls => [ PgQuorum::Cluster::Gateway::own_urls($member) ]);
-	PgQuorum::Cluster::Gateway::require_servable($member, \%rules, PgQuorum::Base::ClientUrl::of_setting($urls));
+	PgQuorum::Cluster::Gateway::require_servable($member, \%rules,
+		PgQuorum::Base::ClientUrl::of_setting($urls));
 	my %wanted = wanted_settings($member, $option, $urls);
 	PgQuorum::Cluster::Gateway::require_own_settings($member, %wanted);
 

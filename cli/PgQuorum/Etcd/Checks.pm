@@ -73,7 +73,8 @@ sub check_listen_hosts
 		{
 			my (undef, $host, $port) = url_parts($url);
 			my $is_unix_socket = !defined $port;
-			next if $is_unix_socket || $host eq 'localhost' || PgQuorum::Base::Address::is_ip($host);
+			next
+			  if $is_unix_socket || $host eq 'localhost' || PgQuorum::Base::Address::is_ip($host);
 			fail("expected IP in URL for binding ($url)",
 				"The hosts of --$name are IP addresses or localhost.");
 		}

@@ -75,7 +75,8 @@ sub shows_life
 		return 1 if any { $callers->{$_} } @$ips;
 	}
 	return
-	  any { is_far(@$_) && !defined PgQuorum::Base::Address::connection_problem(@$_) } @$client_addresses;
+	  any { is_far(@$_) && !defined PgQuorum::Base::Address::connection_problem(@$_) }
+	  @$client_addresses;
 }
 
 # Add a finding for each member of the kind "peer" (src/host/check.c) that cannot be dialed.  Members

@@ -165,7 +165,8 @@ sub alternative_names
 {
 	my (@hosts) = @_;
 	my @names =
-	  map { PgQuorum::Base::Address::is_ip($_) ? "IP:$_" : "DNS:$_" } @hosts, qw(localhost 127.0.0.1 ::1);
+	  map { PgQuorum::Base::Address::is_ip($_) ? "IP:$_" : "DNS:$_" } @hosts,
+	  qw(localhost 127.0.0.1 ::1);
 	return 'subjectAltName = ' . join(', ', uniq(@names));
 }
 
@@ -527,7 +528,8 @@ sub verification_error
 	my ($member) = @_;
 	my $user = $member->{user};
 	my $certificate_path = $member->file('tls/member.crt');
-	my $check = PgQuorum::Base::Address::is_ip($member->{address}) ? '-verify_ip' : '-verify_hostname';
+	my $check =
+	  PgQuorum::Base::Address::is_ip($member->{address}) ? '-verify_ip' : '-verify_hostname';
 	my @verify = (qw(openssl verify -CAfile), $member->file('tls/ca.crt'));
 	my ($status, $output) =
 	  capture($user, undef, @verify, $check, $member->{address}, $certificate_path);
