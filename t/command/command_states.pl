@@ -158,6 +158,7 @@ backup nightly                                       ! 0 ! of another cluster, s
 backup thesis                                        ! 0 ! is not a backup
 restore --check first                                ! 0 ! $first.*$own.*ANOTHER.*stay as they are
 restore --check --everything first                   ! 0 ! $first.*$own.*ANOTHER.*authentication OFF.*go: "ann".*come: "mapped".*password.*"root"
+restore --everything first                           ! 1 ! nothing was restored: the store is not empty
 restore --replace - <first >log                      ! 1 ! $first.*$own.*Type "yes" ! no
 restore --replace first 2>&1 | cat                   ! 0 ! nothing was restored ! no
 restore --replace - <first & wait \$!                ! 1 ! nothing was restored: there is no terminal ! yes

@@ -26,8 +26,12 @@ use Test::More;
 chdir(TOP) or die "could not change to the top of the source: $!\n";
 
 # The sites at which no cut can be aimed, each with the reason
-my %EXEMPT =
-  ('cli/PgQuorum/Base/Common.pm link_file rename' => 'only a file system without links gets there');
+my $convert = 'cli/PgQuorum/Command/Convert.pm';
+my %EXEMPT = (
+	'cli/PgQuorum/Base/Common.pm link_file rename' => 'only a file system without links gets there',
+	"$convert is_same_mount rename" => 'its file does not exist',
+	map { ("$convert $_ rename" => 't/upgrades/conversion.pl cuts there, on an old member') }
+	  qw(stop_old move_data finish));
 
 is_deeply(
 	[ Power::Sites::in_text('a.c', <<'C') ],

@@ -158,6 +158,13 @@ echo "host shop all 192.0.2.0/24 reject" >>pg_hba.conf
 SHELL
 sql($n1, "ALTER SYSTEM SET maintenance_work_mem = '11MB'");
 
+$n1->must('mv /etc/pg_quorum/n1 /etc/n1.away');
+like(
+	outcome($n1, 'create', $n1->own_options),
+	qr/\A1 .*quorum_n1" has the data of an earlier member/s,
+	'no new member takes the place of one that has lost its description');
+$n1->must('mv /etc/n1.away /etc/pg_quorum/n1');
+
 like(outcome($n1, @$_), qr/\A0 /, "\"$_->[0]\" works before the conversion")
   for ['status'], [qw(backup /srv/copy)], [qw(stop --yes)], ['start'];
 is( causes('layout', ($n1->run('pg_quorum doctor --json'))[1])->{command},

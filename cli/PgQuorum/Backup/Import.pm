@@ -83,7 +83,7 @@ sub final_script
 	my $arguments =
 	  "revision => '$how->{revision}', replace => " . ($how->{replace} ? 'true' : 'false');
 
-	# scripts/restore also serves the SQL of version 1.2, which lacks this argument.
+	# Until the SQL is updated, import() lacks this argument.
 	$arguments .= ', everything => true' if $how->{everything};
 	my $call = "quorum.import('SELECT chunk FROM pg_temp.snapshot ORDER BY n', $arguments)";
 	if ($file->{staged})

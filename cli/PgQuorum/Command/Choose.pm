@@ -29,6 +29,7 @@ use PgQuorum::Member::Repeat;
 use PgQuorum::Member::Standalone;
 use PgQuorum::Member::Traces;
 use PgQuorum::Member::Unit;
+use PgQuorum::Migration::OldLayout;
 
 # Does --name allow a member with this name?
 sub fits_name
@@ -194,6 +195,7 @@ sub describe_new_member
 			'Add --address, for example --address 10.0.1.10.');
 	}
 
+	PgQuorum::Migration::OldLayout::require_no_lost_member($option->{name});
 	my %description = (
 		name => $option->{name},
 		address => $address,

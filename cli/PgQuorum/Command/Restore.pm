@@ -282,6 +282,8 @@ sub restore
 	my $announce = sub {
 		plan(describe_backup($file->{contents}, $store, $option));
 		return if !$option->{replace} && !$option->{everything};
+		fail("$outcome: the store is not empty", 'Add --replace to discard its keys.')
+		  if !$option->{replace} && $store->{keys};
 		my $is_full = brings_everything($option, $store);
 		my $what = $is_full ? 'keys, users and roles of the store' : 'keys without a lease';
 		my $sentence = "All $what will be replaced by those in \"$name\", on all members.";

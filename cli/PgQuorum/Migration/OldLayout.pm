@@ -89,6 +89,21 @@ sub converting_names
 	return map { /\A\.(.+)\.converting\z/ } -r $home ? files_in($home) : ();
 }
 
+# End the command if a member that has lost its description has left its data in one of Debian's
+# clusters.  A new member of that name would take its place, without its keys.
+sub require_no_lost_member
+{
+	my ($name) = @_;
+	my $home = PgQuorum::Member::home();
+	return if $home ne PgQuorum::Member::ROOTS_HOME || -e "$home/$name/member";
+	my $cluster = 'quorum_' . $name =~ s/\W/_/gr;
+	my ($data) = map { dirname($_) } glob(DEBIANS_DATA . "/*/$cluster/PG_VERSION") or return;
+	return fail(
+		"\"$data\" has the data of an earlier member \"$name\"",
+		"Put \"$home/$name\" back from a backup, and run \"pg_quorum convert\".  "
+		  . 'Or discard the data with pg_dropcluster.');
+}
+
 # ---------------------------------------------------------------------------
 # Until the conversion
 
