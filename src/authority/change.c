@@ -3,9 +3,10 @@
  * change.c
  *	  The member's part in a change of the authority.
  *
- * The command on any member makes the files of all (cli/PgQuorum/Command/Authority.pm).
- * It sends them encrypted for the member's present key, since statements appear
- * in logs and views.  No function returns a key: a lost machine can call them.
+ * The command on any member makes the files of all
+ * (cli/PgQuorum/Command/Authority.pm).  It sends them encrypted for the
+ * member's present key, since statements appear in logs and views.  No function
+ * returns a key: a lost machine can call them.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

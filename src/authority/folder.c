@@ -5,8 +5,8 @@
  *
  * A key is useless with another certificate than its own.  So new files are
  * written into a folder that becomes "ready" when all are on the disk, and only
- * then take their places.  cli/PgQuorum/Member/Certificates.pm does so too, under the
- * same lock, and each finishes what the other has left.
+ * then take their places.  cli/PgQuorum/Member/Certificates.pm does so too,
+ * under the same lock, and each finishes what the other has left.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

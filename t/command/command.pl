@@ -180,7 +180,7 @@ $ENV{PG_QUORUM_TOKEN} = $token;
 	local $ENV{PATH} = "$folder/full:$ENV{PATH}";
 	refused('a join that fails after initdb', qr/no space/, 'join', new_member(3), @first);
 }
-refused('another address in a second attempt', qr/has the address 127.0.0.1\n.*destroy/, 'join', new_member(3), '--address', '127.0.0.2', @first);
+refused('another address in a second attempt', qr/has the address 127.0.0.1\n.*destroy/, 'join', (map { s/^127.0.0.1$/127.0.0.2/r } new_member(3)), @first);
 works('n3 joins, and takes the token from its environment', 'join', new_member(3), @first);
 works('to join again changes nothing', 'join', new_member(3), @first);
 $ENV{PG_QUORUM_HOME} = "$folder/other";

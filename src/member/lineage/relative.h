@@ -25,8 +25,8 @@
 extern bool relative_works(const Roll *roll, bool never_led);
 
 /*
- * Should a go on, and the members of b join it?  The members of both come to the
- * same answer.  A uid of 0 comes last.
+ * Should a go on, and the members of b join it?  The members of both come to
+ * the same answer.  A uid of 0 comes last.
  */
 extern bool relative_precedes(const Relative *a, const Relative *b);
 

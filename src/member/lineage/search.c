@@ -221,8 +221,11 @@ choose_pause_ms(const Target *target, const PeerError *error)
 {
 	/* both clusters may take writes until a further answer has come */
 	if (target->precedes_since != 0)
-		return (int) Min(RETRY_MS + (clock_now() - target->precedes_since) / 1000,
-						 PAUSE_FOUND_MS);
+	{
+		int64		waited_ms = (clock_now() - target->precedes_since) / 1000;
+
+		return (int) Min(RETRY_MS + waited_ms, PAUSE_FOUND_MS);
+	}
 	if (target->is_reported)
 		return PAUSE_FOUND_MS;
 	if (target_peer(target) != NULL)

@@ -44,7 +44,8 @@ precedes_own_cluster(const Target *target, const Quorum__InquiryAnswer *answer)
 	Relative	own = {.uid = worker->cluster_uid, .works = true};
 
 	/* a copy for tests may not have learned yet that it is one */
-	if (!target->is_reported || (answer->keeps_founder && !answer->finds_sender))
+	if (!target->is_reported ||
+		(answer->keeps_founder && !answer->finds_sender))
 		return false;
 	ancestry_describe(worker->tree_rel, &own);
 	return relative_precedes(&target->found, &own);

@@ -8,9 +8,9 @@
  * has been made again.  It ends when privileges are lowered, because it could
  * keep them with SET ROLE.
  *
- * A member that was removed learns of no withdrawal, so it takes all access that
- * the cluster has given for withdrawn.  The server's own roles are not touched,
- * since they may use other databases.
+ * A member that was removed learns of no withdrawal, so it takes all access
+ * that the cluster has given for withdrawn.  The server's own roles are not
+ * touched, since they may use other databases.
  *
  * A session fills its slot, and then reads the file of logins_file.c.  The
  * logins worker writes the file, and then reads the slots.  One sees the other.

@@ -29,9 +29,9 @@ extern void logins_sessions_shmem_init(void);
 
 /*
  * In the authentication hook: note the role and the certificate of this session.
- * FATAL if the certificate is revoked, or if that cannot be told, and for a login
- * on a member that was removed.  "privileges" is the Login.Privileges of its
- * role, a rank, or 0 if the role has no login.
+ * FATAL if the certificate is revoked, or if that cannot be told, and for a
+ * login on a member that was removed.  "privileges" is the Login.Privileges of
+ * its role, a rank, or 0 if the role has no login.
  */
 extern void logins_sessions_enter(const struct Port *port, int privileges);
 

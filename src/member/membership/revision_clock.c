@@ -11,8 +11,8 @@
  * until 2057.  Lua prints no more digits, so its clients would resume their
  * watches at a rounded revision.
  *
- * Some stores have jumped by a faster clock (migration/README.md).  So may their
- * lost relatives, and therefore these stores stay with that clock.
+ * Some stores have jumped by a faster clock (migration/README.md).  So may
+ * their lost relatives, and therefore these stores stay with that clock.
  *
  * A store can be ahead of its clock: that is wrong or was so, or somebody has
  * chosen a high revision.  If such a store may have lost writes, the clock is
@@ -64,7 +64,9 @@ typedef struct RevisionClock
 	int64		tick_usec;
 } RevisionClock;
 
-/* The usual clock does not reach the fast one's first reading by LATEST_TIME. */
+/*
+ * The usual clock does not reach the fast one's first reading by LATEST_TIME.
+ */
 static const RevisionClock usual_clock = {REVISION_CLOCK_BASE + 1, 10};
 static const RevisionClock fast_clock = {EARLIEST_TIME, 1};
 

@@ -53,7 +53,9 @@ read_address(KnownClient *client, int socket)
 						 client->address, CLIENT_ADDRESS_LEN);
 }
 
-/* cli/PgQuorum/Cluster/Connected.pm spells the names of users in the same way */
+/*
+ * cli/PgQuorum/Cluster/Connected.pm spells the names of users in the same way
+ */
 static void
 set_name(KnownClient *client, const unsigned char *bytes, int len)
 {

@@ -6,8 +6,8 @@
  * Nobody has a list of the certificates that were issued, so they are withdrawn
  * by name.  A revocation has a stamp, and refuses the certificates with a lower
  * one.  The command writes the stamp of the name's last revocation into the
- * serial number (cli/PgQuorum/Command/Revoke.pm).  Each revocation raises the stamp, so
- * this works whatever the clocks say.
+ * serial number (cli/PgQuorum/Command/Revoke.pm).  Each revocation raises the
+ * stamp, so this works whatever the clocks say.
  *
  * Stamps are also times, in microseconds since 1970.  So they go on rising
  * after a recovery has lost some, and any other certificate has one too: the

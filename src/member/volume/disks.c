@@ -59,7 +59,9 @@ has_free_inode(const char *folder)
 	return true;
 }
 
-/* cli/PgQuorum/Base/Volume.pm reads the answer of a file system in the same way */
+/*
+ * cli/PgQuorum/Base/Volume.pm reads the answer of a file system in the same way
+ */
 Volume
 disk_measure(const char *path)
 {

@@ -3,9 +3,9 @@
  * volume_room.c
  *	  Tells the command how much it may write to a volume.
  *
- * The extension does not declare this function; cli/PgQuorum/Backup/Room.pm does, for
- * one call.  It needs no worker, so it also serves a stopped member in
- * single-user mode.  The command measures the volume, because the server may
+ * The extension does not declare this function; cli/PgQuorum/Backup/Room.pm
+ * does, for one call.  It needs no worker, so it also serves a stopped member
+ * in single-user mode.  The command measures the volume, because the server may
  * not be allowed into the folder.
  *
  * Copyright (c) 2026, pg_quorum developers

@@ -10,8 +10,8 @@
  * which makes them visible all at once when the last chunk arrives.  The
  * second run repeats all checks, in case the query returned different rows.
  *
- * import() recognizes a snapshot file of etcd (src/backup) by its beginning.  It
- * then runs the query only once, and reads the file twice instead.
+ * import() recognizes a snapshot file of etcd (src/backup) by its beginning.
+ * It then runs the query only once, and reads the file twice instead.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -162,7 +162,10 @@ send_chunk(ImportRun *run, Quorum__CopyChunk *chunk, char *bytes, size_t len)
 	run->result = result->revision;
 	if (request.last)
 	{
-		/* for cli/PgQuorum/Backup/Import.pm: an error from here on undoes nothing */
+		/*
+		 * for cli/PgQuorum/Backup/Import.pm: an error from here on undoes
+		 * nothing
+		 */
 		ereport(DEBUG1, (errmsg_internal("import has replaced the store")));
 		if (run->keys_only)
 			import_report_parts(run);
@@ -197,7 +200,10 @@ accept_chunk(ImportRun *run, const Quorum__CopyChunk *chunk)
 	if (run->import == 0 && run->revision == IMPORT_BUMP)
 		renumber_note(run->numbers, chunk);
 
-	/* cli/PgQuorum/Backup/Import.pm reads these, which come before the chunk is sent */
+	/*
+	 * cli/PgQuorum/Backup/Import.pm reads these, which come before the chunk is
+	 * sent
+	 */
 	if (run->import == 0)
 		ereport(DEBUG1, (errmsg_internal("import checks chunk " UINT64_FORMAT,
 										 (uint64) next.next)));

@@ -331,7 +331,9 @@ end_restore(void)
 	forget_arrived();
 }
 
-/* quorum.restore_dump_row(): trigger before each inserted row, which it skips */
+/*
+ * quorum.restore_dump_row(): trigger before each inserted row, which it skips
+ */
 PG_FUNCTION_INFO_V1(quorum_restore_dump_row);
 Datum
 quorum_restore_dump_row(PG_FUNCTION_ARGS)

@@ -82,7 +82,9 @@ import_has_logins(List *commands)
 	return false;
 }
 
-/* The name of the login that a command of a file would add or revoke, or NULL */
+/*
+ * The name of the login that a command of a file would add or revoke, or NULL
+ */
 static const char *
 changed_name(const Quorum__Command *command, List *known, bool is_first)
 {

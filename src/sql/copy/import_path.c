@@ -5,7 +5,8 @@
  *
  * import() copies its rows into a temporary file, for which a small volume has
  * no room.  The command then calls this function, after it has checked the
- * file's digest.  It declares the function itself (cli/PgQuorum/Backup/Import.pm).
+ * file's digest.  It declares the function itself
+ * (cli/PgQuorum/Backup/Import.pm).
  *
  * Copyright (c) 2026, pg_quorum developers
  *

@@ -41,7 +41,9 @@ import_choose_scope(ImportRun *run)
 	run->keys_only = !run->everything && !is_new(store, meta);
 	sql_end_read(store);
 
-	/* what clients put into a new cluster meanwhile must make the import fail */
+	/*
+	 * what clients put into a new cluster meanwhile must make the import fail
+	 */
 	if (!run->keys_only && !run->everything)
 		run->replace = false;
 	if (run->keys_only && meta->format < IMPORT_KEYS_ONLY_CLUSTER_VERSION)

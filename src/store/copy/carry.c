@@ -3,14 +3,14 @@
  * carry.c
  *	  Takes the keys with a lease along when an import replaces the others.
  *
- * Such a key stands for a client that is at work now, like the holder of a lock.
- * If it vanished, the lock would get a second holder.  It keeps its value, lease
- * and version, and its create revision, which is the holder's token and its
- * place in the queue.
+ * Such a key stands for a client that is at work now, like the holder of a
+ * lock.  If it vanished, the lock would get a second holder.  It keeps its
+ * value, lease and version, and its create revision, which is the holder's
+ * token and its place in the queue.
  *
  * The keys become the last changes of the import's revision, so they hide the
- * copy's versions of the same keys.  If the entry is applied again, the tree may
- * have them already.  So only the changes before them count as the copy's.
+ * copy's versions of the same keys.  If the entry is applied again, the tree
+ * may have them already.  So only the changes before them count as the copy's.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
