@@ -164,12 +164,16 @@ shows(1, 'SELECT quorum.new_cluster()', qr/t/, 'it founds a new cluster');
 # --- A cluster that is to be restored
 
 my $revision = $cluster->sql(1, 'SELECT quorum.revision()');
-$cluster->sql(1,
-	'CREATE TABLE copy AS SELECT * FROM quorum.export() WITH ORDINALITY c(chunk, n); SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum'
-);
+$cluster->sql(1, 'CREATE TABLE copy AS SELECT * FROM quorum.export() WITH ORDINALITY c(chunk, n)');
+my $drop = 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum';
+like(
+	($cluster->sql_error(1, $drop))[1],
+	qr/would wait for other members/,
+	'the last of three founders keeps its store');
 restart(1, "initial_cluster = ''", 'initial_cluster_state = restore');
-$cluster->sql(1, 'CREATE EXTENSION pg_quorum');
+$cluster->sql(1, "$drop; CREATE EXTENSION pg_quorum");
 says(1, qr/until quorum\.import\(\)/, 'a cluster waits for its import');
+
 for my $call (
 	"get('k')", "get('k', serializable => true)",
 	"put('k', 'early')", 'lease_keepalive(7)',

@@ -22,7 +22,7 @@ use Test::More;
 
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my $allow = 'SET pg_quorum.allow_drop = on';
-my $last_copy = qr/cannot drop the last copy.*HINT:.*\Q$allow\E/s;
+my $last_copy = qr/cannot drop the last copy.*same fencing tokens.*HINT:.*\Q$allow\E/s;
 my $omit = '--exclude-table-data=information_schema.pg_quorum_store';
 
 sub start_instance

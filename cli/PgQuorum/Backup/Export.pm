@@ -22,8 +22,9 @@ use PgQuorum::Base::Files;
 # A snapshot file ends with the SHA-256 of all that comes before.
 use constant DIGEST_BYTES => 32;
 
-# This tries a read that needs a majority, and fails if there is none.  With backup.stale, it
-# switches on backup.serializable instead.  Both are variables of the session.
+# This begins an export that needs a majority, and fails if there is none, or the cluster still
+# waits for its second member.  With backup.stale, it switches on backup.serializable instead.
+# Both are variables of the session.
 my $CHOOSE_STATE = <<'SQL';
 SET pg_quorum.request_timeout = '5s';
 SET backup.serializable = off;
@@ -33,7 +34,7 @@ DO $$ DECLARE
 BEGIN
   FOR attempt IN 1 .. 12 LOOP
     BEGIN
-      PERFORM quorum.revision();
+      PERFORM quorum.export() LIMIT 1;
       RETURN;
     EXCEPTION WHEN cannot_connect_now OR connection_exception OR object_not_in_prerequisite_state THEN
       cause := SQLERRM;

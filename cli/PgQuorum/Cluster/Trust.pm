@@ -70,6 +70,7 @@ BEGIN;
 CREATE SCHEMA quorum_join;
 CREATE EXTENSION pg_quorum_join;
 SELECT quorum_join.accept_token('$digest', $key);
+ALTER EXTENSION pg_quorum_join ADD VIEW quorum_join.token; -- keeps it out of dumps
 COMMIT;
 SQL
 	return own_fingerprint($member) . ".$password";

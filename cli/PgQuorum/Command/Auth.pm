@@ -27,9 +27,10 @@ my %ENABLES = (on => 1, off => 0);
 
 sub is_enabled
 {
-	my ($member) = @_;
+	my ($member, $outcome) = @_;
+	$outcome //= UNCHANGED;
 	my $query = 'SELECT enabled FROM quorum.auth_status()';
-	return PgQuorum::Cluster::Majority::change($member->must_run, UNCHANGED, $query) eq 't' ? 1 : 0;
+	return PgQuorum::Cluster::Majority::change($member->must_run, $outcome, $query) eq 't' ? 1 : 0;
 }
 
 sub enables
@@ -132,7 +133,7 @@ sub command
 		PgQuorum::Command::RootPassword::give($member);
 	}
 	say_line(
-		is_enabled($member)
+		is_enabled($member, 'it is not known whether authentication is on')
 		? 'Authentication is on: a client may use only the keys that its user is granted.'
 		: 'Authentication is off: each client may use all keys.');
 	warn_of_roles_without_user($member);

@@ -107,17 +107,6 @@ is_removed(void)
 	return status.cause == CAUSE_REMOVED;
 }
 
-static int
-count_copies(Relation store)
-{
-	int			copies = 0;
-	ListCell   *cell;
-
-	foreach(cell, store_read_members(store))
-		copies += !((Quorum__Member *) lfirst(cell))->awaited;
-	return copies;
-}
-
 /* Has this database a store that is worth saving, and no other member? */
 static bool
 is_whole_cluster(void)
@@ -130,7 +119,7 @@ is_whole_cluster(void)
 	store = member_open_store_if_any();
 	if (store == NULL)
 		return false;
-	whole = last_copy_is_used(store) && count_copies(store) <= 1;
+	whole = last_copy_is_used(store) && last_copy_is_alone(store);
 	sql_end_read(store);
 	return whole;
 }

@@ -78,6 +78,10 @@ export_begin(bool serializable, bool etcd)
 	Relation	store;
 
 	store = sql_begin_read(serializable);
+
+	/* the real cluster may be elsewhere, and its backup must not be replaced */
+	if (!serializable && member_awaits_second(store))
+		sql_raise(STORE_AWAITS_SECOND, 0, 0);
 	error = store_check_admin(store, sql_caller(store));
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);

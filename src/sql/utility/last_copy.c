@@ -8,6 +8,10 @@
  * The hook for dropped objects sees every way to the store's table: DROP
  * EXTENSION, DROP OWNED, and each CASCADE.
  *
+ * pg_quorum.allow_drop permits the drop, unless the next store of a cluster of
+ * one would wait for other members.  The restore would then fail after the
+ * drop, and nothing could be imported.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -26,6 +30,7 @@
 
 #include "member/member.h"
 #include "proxy/proxy.h"
+#include "settings/cluster_setting.h"
 #include "settings/settings.h"
 #include "sql/utility/last_copy.h"
 #include "storage/am.h"
@@ -54,6 +59,17 @@ last_copy_is_used(Relation store)
 	return meta->revision > 1 || meta->auth_revision > 1;
 }
 
+bool
+last_copy_is_alone(Relation store)
+{
+	int			copies = 0;
+	ListCell   *cell;
+
+	foreach(cell, store_read_members(store))
+		copies += !((Quorum__Member *) lfirst(cell))->awaited;
+	return copies <= 1;
+}
+
 /*
  * The list of members does not tell, since the others may have dropped their
  * copies before.  A removed member has left its cluster with a majority.
@@ -76,10 +92,37 @@ has_other_copy(void)
 	return false;
 }
 
+/*
+ * Would a drop turn a member that works into one that waits for others?  The
+ * settings tell how the first store began, and the next one begins likewise.
+ */
 static bool
-is_guarded(void)
+next_store_needs_others(void)
 {
-	return !setting_allow_drop && !IsBinaryUpgrade;
+	MemberStatus status;
+
+	if (!storage_preloaded() || setting_etcd_data_dir[0] != '\0')
+		return false;
+	if (setting_initial_cluster_state != CLUSTER_EXISTING &&
+		setting_founding_quorum != FOUNDING_TWO &&
+		list_length(cluster_setting_members(setting_initial_cluster)) <= 1)
+		return false;
+	member_await_start();
+	member_get_status(&status);
+	return member_role_takes_part(status.role) &&
+		status.trouble != TROUBLE_FOUNDING && status.trouble != TROUBLE_DAMAGE;
+}
+
+static void
+refuse_dead_end(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errreason("last_copy"),
+			 errmsg("cannot drop the last copy of the store of pg_quorum, because a new store would wait for other members"),
+			 errdetail("This is the only member, but its settings are those of a larger cluster.  pg_quorum.allow_drop does not change that."),
+			 errhint("Run \"pg_quorum destroy\" and \"pg_quorum create\", and restore a dump into the new member.  "
+					 "In an instance of your own, first leave only this member in pg_quorum.initial_cluster, reset pg_quorum.initial_cluster_state and pg_quorum.founding_quorum, and restart.")));
 }
 
 static void
@@ -90,26 +133,34 @@ require_other_copy(void)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("last_copy"),
 				 errmsg("cannot drop the last copy of the store of pg_quorum"),
-				 errdetail("No other member is known to have its keys."),
+				 errdetail("No other member is known to have its keys.  A new store is empty, and gives out the same fencing tokens again unless a dump or a backup is restored into it."),
 				 errhint("To discard them, SET pg_quorum.allow_drop = on first.  For pg_restore, set PGOPTIONS='-c pg_quorum.allow_drop=on'.")));
 }
 
+static void
+check_store(Relation store)
+{
+	if (next_store_needs_others() && member_store_is_readable(store) &&
+		last_copy_is_used(store) && last_copy_is_alone(store))
+		refuse_dead_end();
+	if (!setting_allow_drop && last_copy_is_used(store))
+		require_other_copy();
+}
+
 /* The name spares the table that VACUUM FULL drops, and all others a look */
-static bool
-is_used_store(Oid relid)
+static void
+check_table(Oid relid)
 {
 	const char *name = get_rel_name(relid);
 	Relation	rel;
 	StorageKind kind;
-	bool		used;
 
 	if (name == NULL || strcmp(name, "mvcc") != 0 || !last_copy_may_be_here())
-		return false;
+		return;
 	rel = relation_open(relid, NoLock);
-	used = storage_relation_kind(rel, &kind) && kind == STORAGE_TREE &&
-		last_copy_is_used(rel);
+	if (storage_relation_kind(rel, &kind) && kind == STORAGE_TREE)
+		check_store(rel);
 	relation_close(rel, NoLock);
-	return used;
 }
 
 static void
@@ -119,8 +170,8 @@ object_access(ObjectAccessType access, Oid class, Oid object, int column,
 	if (next_access != NULL)
 		next_access(access, class, object, column, arg);
 	if (access == OAT_DROP && class == RelationRelationId && column == 0 &&
-		is_guarded() && is_used_store(object))
-		require_other_copy();
+		!IsBinaryUpgrade)
+		check_table(object);
 }
 
 void
@@ -135,8 +186,14 @@ void
 last_copy_check_database(void)
 {
 	MemberStatus status;
+	MemberPeer	peer;
 
-	if (!is_guarded())
+	if (IsBinaryUpgrade)
+		return;
+	if (next_store_needs_others() && member_published_revision() > 1 &&
+		member_get_peers(&peer, 1) == 0)
+		refuse_dead_end();
+	if (setting_allow_drop)
 		return;
 	member_await_start();
 	member_get_status(&status);

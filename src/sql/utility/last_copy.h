@@ -21,6 +21,9 @@ extern bool last_copy_may_be_here(void);
 /* Has this store ever had a key, a user or a role? */
 extern bool last_copy_is_used(Relation store);
 
+/* Does this store list at most one member that has a copy? */
+extern bool last_copy_is_alone(Relation store);
+
 /* From now on, no statement drops the last copy by way of its table */
 extern void last_copy_install_hook(void);
 
