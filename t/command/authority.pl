@@ -238,7 +238,7 @@ like(
 	qr/^1: .*not all members.*n3: /s,
 	'a change is refused while a member is down');
 like(
-	on($n1, 'pg_quorum revoke --earlier-authorities --yes --force'),
+	on($n1, 'pg_quorum revoke --earlier-authorities --yes'),
 	qr/^1: .*"n3" cannot take part/,
 	'and so is the end of earlier authorities');
 is(file($n1, 'ca.key'), $before, 'before anything is changed');

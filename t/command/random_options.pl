@@ -155,6 +155,8 @@ my %other_value = (
 sub is_fulfilled_anyway
 {
 	my ($name, @call) = @_;
+	return 1 if $name eq 'standalone';    # it names the default
+	return 1 if $name eq 'everything';    # a new cluster, as this one is, always gets everything
 	return 1 if $name eq 'yes' && $call[0] eq 'client';    # there is nothing to ask
 	return $name =~ /\A(?:yes|force|new-password)\z/ && any { $_ eq '--if-needed' } @call;
 }

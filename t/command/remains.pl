@@ -108,7 +108,10 @@ like(
 like(outcome($other, @second, 'nowhere.test'), qr/^1 .*does not answer/s, 'or cannot be asked');
 $other->must(
 	'cp /etc/fstab /srv; echo "LABEL=quorum /var/lib/pg_quorum/ ext4 nofail 0 2" >>/etc/fstab');
-like(outcome($other, @second, ''), qr/^1 .*is not mounted/s, 'a volume is not mounted');
+like(
+	outcome($other, 'create', $other->own_options),
+	qr/^1 .*is not mounted/s,
+	'a volume is not mounted');
 like(outcome($other, qw(doctor --name n2)), qr/^3 .*is not mounted/s, 'which the doctor sees too');
 $other->must('sed -i /LABEL=quorum/d /etc/fstab');
 

@@ -208,7 +208,7 @@ sub check_upgraded
 	like($report, $expected, 'the doctor finds nothing else');
 
 	works('the backup is restored',
-		on(qw(n2 restore --replace --yes), "$ENV{PG_QUORUM_HOME}.snapshot"));
+		on(qw(n2 restore --replace --everything --yes), "$ENV{PG_QUORUM_HOME}.snapshot"));
 	is(sql($present, 'n1', "SELECT quorum.get('saved'), quorum.get('later')"),
 		'yes|', 'with the keys of that time');
 	return;

@@ -115,7 +115,7 @@ sub cases
 			name => 'a file of a new authority',
 			sites =>
 			  [ map { "src/authority/folder.c $_ rename" } qw(folder_replace install_ready) ],
-			options => ['--authority'],
+			options => [qw(--authority --yes)],
 			call => qr{^postgres rename \S+/(?:draft|ready/\S+) },
 			is_drawn => 1),
 		in_backup(
