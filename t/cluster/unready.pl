@@ -129,7 +129,7 @@ unlike($log, qr/FATAL|exited with exit code/, 'and no worker fails for it');
 $early->safe_psql('postgres', 'CREATE DATABASE later');
 $early->safe_psql('later', 'CREATE EXTENSION pg_quorum');
 is($early->safe_psql('later', "SELECT quorum.put('a', '1')"), 2, 'once it is there, the member is');
-$early->safe_psql('postgres', 'DROP DATABASE later');
+$early->safe_psql('postgres', 'SET pg_quorum.allow_drop = on; DROP DATABASE later');
 my $size = -s $early->logfile;
 sleep(2.5);    # a worker that fails starts again each second
 unlike(substr(slurp_file($early->logfile), $size), qr/FATAL/, 'and they wait again when it was dropped');

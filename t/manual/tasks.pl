@@ -34,7 +34,8 @@ sub follow
 	{
 		my $line = $command->{line} =~ s/\b10\.0\.1\.1([0-3])\b/$hosts[$1]->address/ger;
 		$line =~ s/\b10\.0\.1\.15\b/$hosts[2]->address/e;
-		$line .= ' --yes' if $line =~ /\b(?:destroy|replace|recover|history|rejoin|revoke|drop)\b/;
+		$line .= ' --yes'
+		  if $line =~ /\b(?:destroy|replace|recover|history|rejoin|revoke|drop|auth on)\b/;
 		$line .= ' --bin ' . Hosts::Member::bin() if $line =~ /\b(?:create|join)\b/;
 		$line = 'PG_QUORUM_BIN=' . Hosts::Member::bin() . " $line" if $line =~ /^pg_quorum etcd /;
 		my $host = $hosts[ ($command->{role} || 1) - 1 ];

@@ -64,10 +64,11 @@ SELECT proname FROM pg_proc JOIN pg_type ON typname = proname
 WHERE pronamespace = 'quorum'::regnamespace AND typnamespace = 'pg_catalog'::regnamespace AND 1 BETWEEN pronargs - pronargdefaults AND pronargs;
 SQL
 is( run(
-		<<'SQL'), 'access method foreign-data wrapper schema server', 'outside of it the extension has no function, operator, cast or type');
+		<<'SQL'), 'access method foreign-data wrapper schema server', 'outside of it, and of what pg_dump needs, the extension has no function, operator, cast or type');
 SELECT DISTINCT o.type COLLATE "C" FROM pg_depend, pg_identify_object(classid, objid, 0) AS o
 WHERE deptype = 'e' AND refobjid = (SELECT oid FROM pg_extension WHERE extname = 'pg_quorum')
-	AND (o.schema IS DISTINCT FROM 'quorum' OR o.type LIKE 'operator%') ORDER BY 1;
+	AND (o.schema IS DISTINCT FROM 'quorum' OR o.type LIKE 'operator%')
+	AND o.identity NOT IN ('information_schema.pg_quorum_store', 'pg_catalog.quorum_dump_rows()') ORDER BY 1;
 SQL
 
 for my $database (qw(postgres other))

@@ -176,7 +176,7 @@ sub copy_prefix
 
 # Compare the prefixes of this machine's member with those of the first of @peers that tells them.
 # Ends the command if none does, or if a name would mean another key here.  Otherwise returns what
-# copy() needs: a hash with that "peer", the "local" answer, and the prefixes that are "missing".
+# take_missing() needs: a hash with that "peer", the "local" answer, and the "missing" prefixes.
 sub compare
 {
 	my (@peers) = @_;
@@ -221,7 +221,7 @@ sub fail_untold
 }
 
 # Set the prefixes that compare() has found missing.
-sub copy
+sub take_missing
 {
 	my ($comparison) = @_;
 	my ($peer, $local, $missing) = @$comparison{qw(peer local missing)};

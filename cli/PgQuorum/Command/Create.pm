@@ -392,7 +392,7 @@ sub compare_settings
 		@peers = ($named, grep { $_ != $named } @peers);
 	}
 	my $prefixes = PgQuorum::Cluster::Prefixes::compare(@peers);
-	PgQuorum::Cluster::Prefixes::copy($prefixes);
+	PgQuorum::Cluster::Prefixes::take_missing($prefixes);
 	PgQuorum::Cluster::Tuning::warn_of_differences($prefixes->{peer}, $option);
 	return;
 }

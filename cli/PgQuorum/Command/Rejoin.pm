@@ -666,7 +666,7 @@ sub join_cluster
 	}
 	say_line($_) for @problems;
 
-	PgQuorum::Cluster::Prefixes::copy($prefixes);
+	PgQuorum::Cluster::Prefixes::take_missing($prefixes);
 
 	my $former_id = $local->reported('member_id');
 	progress('asking to join');
