@@ -251,7 +251,7 @@ for my $release (Stored::Cluster::chosen_releases())
 
 	my ($keys, $users) = map { scalar @{ $expected->{$_} } } qw(keys users);
 	like(
-		output_of($command, qw(restore --check --name none), $_),
+		output_of('env', "PG_QUORUM_HOME=$folder/none", $command, qw(restore --check), $_),
 		qr/^The backup: .*revision \d+, $keys keys, $users users/m,
 		"$release->{number}: the command describes a backup") for $snapshot, $export;
 	export_restores($release, $export, $expected);
