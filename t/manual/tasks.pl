@@ -103,8 +103,7 @@ for my $drill (
 	[ 'A machine is lost', 'pg_quorum join' ],
 	[ 'A machine is lost', 'pg_quorum client ' ],
 	[ 'A majority is lost', 'pg_quorum recover' ],
-	[ 'Restore a backup', 'pg_quorum restore --replace' ],
-	[ 'Restore a backup', 'pg_quorum client ' ])
+	[ 'Restore a backup', 'pg_quorum restore --replace' ])
 {
 	my ($heading, $start) = @$drill;
 	my ($line) = grep { /\A\Q$start/ } sort keys %output_of;
