@@ -67,7 +67,10 @@ like(
 	'another folder does not lock it out');
 $host->sql("SELECT quorum.user_change_password('app', 'of a backup')");
 $host->write_file("$folder/app.password", "\xEF\xBB\xBF$config->{password}\r\n");
-like(($host->run(\@client))[2], qr/password .* has changed/, 'a change of the password is told');
+like(
+	($host->run([ @client, '--yes' ]))[2],
+	qr/password .* has changed/,
+	'a change of the password is told');
 like(etcdctl('get', $prefix), qr/^0/, 'a repetition restores the password');
 unlike($host->server_log, qr/\Q$config->{password}/, 'which is not in the log');
 my $next = Load($host->must([ @client, qw(--new-password --yes) ]))->{etcd3};

@@ -31,7 +31,7 @@ sub join_n2
 {
 	my (@options) = @_;
 	$n2->write_file('/srv/token', $n1->token);
-	return outcome($n2, 'join', $n2->own_options, qw(--token-file /srv/token), @options, 'n1');
+	return outcome($n2, 'join', $n2->own_options(@options), qw(--token-file /srv/token), 'n1');
 }
 
 sub comes_to_serve
