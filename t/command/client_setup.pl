@@ -69,7 +69,7 @@ $host->sql("SELECT quorum.user_change_password('app', 'of a backup')");
 $host->write_file("$folder/app.password", "\xEF\xBB\xBF$config->{password}\r\n");
 like(
 	($host->run([ @client, '--yes' ]))[2],
-	qr/password .* has changed/,
+	qr/will get another password/,
 	'a change of the password is told');
 like(etcdctl('get', $prefix), qr/^0/, 'a repetition restores the password');
 unlike($host->server_log, qr/\Q$config->{password}/, 'which is not in the log');
