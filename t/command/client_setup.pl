@@ -150,7 +150,7 @@ my %watch = (key => encode_base64($prefix, ''));
 my $last_chunk = qr/\r\n0\r\n\r\n/;
 my $other = $bed->add('n2');
 $other->join_cluster($host);
-for my $command ('restore --replace --everything files/backup', 'recover --yes')
+for my $command ('restore --replace --everything --yes files/backup', 'recover --yes')
 {
 	my ($idle, $token) = log_in();
 	my $watcher = post('watch', { create_request => \%watch }, $token);
