@@ -604,8 +604,8 @@ settings_define(void)
 							 &setting_force_new_cluster, false,
 							 fixed, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("pg_quorum.keep_revisions",
-							 "Keeps the revisions and the history at a start from data that may be old.",
-							 "If it is old, fencing tokens are given out again.",
+							 "Keeps the revisions and the history when clients may have seen later ones.",
+							 "If they have, fencing tokens are given out again.",
 							 &setting_keep_revisions, false,
 							 fixed, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.etcd_data_dir",

@@ -485,6 +485,22 @@ apply_cluster_version(Store *store, uint32 version)
 	return STORE_OK;
 }
 
+/* Of the jumps that several members propose at once, only the first counts. */
+static StoreError
+apply_revision_jump(Store *store, const Quorum__RevisionJump *jump)
+{
+	int64		revision = store->meta->revision;
+
+	if (store->meta->compacted_revision > jump->from)
+		return STORE_COMPACTED;
+	store_skip_revisions(store, Max(jump->to - revision, 1));
+	ereport(LOG,
+			(errmsg("revision jumps from " INT64_FORMAT " to " INT64_FORMAT,
+					revision, store->meta->revision),
+			 errdetail("Clients may have seen later revisions than this data has.  The history ends here.")));
+	return STORE_OK;
+}
+
 /* Does the transaction contain an operation that this version does not know? */
 static bool
 has_unknown_op(const Etcdserverpb__TxnRequest *txn, int depth)
@@ -632,6 +648,8 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return apply_member_change(store, command->member_change);
 		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
 			return apply_cluster_version(store, command->cluster_version);
+		case QUORUM__COMMAND__OP_REVISION_JUMP:
+			return apply_revision_jump(store, command->revision_jump);
 		case QUORUM__COMMAND__OP_INCREMENT:
 			return apply_increment(store, command->increment, result);
 		case QUORUM__COMMAND__OP_PUT_SEQUENTIAL:
@@ -899,7 +917,7 @@ store_force_configuration(Store *store, uint64 until,
 
 /*
  * store_skip_revisions
- *		Between two entries of a batch, raise the revision, and compact there.
+ *		Between two changes of a batch, raise the revision, and compact there.
  *
  * Clients may have seen other changes under the revisions that are left out.
  * The compaction makes them read the keys again.

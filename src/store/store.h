@@ -45,6 +45,9 @@
  */
 #define CLUSTER_VERSION_NEWEST	((uint32) 4 + FAULT_WANTED("next_version"))
 
+/* From this cluster version on, all members know the command RevisionJump. */
+#define REVISION_JUMP_CLUSTER_VERSION	4
+
 /*
  * Maximum length of a key, in bytes.  The tree must take it with a lease id
  * before it and a zero byte after it.

@@ -284,6 +284,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_COMPACTION:
 		case QUORUM__COMMAND__OP_MEMBER_CHANGE:
 		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
+		case QUORUM__COMMAND__OP_REVISION_JUMP:
 		case QUORUM__COMMAND__OP_LEASE_REVOKE:
 		case QUORUM__COMMAND__OP_LEASE_CHECKPOINT:
 			break;

@@ -127,7 +127,7 @@ $cluster->sql(3, 'SELECT quorum.read_barrier()');
 isolate(3);
 recover(3);
 $cluster->sql($cluster->leader(among => [ 1, 2 ]), "SELECT quorum.put('k', 'first')") for 1, 2;
-$cluster->sql(3, "SELECT quorum.put('k', 'second')");
+my $token = $cluster->sql(3, "SELECT quorum.put('k', 'second')");
 
 # As long as n3 cannot ask, it does not know that it must stop.
 $cluster->set_links('pass', $cluster->links_from([1], [3]));
@@ -157,6 +157,8 @@ like(
 $cluster->start_member(2);
 soon('the cluster with fewer voters stops when both work', sub { is_stopped(3) });
 is($cluster->sql(3, "SELECT quorum.get('k', serializable => true)"), 'second', 'with its data');
+soon('the cluster that goes on passes its revisions',
+	sub { $cluster->sql(1, 'SELECT quorum.revision()') > $token });
 like(
 	causes('left-behind', of(3))->{text},
 	qr/has stopped for it.*writes since the recovery.*To keep those/,

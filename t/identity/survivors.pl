@@ -65,6 +65,10 @@ $prober->stop;
 $n2->pg_quorum('start');
 $n1->pg_quorum($_) for qw(stop start);
 like(sql($n1, $acquire), qr/until a second member has joined/, 'but the member grants no lock');
+like(
+	outcome($n1, qw(backup /srv/empty)),
+	qr/\A1 (?!.*no majority).*until a second member has joined/s,
+	'and makes no backup');
 unlike(etcdctl(qw(put a b)), qr/\A0 /, "nor takes a write of etcd's API");
 like(
 	causes('founding', ($n1->run('pg_quorum doctor --json'))[1])->{text},

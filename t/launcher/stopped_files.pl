@@ -95,7 +95,9 @@ for my $program ('etcd', map { etcd_tool($_) // () } 'etcd',
 copy(@all);
 swap(@all);
 start(@all);
-is(revision(), $revision, 'the copies of all stopped members serve');
+is($cluster->must('kv/range', { key => 'a' })->{kvs}[0]{mod_revision},
+	$revision, 'the copies of all stopped members serve');
+cmp_ok(put(), '>', 10**12, 'with revisions above all that the originals may have given out');
 ok(-l $db && !-e $db, 'a running member has no database to copy');
 
 # only the first member has the write then, and the other two are a majority

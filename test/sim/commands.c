@@ -163,7 +163,7 @@ draw_message(const ProtobufCMessageDescriptor *type, int depth)
 	return message;
 }
 
-/* Only leaders propose two kinds, and imports have clients of their own */
+/* Only members propose three kinds, and imports have clients of their own */
 static const ProtobufCFieldDescriptor *
 draw_kind(void)
 {
@@ -176,6 +176,7 @@ draw_kind(void)
 		   (left_out >> kind->id % 64 & 1) != 0 ||
 		   kind->id == QUORUM__COMMAND__OP_CLUSTER_VERSION ||
 		   kind->id == QUORUM__COMMAND__OP_MEMBER_CHANGE ||
+		   kind->id == QUORUM__COMMAND__OP_REVISION_JUMP ||
 		   kind->id == QUORUM__COMMAND__OP_IMPORT);
 	return kind;
 }

@@ -9,6 +9,7 @@
  * the "outsiders", with the other one.  Then:
  *
  * - No member of the majority gives up its place.
+ * - Copies give out no revision again.
  * - No member accepts a start of a peer that was made in another history.
  * - Each outsider stops, and keeps the writes that only its history has.
  * - When the outsiders are mended, all members have the acknowledged writes of
@@ -62,6 +63,7 @@ typedef struct History
 	SimDisk    *disks[SIM_MAX_SERVERS];
 	int			number;
 	ServerSet	has_run;		/* with a majority of this history */
+	bool		is_noticed;		/* its members can tell that they are copies */
 } History;
 
 /* What the checks expect of a server with its present disk */
@@ -91,6 +93,7 @@ typedef struct Write
 {
 	const History *history;
 	bool		acknowledged;
+	int64		revision;
 } Write;
 
 static History histories[MAX_HISTORIES];
@@ -337,8 +340,15 @@ put(void *arg)
 	request.key.len = sizeof(number);
 	command.op_case = QUORUM__COMMAND__OP_PUT;
 	command.put = &request;
-	if (client_execute(&command, &result) == OUTCOME_DONE)
-		write->acknowledged = result->error == STORE_OK;
+	if (client_execute(&command, &result) != OUTCOME_DONE ||
+		result->error != STORE_OK)
+		return;
+	write->acknowledged = true;
+	write->revision = result->revision;
+	for (int i = 0; i < number && write->history->is_noticed; i++)
+		sim_check(writes[i].revision < write->revision,
+				  "copies give out revision " INT64_FORMAT " again",
+				  write->revision);
 }
 
 /* Try writes through any servers, until a few are acknowledged */
@@ -431,6 +441,7 @@ fork_history(Duplication how)
 	Assert(nhistories < MAX_HISTORIES);
 	history->number = nhistories;
 	history->parent = &histories[0];
+	history->is_noticed = how == FILE_COPIES;
 	nhistories++;
 	foreach_server(server, founders())
 	{

@@ -157,6 +157,17 @@ must_stop_for(const SimServer *server, const SimServer *other)
 	return false;
 }
 
+/* Has the cluster of stopped yielded with higher revisions than leader's has? */
+static bool
+must_pass(const SimServer *leader, const SimServer *stopped)
+{
+	return status_of(leader)->role == MEMBER_LEADER &&
+		strstr(status_of(stopped)->reason, "two clusters") != NULL &&
+		ledger_descends(status_of(stopped)->cluster_id,
+						status_of(leader)->cluster_id) &&
+		status_of(stopped)->revision > status_of(leader)->revision;
+}
+
 /* NULL if each member has drawn its conclusions */
 static const char *
 unnoticed(void)
@@ -173,6 +184,9 @@ unnoticed(void)
 				  "%s has stopped, but its cluster has no relative", s->name);
 		foreach_server(other, founders())
 		{
+			if (must_pass(other, s))
+				return psprintf("%s gives out the revisions of %s again",
+								other->name, s->name);
 			if (status_of(other)->leader_id == 0 || are_together(s, other) ||
 				status_of(other)->role == MEMBER_JOINING)
 				continue;

@@ -50,7 +50,7 @@ clock_gettime(clockid_t clock, struct timespec *time)
 TimestampTz
 GetCurrentTimestamp(void)
 {
-	return SECS_PER_YEAR * SECOND + sim.now + sim.time_of_day_error;
+	return 30 * (SECS_PER_YEAR * SECOND) + sim.now + sim.time_of_day_error;
 }
 
 void

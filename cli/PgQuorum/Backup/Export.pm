@@ -30,6 +30,7 @@ SET pg_quorum.request_timeout = '5s';
 SET backup.serializable = off;
 DO $$ DECLARE
   cause text;
+  reason text;
   own bigint;
 BEGIN
   FOR attempt IN 1 .. 12 LOOP
@@ -38,6 +39,10 @@ BEGIN
       RETURN;
     EXCEPTION WHEN cannot_connect_now OR connection_exception OR object_not_in_prerequisite_state THEN
       cause := SQLERRM;
+      GET STACKED DIAGNOSTICS reason = CONSTRAINT_NAME;
+      IF reason = 'awaits_second' AND NOT current_setting('backup.stale')::boolean THEN
+        RAISE;
+      END IF;
     END;
     -- with a leader, the cluster is only slow
     EXIT WHEN (SELECT leader IS NULL FROM quorum.status);

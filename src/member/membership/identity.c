@@ -472,7 +472,7 @@ identity_begin_rejoin(bool any_cluster)
 		meta->cluster_id = 0;
 	strlcpy(meta->joins_at, any_cluster && worker->address_requested != NULL ?
 			worker->address_requested : "", sizeof(meta->joins_at));
-	meta->was_copy = false;
+	meta->was_copy = meta->owes_jump = false;
 	meta->copy_stage = COPY_NONE;
 	meta->reason[0] = '\0';
 	meta->cause = CAUSE_NONE;

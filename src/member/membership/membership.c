@@ -48,6 +48,7 @@
 #include "member/membership/joining.h"
 #include "member/membership/membership.h"
 #include "member/membership/reconfigure.h"
+#include "member/membership/revision_jump.h"
 #include "member/reports/standing.h"
 #include "member/requests/requests.h"
 #include "member/state/initial.h"
@@ -481,6 +482,7 @@ membership_tick(void)
 		lead_members();
 	}
 	cluster_version_tick();
+	revision_jump_tick();
 }
 
 /*

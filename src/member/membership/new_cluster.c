@@ -165,6 +165,7 @@ new_cluster_finish(void)
 	meta->reason[0] = '\0';
 	meta->cause = CAUSE_NONE;
 	meta->copy_stage = COPY_NONE;
+	meta->owes_jump = false;
 	meta->vote = 0;
 	fence_create(meta->fence);
 	powerloss_forgive();

@@ -51,11 +51,7 @@
 #define MAX_WAIT_USEC		(5 * USECS_PER_SEC)
 #define WAIT_STEP_USEC		(USECS_PER_SEC / 10)
 
-/*
- * Revisions that other clients may make until the jump is carried out.  The
- * wide margin is for a jump that cannot wait for the clock anyway.
- */
-#define MARGIN				INT64CONST(100000)
+/* Replaces REVISION_MARGIN in a jump that cannot wait for the clock anyway */
 #define WIDE_MARGIN			INT64CONST(10000000)
 
 typedef struct RevisionClock
@@ -147,9 +143,9 @@ revision_clock_pass(int64 lowest)
 	const RevisionClock *clock = clock_of(lowest);
 	int64		reading = read_clock(clock);
 
-	if (lowest + MARGIN > reach_of(clock, reading))
+	if (lowest + REVISION_MARGIN > reach_of(clock, reading))
 		return lowest + WIDE_MARGIN;
-	return await_revision(clock, reading, lowest + MARGIN);
+	return await_revision(clock, reading, lowest + REVISION_MARGIN);
 }
 
 /*
@@ -161,9 +157,9 @@ revision_clock_recover(int64 revision)
 	const RevisionClock *clock = clock_of(revision);
 	int64		reading = read_clock(clock);
 	int64		lap = LAP_USEC / clock->tick_usec;
-	int64		missing = revision + MARGIN - reach_of(clock, reading);
+	int64		missing = revision + REVISION_MARGIN - reach_of(clock, reading);
 
 	if (missing > 0)
 		reading += (missing + lap - 1) / lap * lap;
-	return await_revision(clock, reading, revision + MARGIN);
+	return await_revision(clock, reading, revision + REVISION_MARGIN);
 }

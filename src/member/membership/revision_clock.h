@@ -16,6 +16,9 @@
 /* Every reading of the clock is greater. */
 #define REVISION_CLOCK_BASE		INT64CONST(1000000000000)
 
+/* Revisions that other clients may make until a jump is carried out */
+#define REVISION_MARGIN			INT64CONST(100000)
+
 /*
  * All functions raise an ERROR if the time of day is plainly wrong.  The two
  * that choose a revision can wait some seconds for the clock.

@@ -91,7 +91,7 @@ take_slot(RequestSlot *slot, const struct raft_status *status)
 			 worker->phase == PHASE_SUSPENDED ||
 			 worker->handicap >= HANDICAP_NO_APPLY)
 		slot_answer(slot, MEMBER_CALL_STATE);
-	else if (!phase_takes_part() ||
+	else if (!phase_takes_part() || worker_awaits_jump() ||
 			 store_meta(worker->store)->format < CLUSTER_VERSION_SERVED)
 		slot_put_back(slot);
 	else if (kind == SLOT_READ)

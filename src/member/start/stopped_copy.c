@@ -195,6 +195,8 @@ accept_copy(const StoppedCopy *copy)
 		history_expect_generation(confirmation->witness_id,
 								  confirmation->testimony.witness_generation);
 	}
+	worker->meta.owes_jump = !setting_keep_revisions &&
+		!store_read_meta(worker->tree_rel)->awaits_contents;
 
 	/* the log first: after a crash between the two, it is still a mere copy */
 	worker->meta.cause = CAUSE_NONE;

@@ -17,6 +17,13 @@
 
 Worker	   *worker;
 
+bool
+worker_awaits_jump(void)
+{
+	return unlikely(worker->meta.owes_jump) &&
+		store_meta(worker->store)->format >= REVISION_JUMP_CLUSTER_VERSION;
+}
+
 /*
  * worker_may_log() -- may a message about a lasting condition be logged again?
  *

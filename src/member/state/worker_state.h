@@ -111,6 +111,8 @@ typedef struct MemberMeta
 	uint8		copy_stage;		/* a CopyStage */
 	bool		took_members;	/* in a takeover, the others' list of members
 								 * has replaced that of its directory */
+	bool		owes_jump;		/* a copy has taken its original's place, and
+								 * the revision has not jumped since */
 } MemberMeta;
 
 StaticAssertDecl(sizeof(MemberMeta) <= LOGRING_MAX_META_BYTES,
@@ -241,6 +243,7 @@ typedef struct Worker
 	struct Takeover *takeover;	/* NULL unless etcd's directory is open */
 	Quorum__EtcdPosition *etcd_position;	/* likewise */
 	bool		founded_otherwise;	/* with other members of etcd */
+	int64		start_revision; /* for revision_jump.c */
 	ClockTime	join_refused_at;	/* joining.c */
 	ClockTime	join_logged_at;
 	bool		join_has_leader;
@@ -305,6 +308,9 @@ worker_again(void)
 {
 	worker_wake_at(&worker->again, CLOCK_START);
 }
+
+/* Must the revision jump before this member serves?  See revision_jump.c. */
+extern bool worker_awaits_jump(void);
 
 /* May a message that repeats be logged again? */
 extern bool worker_may_log(ClockTime *last);

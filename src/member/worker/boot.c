@@ -218,6 +218,7 @@ boot_core(void)
 	tree_discard_incoming(worker->tree_rel);
 	meta = store_meta(worker->store);
 	logins_note_start(meta);
+	worker->start_revision = meta->revision;
 
 	/* the damage may be in entries that this member does not need any more */
 	if (worker->handicap != HANDICAP_NONE && damage_get().in_log)
