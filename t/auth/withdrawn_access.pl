@@ -2,6 +2,7 @@
 #
 # Tier: ci
 # Needs: nothing
+# Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -75,6 +76,19 @@ sql(q{SELECT quorum.login_set(name, certificate => true) FROM unnest('{app,locke
 is(problems(), '', 'the member follows');
 my $first = certificate('first', 'app');
 is(writes($first), "t\n", 'a client writes');
+
+sql(q{SELECT quorum.login_set('shop', certificate => true)});
+problems();
+sql(<<'SQL');
+CREATE ROLE lead;
+CREATE ROLE guest;
+GRANT quorum_writer TO lead WITH ADMIN OPTION;
+GRANT quorum_writer TO shop WITH ADMIN OPTION GRANTED BY lead;
+GRANT quorum_writer TO guest GRANTED BY shop;
+SQL
+sql(q{SELECT quorum.login_set('shop', 'reader')});
+is(problems() . sql(q{SELECT pg_has_role('shop', 'quorum_writer', 'MEMBER')}),
+	'f', 'a reader is no writer, whoever has granted that');
 
 append_to_file("$data/fault.logins", 'error always');
 sql(q{SELECT quorum.login_revoke('app')});

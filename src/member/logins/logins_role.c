@@ -26,6 +26,7 @@
 #include "commands/dbcommands.h"
 #include "commands/user.h"
 #include "executor/spi.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -39,23 +40,34 @@
 
 static bool is_changing = false;
 
-/* A list search must leave a key out, and PostgreSQL 15's cache has only two */
-bool
-logins_role_is_in(Oid role, const char *group)
+/*
+ * The OIDs of the roles that have granted the group to the role.  A list search
+ * must leave a key out, and PostgreSQL 15's cache has only two.
+ */
+static List *
+list_grantors(Oid role, const char *group)
 {
 	Oid			group_id = get_role_oid(group, true);
 	CatCList   *grants = SearchSysCacheList1(AUTHMEMMEMROLE,
 											 ObjectIdGetDatum(role));
-	bool		found = false;
+	List	   *grantors = NIL;
 
-	for (int i = 0; i < grants->n_members && !found; i++)
+	for (int i = 0; i < grants->n_members; i++)
 	{
-		HeapTuple	grant = &grants->members[i]->tuple;
+		HeapTuple	tuple = &grants->members[i]->tuple;
+		Form_pg_auth_members grant = (Form_pg_auth_members) GETSTRUCT(tuple);
 
-		found = ((Form_pg_auth_members) GETSTRUCT(grant))->roleid == group_id;
+		if (grant->roleid == group_id)
+			grantors = lappend_oid(grantors, grant->grantor);
 	}
 	ReleaseSysCacheList(grants);
-	return found;
+	return grantors;
+}
+
+bool
+logins_role_is_in(Oid role, const char *group)
+{
+	return list_grantors(role, group) != NIL;
 }
 
 bool
@@ -111,12 +123,32 @@ execute(const char *sql)
 	PG_END_TRY();
 }
 
+/*
+ * From PostgreSQL 16 on, a REVOKE removes one grantor's grant, and without
+ * CASCADE it fails if the role has passed the group on.  Before, the grantor has
+ * no meaning, and may not exist.
+ */
 static void
 set_member(const char *name, const char *group, bool wanted)
 {
-	if (logins_role_is_in(get_role_oid(name, false), group) != wanted)
-		execute(psprintf("%s %s %s %s", wanted ? "GRANT" : "REVOKE", group,
-						 wanted ? "TO" : "FROM", quote_identifier(name)));
+	List	   *grantors = list_grantors(get_role_oid(name, false), group);
+	const char *role = quote_identifier(name);
+	ListCell   *cell;
+
+	if (wanted)
+	{
+		if (grantors == NIL)
+			execute(psprintf("GRANT %s TO %s", group, role));
+		return;
+	}
+	foreach(cell, grantors)
+	{
+		Oid			grantor = PG_VERSION_NUM >= 160000 ? lfirst_oid(cell) :
+			GetUserId();
+
+		execute(psprintf("REVOKE %s FROM %s GRANTED BY %s CASCADE", group, role,
+						 quote_identifier(GetUserNameFromId(grantor, false))));
+	}
 }
 
 /* Not as SQL, whose text logs and statistics could keep */
