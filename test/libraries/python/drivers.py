@@ -11,9 +11,11 @@ import struct
 import subprocess
 import sys
 import tempfile
+import traceback
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from typing import Any
+from unittest.mock import patch
 
 import asyncpg
 import psycopg
@@ -400,6 +402,21 @@ async def test_a_full_server_that_demands_tls_has_not_refused_the_login() -> Non
         two = f"hostaddr=127.0.0.1,127.0.0.1 port={ports[full]},{ports[no_entry]} sslmode=prefer"
         [source] = _psycopg.sources_of(two)
         assert await is_transient(source)
+
+
+@in_event_loop
+async def test_a_service_file_that_asyncpg_cannot_read_is_no_outage_and_stays_secret() -> None:
+    for lines in "password=100%made-up\n", "password made-up\n", "user=made-up\nuser=made-up\n":
+        with tempfile.NamedTemporaryFile("w") as file:
+            file.write(f"[quorum]\nhost=127.0.0.1\nport={PORT}\n{lines}")
+            file.flush()
+            with patch.dict(os.environ, PGSERVICEFILE=file.name):
+                [source] = _asyncpg.sources_of("service=quorum")
+                cause, was_sent = await Probe(source).expect("close")
+        error = from_driver(cause, was_sent=was_sent)
+        assert not error.transient, lines
+        assert "service file" in str(error), lines
+        assert "made-up" not in "".join(traceback.format_exception(error)), lines
 
 
 run_tests(globals())

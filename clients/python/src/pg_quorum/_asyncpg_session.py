@@ -1,6 +1,7 @@
 """A session of _driver.py with asyncpg.  All of this runs in the application's event loop."""
 
 import asyncio
+import configparser
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
@@ -19,6 +20,11 @@ Outcome = Row | Exception
 
 # Durations, in seconds
 DELAY_AFTER_CANCELLATION = 0.25
+
+BAD_SERVICE_FILE = (
+    "asyncpg cannot read the service file: it needs each % doubled, each service and option only once,"
+    " and = in each line of a service; a password file has none of these limits"
+)
 
 
 def abort_task(task: asyncio.Task[Any]) -> None:
@@ -117,7 +123,10 @@ class Session:
 
     async def _log_in(self, connect: Callable[[], Awaitable[Any]]) -> int:
         self.check_usable()
-        self.connection = await connect()
+        with suppress(configparser.Error):  # its text quotes the file, which can have passwords
+            self.connection = await connect()
+        if self.connection is None:
+            raise ValueError(BAD_SERVICE_FILE)
         if self.release is None:
             self.connection.add_termination_listener(self._on_termination)
         return int(self.connection.get_server_pid())
