@@ -23,19 +23,16 @@
 
 #include "access/htup_details.h"
 #include "access/xlog.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_proc.h"
 #include "catalog/pg_type_d.h"
 #include "commands/trigger.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "declarations/privilege.h"
 #include "storage/buffile.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/catcache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "member/member.h"
 #include "sql/copy/export.h"
@@ -52,26 +49,6 @@
 	"To leave the store out, give pg_dump --exclude-table-data=information_schema.pg_quorum_store."
 #define OMIT_IN_RESTORE \
 	"To leave the store out, give pg_restore --exclude-schema=information_schema."
-
-/* May the current role call this function of the schema quorum? */
-static bool
-may_call(const char *name)
-{
-	Oid			schema = get_namespace_oid("quorum", false);
-	CatCList   *forms = SearchSysCacheList1(PROCNAMEARGSNSP,
-											CStringGetDatum(name));
-	bool		permitted = false;
-
-	for (int i = 0; i < forms->n_members; i++)
-	{
-		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&forms->members[i]->tuple);
-
-		if (form->pronamespace == schema)
-			permitted |= pgq_may_execute(form->oid, GetUserId());
-	}
-	ReleaseSysCacheList(forms);
-	return permitted;
-}
 
 static bool
 may_use_schema(void)
@@ -134,7 +111,7 @@ may_dump(Relation store)
 	if (!may_use_schema() ||
 		store_check_admin(store, sql_caller(store)) != STORE_OK)
 		return false;
-	return may_call("export") ||
+	return function_is_granted("export", GetUserId()) ||
 		(pg_class_aclcheck(RelationGetRelid(store), GetUserId(),
 						   ACL_SELECT) == ACLCHECK_OK &&
 		 !has_users_or_roles(store));
@@ -226,7 +203,7 @@ forget_arrived(void)
 static void
 require_importer(void)
 {
-	if (!may_use_schema() || !may_call("import"))
+	if (!may_use_schema() || !function_is_granted("import", GetUserId()))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("permission denied to restore the store of pg_quorum"),

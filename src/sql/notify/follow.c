@@ -14,6 +14,7 @@
 
 #include "access/relation.h"
 #include "miscadmin.h"
+#include "declarations/privilege.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "utils/memutils.h"
@@ -105,7 +106,7 @@ check_privilege(const Follow *follow)
 		return;
 	checked = definitions;
 	(void) permit_role_changes();
-	if (!permit_function(follow->function, GetUserId()))
+	if (!function_is_granted(follow->function, GetUserId()))
 	{
 		relation_close(member_open_store(), AccessShareLock);
 		tell_alert(&followed, CURSOR_DENIED, 0);

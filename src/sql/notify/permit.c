@@ -12,10 +12,6 @@
  */
 #include "postgres.h"
 
-#include "catalog/namespace.h"
-#include "catalog/pg_proc.h"
-#include "utils/acl.h"
-#include "utils/catcache.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -23,8 +19,6 @@
 #include "sql/notify/permit.h"
 #include "sql/sql.h"
 #include "store/auth/access.h"
-
-#include "util/compat.h"
 
 /* How often this process has heard of a change of roles or functions */
 static uint64 role_changes = 0;
@@ -47,25 +41,6 @@ permit_role(Relation tree, Oid role, const WatchRange *range)
 	return store_check_access(tree, sql_caller_of_role(tree, role), STORE_READ,
 							  range->key, range->key_len, range->end,
 							  range->end_len) == STORE_OK;
-}
-
-bool
-permit_function(const char *name, Oid role)
-{
-	Oid			schema = get_namespace_oid("quorum", true);
-	CatCList   *all = SearchSysCacheList1(PROCNAMEARGSNSP,
-										  CStringGetDatum(name));
-	bool		result = false;
-
-	for (int i = 0; i < all->n_members && !result; i++)
-	{
-		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&all->members[i]->tuple);
-
-		result = form->pronamespace == schema &&
-			pgq_may_execute(form->oid, role);
-	}
-	ReleaseSysCacheList(all);
-	return result;
 }
 
 static void

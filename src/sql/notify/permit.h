@@ -20,9 +20,6 @@ extern void permit_require(Relation tree, const WatchRange *range);
 
 extern bool permit_role(Relation tree, Oid role, const WatchRange *range);
 
-/* May the role execute a form of this function of the extension? */
-extern bool permit_function(const char *name, Oid role);
-
 /*
  * Rises when roles or their privileges may have changed.  Needs a transaction.
  */

@@ -15,20 +15,16 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/xact.h"
 #include "access/xlog.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_proc.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/catcache.h"
 #include "utils/guc.h"
-#include "utils/syscache.h"
 
 #include "address/address.h"
 #include "address/conninfo.h"
+#include "declarations/privilege.h"
 #include "json/pbjson.h"
 #include "member/process/sent_write.h"
 #include "member/shmem/status.h"
@@ -105,31 +101,11 @@ json_datum(const ProtobufCMessage *message)
 
 /* ---------- privileges ---------- */
 
-/* May the role execute any form of this function? */
-static bool
-may_execute(const char *function)
-{
-	Oid			schema = get_namespace_oid("quorum", false);
-	CatCList   *forms = SearchSysCacheList1(PROCNAMEARGSNSP,
-											CStringGetDatum(function));
-	bool		permitted = false;
-
-	for (int i = 0; i < forms->n_members && !permitted; i++)
-	{
-		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&forms->members[i]->tuple);
-
-		if (form->pronamespace == schema)
-			permitted = pgq_may_execute(form->oid, GetUserId());
-	}
-	ReleaseSysCacheList(forms);
-	return permitted;
-}
-
 /* ERROR 42501 without EXECUTE; 25006 for a write in a read-only transaction */
 static void
 require_function(const char *function, bool writes)
 {
-	if (!may_execute(function))
+	if (!function_is_granted(function, GetUserId()))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, function);
 	if (writes && XactReadOnly)
 		refuse_if_read_only(psprintf("quorum.%s()", function));
@@ -160,13 +136,13 @@ check_key_privileges(const Quorum__PollItem *item)
 {
 	if (item->leave)
 		require_function("delete", true);
-	if (is_confirmation(item) && may_execute("confirm"))
+	if (is_confirmation(item) && function_is_granted("confirm", GetUserId()))
 		require_function("confirm", true);
 	else
 	{
 		require_function("put", true);
 		/* with put alone, a role could make any key expire */
-		if (!may_execute("lease_grant"))
+		if (!function_is_granted("lease_grant", GetUserId()))
 			require_function("delete", true);
 	}
 }
@@ -456,7 +432,7 @@ serve_on_member(Poll *poll)
 	/* without news from the leader, the list of members may be outdated */
 	leader_answered = response.revision != 0 || request->call_case == CALL_ONCE;
 	if (request->members && poll->direct && leader_answered &&
-		may_execute("get_members"))
+		function_is_granted("get_members", GetUserId()))
 		list_members(&response, &status);
 	if (request->checks_prefix || response.members != NULL)
 		response.cluster = keyspace_id(request, status.cluster_uid);

@@ -22,6 +22,7 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "declarations/privilege.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
@@ -140,8 +141,8 @@ may_listen(const Listener *listener, const WatchSpec *spec)
 {
 	return spec->payload == WATCH_PAYLOAD_REVISION ||
 		(is_within_prefix(&spec->range, listener->prefix) &&
-		 (permit_function("changes", listener->role) ||
-		  permit_function("watch", listener->role)));
+		 (function_is_granted("changes", listener->role) ||
+		  function_is_granted("watch", listener->role)));
 }
 
 /* If the store cannot say it now, the notifier will. */

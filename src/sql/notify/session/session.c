@@ -24,6 +24,7 @@
 #include "commands/async.h"
 #include "commands/extension.h"
 #include "miscadmin.h"
+#include "declarations/privilege.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "tcop/tcopprot.h"
@@ -145,7 +146,7 @@ check_privilege(Channel *channel)
 {
 	bool		is_dropped;
 
-	if (permit_function("watch", channel->watch->watch.shared->role))
+	if (function_is_granted("watch", channel->watch->watch.shared->role))
 		return;
 	is_dropped = !OidIsValid(get_extension_oid("pg_quorum", true));
 	send_notice(channel->name,

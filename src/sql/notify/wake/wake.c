@@ -17,6 +17,7 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "declarations/privilege.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "utils/memutils.h"
@@ -157,7 +158,7 @@ check_privilege(void)
 		return;
 	current->definitions = definitions;
 	StartTransactionCommand();
-	current->must_poll |= !permit_function("poll", current->role);
+	current->must_poll |= !function_is_granted("poll", current->role);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(context);
 }
