@@ -94,10 +94,23 @@ for my $program ('etcd', map { etcd_tool($_) // () } 'etcd',
 
 copy(@all);
 swap(@all);
+my @settings = map { "$_->{dir}/pg_quorum/data/postgresql.auto.conf" } @all;
+append_to_file($_, "pg_quorum.keep_revisions = on\n") for @settings;
+start(@all);
+is(revision(), $revision,
+	'the copies of all stopped members serve, with their revisions if told so');
+stop(@all);
+append_to_file($_, "pg_quorum.keep_revisions = off\n") for @settings;
+
+copy(@all);
+start(@all);
+my $lost = put();
+stop(@all);
+swap(@all);
 start(@all);
 is($cluster->must('kv/range', { key => 'a' })->{kvs}[0]{mod_revision},
-	$revision, 'the copies of all stopped members serve');
-cmp_ok(put(), '>', 10**12, 'with revisions above all that the originals may have given out');
+	$revision, 'old copies serve too');
+cmp_ok(put(), '>', $lost, 'but give no revision out again');
 ok(-l $db && !-e $db, 'a running member has no database to copy');
 
 # only the first member has the write then, and the other two are a majority
