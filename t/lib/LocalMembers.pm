@@ -65,18 +65,20 @@ sub command_with_input
 	return ($? >> 8) . ": $output";
 }
 
+# The options for a new member, followed by these further ones
 sub options_of
 {
-	my ($self, $name) = @_;
+	my ($self, $name, @more) = @_;
 	my $release = $self->{release_of}{$name};
-	return ('--name', $name, '--address', '127.0.0.1', '--port', $self->port($name), '--bin',
-		$release ? "$release->{postgres}/bin" : $bin);
+	push(@more, '--bin', $release ? "$release->{postgres}/bin" : $bin)
+	  if !grep { $_ eq '--bin' } @more;
+	return ('--name', $name, '--address', '127.0.0.1', '--port', $self->port($name), @more);
 }
 
 sub create
 {
 	my ($self, $name, @options) = @_;
-	my $result = $self->command($name, 'create', $self->options_of($name), @options);
+	my $result = $self->command($name, 'create', $self->options_of($name, @options));
 	($self->{token}) = $result =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
 	return $result;
 }
@@ -85,8 +87,8 @@ sub join_to
 {
 	my ($self, $name, $other, @options) = @_;
 	local $ENV{PG_QUORUM_TOKEN} = $self->{token};
-	return $self->command($name, 'join', $self->options_of($name),
-		@options, '127.0.0.1:' . $self->port($other));
+	return $self->command($name, 'join', $self->options_of($name, @options),
+		'127.0.0.1:' . $self->port($other));
 }
 
 # The output of statements, which must succeed
