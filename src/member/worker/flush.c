@@ -186,7 +186,8 @@ flush_delays_apply(void)
 	uint64		room = (uint64) XLOGbuffers * XLOG_BLCKSZ / 2;
 	struct raft_status status;
 
-	if (worker->flush->since == 0)
+	/* the core can stop while the flusher is busy */
+	if (worker->flush->since == 0 || worker->raft == NULL)
 		return false;
 	raft_status(worker->raft, &status);
 	return worker->applied >= status.durable &&
