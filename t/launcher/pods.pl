@@ -381,10 +381,7 @@ ok( $bed->wait_until(
 		'a write',
 		sub { ($host->run([ qw(pg_quorum psql -Xc), "SELECT quorum.put('a', 'b')" ]))[0] == 0 }),
 	'a member of "create" serves with a small /dev/shm');
-unlike(
-	$host->must('cat /var/log/postgresql/*.log'),
-	qr/$CRASH|shared memory segment/,
-	'and lacks nothing');
+unlike($host->server_log, qr/$CRASH|shared memory segment/, 'and lacks nothing');
 
 # A follower stands still for more writes than fit into the memory of any member.
 if ($ENV{PGQ_SOAK} && $can_limit)

@@ -68,15 +68,14 @@ etcdctl user grant-role root root
 etcdctl auth enable
 SHELL
 $_->sql("CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE quorum_writer") for @machines;
-$app->write_file('/srv/ca.crt', $primary->read_file(ca_file($primary)));
+$_->write_file('/srv/ca.crt', $primary->read_file(ca_file($primary))) for $app, @machines;
 
 # ----- Patroni
 
 sub start_patroni
 {
 	my ($host) = @_;
-	my ($name, $address, $ca, $bin) =
-	  ($host->name, $host->address, ca_file($host), Hosts::Member::bin());
+	my ($name, $address, $bin) = ($host->name, $host->address, Hosts::Member::bin());
 	my $gateways = join(',', map { $_->address . ':2379' } @machines);
 	$host->write_file('/srv/patroni.yml', <<"YAML");
 scope: demo
@@ -85,7 +84,7 @@ restapi: { listen: '$address:8008', connect_address: '$address:8008' }
 etcd3:
   hosts: $gateways
   protocol: https
-  cacert: $ca
+  cacert: /srv/ca.crt
   username: patroni
   password: secret
   use_proxies: true

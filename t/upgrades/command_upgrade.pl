@@ -50,10 +50,10 @@ sub sql
 	return works($sql, $program, 'psql', '--name', $member, '-XAtc', $sql) =~ s/\s+\z//r;
 }
 
-# Run the command of one of the doctor's findings, which must then go away.
+# Run the command of one of the doctor's findings, which must then go away.  @words follow it.
 sub follow_advice
 {
-	my ($member, $id) = @_;
+	my ($member, $id, @words) = @_;
 	my $finding;
 	my $find = sub {
 		($finding) =
@@ -64,7 +64,7 @@ sub follow_advice
 	ok(wait_until("the finding $id", sub { $find->() && $finding->{command} }),
 		"$member: the doctor finds \"$id\"")
 	  or return;
-	my ($command, $began) = ($finding->{command}, time());
+	my ($command, $began) = (join(' ', $finding->{command}, @words), time());
 	works($command, 'sh', '-c', $command =~ s/\Apg_quorum/"\$0"/r, $present);
 	ok(wait_until("the end of $id", sub { !$find->() }), 'that mends it');
 	note(
@@ -180,7 +180,7 @@ sub runs_present_tree
 sub check_upgraded
 {
 	my ($release, $token) = @_;
-	follow_advice('n1', 'history') if $release->{cluster_version} == 1;
+	follow_advice('n1', 'history', '--yes') if $release->{cluster_version} == 1;
 	install($bin, 'n4');
 	local $ENV{PG_QUORUM_TOKEN} = $token;
 	works('a member joins', $present, 'join', options_of('n4'), "127.0.0.1:$port{n1}");
