@@ -137,6 +137,18 @@ is(server($_), '', 'and the server with it') for $n1, $n2;
 $n2->must("rm $shared/token");
 ok(in_foreground($n2, @join)->hear(qr/ready to accept/), 'a member starts without token and peer');
 
+my $changed = in_foreground($n1, @create, qw(--client-url https://127.0.0.1:2379));
+is($changed->finish, 1, 'a new URL that the member would not serve ends the process');
+like($changed->output, qr/does not serve etcd's API as.*pg_quorum serve/s, 'which names the step');
+is(server($n1), '', 'before the old port is open');
+
+my @served = (@create, qw(--client-url https://0.0.0.0:2379));
+ok(in_foreground($n1, @served)->hear(qr/ready to accept/), 'the URL that "serve" has set is taken');
+stays($n1, 'serve https://0.0.0.0:2381 --yes');
+$job{n1}->stop('TERM');
+ok(in_foreground($n1, @served)->hear(qr/ready to accept/), 'also after a further "serve"');
+$job{n1}->stop('TERM');
+
 $n1->must('mv /var/lib/pg_quorum/n1 /var/lib/pg_quorum/.away');
 is(($n1->run('pg_quorum start --foreground'))[0],
 	75, 'without its folder, "start" asks for another try');

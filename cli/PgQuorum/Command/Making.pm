@@ -35,6 +35,7 @@ use PgQuorum::Command::Choose;
 use PgQuorum::Command::Create;
 use PgQuorum::Launcher::Log;
 use PgQuorum::Member;
+use PgQuorum::Member::Repeat;
 use PgQuorum::Member::Unit;
 use PgQuorum::Usage::Commands;
 
@@ -140,13 +141,18 @@ sub remains
 	return PgQuorum::Command::Choose::remains_for_new(@$self{qw(option command)});
 }
 
-# A member that exists runs as it is, also if the options say otherwise by now.
-sub warn_of_differences
+# A member that exists keeps its address and its folders, also if the options say otherwise by now.
+# But it must not go on serving a port that new options are meant to close.
+sub check_options
 {
 	my ($self, $member) = @_;
+	my $option = $self->{option};
+	PgQuorum::Command::Create::check_gateway_settings($member, $option);
+	PgQuorum::Member::Repeat::note_success($member, $option, qw(client-url anonymous))
+	  if defined $option->{'client-url'};
+
 	local $PgQuorum::Base::Common::ON_FAILURE = sub { warning("$_[0]; it stays so") };
-	PgQuorum::Command::Choose::require_same_options($member, $self->{option});
-	PgQuorum::Command::Create::check_gateway_settings($member, $self->{option});
+	PgQuorum::Command::Choose::require_same_options($member, $option);
 	return;
 }
 
@@ -190,7 +196,7 @@ sub look
 	{
 		my $member = PgQuorum::Command::Choose::usable_member($remains, $command);
 		return 0 if $member->stage;
-		$self->warn_of_differences($member);
+		$self->check_options($member);
 		$self->{owes_token} = $command eq 'create' && defined $option->{'token-file'};
 		$self->give_up;
 		return 1;

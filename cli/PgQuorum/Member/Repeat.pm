@@ -50,15 +50,18 @@ sub read_record
 	return PgQuorum::Migration::upgrade(fulfilled => $stored, $member);
 }
 
-# Add the options of a command that has succeeded to the file.  Ends the command if that fails.
+# Add the options of a command that has succeeded to the file: those in @names, or else all.  Ends
+# the command if that fails.
 sub note_success
 {
-	my ($member, $option) = @_;
+	my ($member, $option, @names) = @_;
+	@names = @RECORDED_OPTIONS if !@names;
+	return if was_fulfilled($member, $option, @names);
 	my $old_text = read_record($member);
 	my @old_lines = split(/^/, $old_text);
-	my @new_lines = map { line_of($option, $_) } @RECORDED_OPTIONS;
+	my @new_lines = map { line_of($option, $_) } @names;
 	my $new_text = join('', uniq(@old_lines, @new_lines));
-	write_file($member->file('fulfilled'), $new_text, oct(644)) if $new_text ne $old_text;
+	write_file($member->file('fulfilled'), $new_text, oct(644));
 	return;
 }
 
