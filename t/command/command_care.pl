@@ -279,6 +279,8 @@ eventually('another one does its work',
 
 like(on(qw(n1 role gone --drop)), qr/^1: .*--yes/s, 'to drop one needs an answer');
 like(on(qw(n1 role gone --drop --yes)), qr/^0: .*is dropped/s, 'one is dropped');
+like(on(qw(n1 role gone --drop --yes)), qr/^0: .*has no role/s, 'which can be repeated');
+like(on(qw(n1 role goen --drop --yes)), qr/^1: .*has no role.*--if-needed/s, 'a slip fails');
 on(qw(n3 start));
 eventually('the member that was down follows',
 	sub { sql('n3', q{SELECT to_regrole('gone') IS NULL}) eq 't' });

@@ -187,8 +187,18 @@ sub apply_logins
 	return;
 }
 
-# "role NAME --drop".  If there is no such login, the user is not asked, and the rest is done all
-# the same, so that the command can be repeated.
+# End the command for a name that is no login, unless a drop of it may have begun or ended.
+sub require_dropped_role
+{
+	my ($member, $name) = @_;
+	return if PgQuorum::Cluster::Access::enforced_stamp($member, $name);
+	return if $member->sql("SELECT true FROM pg_roles WHERE rolname = '$name'");
+	return fail("the cluster has no role \"$name\"",
+		'"pg_quorum role" lists the roles. If this one need not exist, add --if-needed.');
+}
+
+# "role NAME --drop".  If the login is dropped already, the user is not asked, and the rest is done
+# all the same, so that the command can be repeated.
 sub drop_role
 {
 	my ($member, $option, $name) = @_;
@@ -198,6 +208,7 @@ sub drop_role
 	my %logins = logins($member);
 	my $has_existed = exists $logins{$name};
 	my $facts = PgQuorum::Cluster::Access::auth_facts($member, $name);
+	require_dropped_role($member, $name) if !$has_existed;
 	if ($has_existed)
 	{
 		plan(   "Role \"$name\" will be dropped on all members, and its sessions will end. "
