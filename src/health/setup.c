@@ -138,6 +138,22 @@ examine_forced_start(Diagnosis *d)
 					"pg_quorum.force_new_cluster");
 }
 
+/* The setting is meant for one start, but each copy of the files inherits it */
+static void
+examine_kept_revisions(Diagnosis *d)
+{
+	const char *command = "pg_quorum psql -c 'ALTER SYSTEM SET pg_quorum.keep_revisions = off' -c 'SELECT pg_reload_conf()'";
+	Finding    *finding;
+
+	if (!setting_keep_revisions)
+		return;
+	finding = finding_add(d, "keep-revisions", SEVERITY_WARNING,
+						  "\"pg_quorum.keep_revisions\" is on.  A return to old files would give out fencing tokens again.  Turn it off.");
+	finding_mend_here(d, finding,
+					  "ALTER SYSTEM SET pg_quorum.keep_revisions = off; SELECT pg_reload_conf()",
+					  command, command);
+}
+
 /* PostgreSQL starts without the workers for which it has no room */
 static void
 examine_workers(Diagnosis *d)
@@ -181,6 +197,7 @@ examine_setup(Diagnosis *d)
 {
 	examine_workers(d);
 	examine_forced_start(d);
+	examine_kept_revisions(d);
 	examine_durability(d, "fsync", enableFsync);
 	examine_durability(d, "full_page_writes", fullPageWrites);
 	examine_manager(d, "Patroni", access("patroni.dynamic.json", F_OK) == 0);

@@ -607,7 +607,7 @@ settings_define(void)
 							 "Keeps the revisions and the history when clients may have seen later ones.",
 							 "If they have, fencing tokens are given out again.",
 							 &setting_keep_revisions, false,
-							 fixed, 0, NULL, NULL, NULL);
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.etcd_data_dir",
 							   "Sets the data directory of a stopped etcd that this member takes over.",
 							   "Has no effect once the cluster serves clients.",

@@ -17,6 +17,7 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Etcd qw(etcdctl etcd_tool);
 use EtcdMembers;
+use Findings 'causes';
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -99,8 +100,15 @@ append_to_file($_, "pg_quorum.keep_revisions = on\n") for @settings;
 start(@all);
 is(revision(), $revision,
 	'the copies of all stopped members serve, with their revisions if told so');
+for my $member (@all)
+{
+	my $program = $cluster->{command}[0];
+	my $diagnose = sub { (run_command([ $program, qw(doctor --json --data), $member->{dir} ]))[0] };
+	my $command = causes('keep-revisions', $diagnose)->{command} or next;
+	system_or_bail('sh', '-c', $command =~ s/\Apg_quorum/"\$0"/r, $program);
+	$cluster->await('the reload', sub { $diagnose->() !~ /keep-revisions/ });
+}
 stop(@all);
-append_to_file($_, "pg_quorum.keep_revisions = off\n") for @settings;
 
 copy(@all);
 start(@all);
