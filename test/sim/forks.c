@@ -293,6 +293,12 @@ is_down(SimServer *server)
 	return !server->up;
 }
 
+static bool
+has_core(SimServer *server)
+{
+	return server->worker != NULL && server->worker->raft != NULL;
+}
+
 /* Is it a voter that has accepted the present start of each other server in service? */
 static bool
 has_met_all(SimServer *server)
@@ -463,6 +469,10 @@ work(History *history, ServerSet set)
 {
 	current = history;
 	start(set, history, EXPECT_MEMBER);
+
+	/* a write that waits for the first leader must not get ahead of the jump */
+	operator_await(set, has_core, "a history does not come to work");
+	write_some();
 	operator_await(set, has_met_all, "a history does not come to work");
 	history->has_run |= set;
 	write_some();
@@ -737,6 +747,7 @@ forks_main(void *done)
 	sim_trace("%s", story_names[story]);
 	sim_count(story_names[story]);
 	sim_trait("returning_copy", story == STORY_COPY_RETURNS);
+	sim_trait("returning_original", story == STORY_ORIGINAL_RETURNS);
 	sim_trait("some_copies", story == STORY_SOME_COPIES);
 	sim_trait("stale_copy", story == STORY_STALE_COPY);
 	sim_trait("rollback", story == STORY_ROLLBACK);

@@ -169,16 +169,29 @@ sim_server_start(SimServer *server)
 	sim_enter(old);
 }
 
+/*
+ * Has this copy of a stopped member not yet stored what it is?  After a crash
+ * it could not show that any more, and the operator would copy the disk again.
+ */
+static bool
+is_fresh_copy(const SimServer *server)
+{
+	return server->disk->is_copy && server->disk->closed &&
+		(server->worker == NULL || server->worker->phase != PHASE_QUARANTINED);
+}
+
 void
 sim_server_crash(SimServer *server)
 {
 	SimServer  *old = sim_enter(server);
+	bool		is_copied_again = is_fresh_copy(server);
 
 	Assert(server->up);
 	sim_trace("server crashes");
 	network_worker_ends(server, true);
 	sim_kill_all(server);
 	disk_crash(server);
+	server->disk->closed = is_copied_again;
 	MemoryContextDelete(server->memory);
 	server->up = false;
 	server->memory = NULL;
