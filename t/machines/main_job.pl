@@ -68,7 +68,7 @@ etcdctl user grant-role root root
 etcdctl auth enable
 SHELL
 $_->sql("CREATE ROLE app LOGIN PASSWORD 'secret' IN ROLE quorum_writer") for @machines;
-$_->write_file('/srv/ca.crt', $primary->read_file(ca_file($primary))) for $app, @machines;
+$app->write_file('/srv/ca.crt', $primary->read_file(ca_file($primary)));
 
 # ----- Patroni
 
@@ -77,6 +77,7 @@ sub start_patroni
 	my ($host) = @_;
 	my ($name, $address, $bin) = ($host->name, $host->address, Hosts::Member::bin());
 	my $gateways = join(',', map { $_->address . ':2379' } @machines);
+	$host->write_file('/srv/ca.crt', $host->read_file(ca_file($host)));
 	$host->write_file('/srv/patroni.yml', <<"YAML");
 scope: demo
 name: $name
