@@ -163,8 +163,6 @@ must_pass(const SimServer *leader, const SimServer *stopped)
 {
 	return status_of(leader)->role == MEMBER_LEADER &&
 		strstr(status_of(stopped)->reason, "two clusters") != NULL &&
-		ledger_descends(status_of(stopped)->cluster_id,
-						status_of(leader)->cluster_id) &&
 		status_of(stopped)->revision > status_of(leader)->revision;
 }
 

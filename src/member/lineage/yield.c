@@ -80,25 +80,6 @@ yield_weigh(Target *target, const Quorum__InquiryAnswer *answer)
 		yield_to(&target->found);
 }
 
-int64
-yield_revision_to_pass(void)
-{
-	int64		highest = 0;
-	ListCell   *lc;
-
-	foreach(lc, worker->search->targets)
-	{
-		const Target *target = lfirst(lc);
-		const Relative *other = &target->found;
-
-		/* whether to pass a predecessor was decided at the recovery */
-		if (target->is_reported && !other->works &&
-			other->relation != CONTACT_PREDECESSOR)
-			highest = Max(highest, other->revision);
-	}
-	return highest;
-}
-
 Quorum__Relative *
 yield_encode(void)
 {

@@ -25,12 +25,6 @@
  */
 extern void yield_weigh(Target *target, const Quorum__InquiryAnswer *answer);
 
-/*
- * The highest revision of the relatives that do not work, and whose clients may
- * come to this cluster; 0 if there is none.
- */
-extern int64 yield_revision_to_pass(void);
-
 /* For this member's report: the cluster to which its own yields, or NULL */
 extern Quorum__Relative *yield_encode(void);
 

@@ -22,7 +22,7 @@
  */
 #include "postgres.h"
 
-#include "member/lineage/yield.h"
+#include "member/lineage/targets.h"
 #include "member/membership/identity.h"
 #include "member/membership/revision_clock.h"
 #include "member/membership/revision_jump.h"
@@ -40,6 +40,35 @@ propose_jump(int64 from, int64 to)
 	command.op_case = QUORUM__COMMAND__OP_REVISION_JUMP;
 	command.revision_jump = &jump;
 	(void) requests_propose(&command);
+}
+
+/*
+ * Whether to pass the writes of a predecessor was decided at the recovery.  But
+ * the predecessor may have jumped since.
+ */
+static bool
+must_pass(const Relative *other)
+{
+	return !other->works &&
+		(other->relation != CONTACT_PREDECESSOR ||
+		 other->revision >= other->parted_at + REVISION_MARGIN);
+}
+
+/* The highest revision that the relatives' clients may have seen, or 0 */
+static int64
+revision_of_relatives(void)
+{
+	int64		highest = 0;
+	ListCell   *lc;
+
+	foreach(lc, worker->search->targets)
+	{
+		const Target *target = lfirst(lc);
+
+		if (target->is_reported && must_pass(&target->found))
+			highest = Max(highest, target->found.revision);
+	}
+	return highest;
 }
 
 static void
@@ -60,7 +89,7 @@ void
 revision_jump_tick(void)
 {
 	const Quorum__StoreMeta *store = store_meta(worker->store);
-	int64		other = yield_revision_to_pass();
+	int64		other = revision_of_relatives();
 
 	if (worker_awaits_jump())
 		jump_as_copy(store);
