@@ -87,7 +87,9 @@ sub join_to
 {
 	my ($self, $name, $other, @options) = @_;
 	local $ENV{PG_QUORUM_TOKEN} = $self->{token};
-	return $self->command($name, 'join', $self->options_of($name, @options),
+	return $self->command(
+		$name, 'join',
+		$self->options_of($name, @options),
 		'127.0.0.1:' . $self->port($other));
 }
 
