@@ -14,13 +14,13 @@
 
 #include "access/relation.h"
 #include "miscadmin.h"
-#include "declarations/privilege.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
+#include "declarations/privilege.h"
 #include "member/member.h"
 #include "sql/notify/feed/turns.h"
 #include "sql/notify/follow.h"

@@ -24,7 +24,6 @@
 #include "commands/async.h"
 #include "commands/extension.h"
 #include "miscadmin.h"
-#include "declarations/privilege.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "tcop/tcopprot.h"
@@ -32,6 +31,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "declarations/privilege.h"
 #include "member/volume/notify_queue.h"
 #include "sql/notify/arguments.h"
 #include "sql/notify/notify.h"

@@ -17,11 +17,11 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
-#include "declarations/privilege.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "utils/memutils.h"
 
+#include "declarations/privilege.h"
 #include "json/pbjson.h"
 #include "member/member.h"
 #include "queue/keys.h"
