@@ -53,7 +53,7 @@ sub is_free
 	return $cluster->wait_until("lock $lock is free", sub { $cluster->sql(2, "SELECT quorum.try_lock('$lock') IS NOT NULL") eq 't' });
 }
 sub place_fault { my ($node, $name, $what) = @_; append_to_file($node->data_dir . "/fault.$name", $what); return }
-sub is_stopped { my ($pid) = @_; return -e "/proc/$pid" && slurp_file("/proc/$pid/stat") =~ /\) T / }
+sub is_stopped { my ($pid) = @_; return (eval { slurp_file("/proc/$pid/stat") } // '') =~ /\) T / }
 sub waits_for { my ($lock) = @_; return $cluster->wait_until("a session waits for $lock", sub { $cluster->sql(2, "SELECT waiters FROM quorum.locks WHERE name = '$lock'") eq '1' }) }
 
 # If the machine of the proxy fails, its locks must become free.

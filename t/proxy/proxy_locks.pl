@@ -115,8 +115,8 @@ my @frozen = split(
 		'postgres',
 		"SELECT pid FROM pg_stat_activity WHERE query ~ 'dead' AND pid <> pg_backend_pid()"));
 my $postmaster = (split(/\n/, slurp_file($proxy->data_dir . '/postmaster.pid')))[0];
-push @frozen, grep { slurp_file("/proc/$_/cmdline") =~ /pg_quorum keeper/ }
-  split(' ', slurp_file("/proc/$postmaster/task/$postmaster/children"));
+my ($keeper) = run_command([ 'pgrep', '-P', $postmaster, '-f', 'pg_quorum keeper' ]);
+push(@frozen, $keeper || die "the proxy has no keeper\n");
 kill('STOP', @frozen);
 ok(has_places('dead', 0),
 	'the lock of a proxy that stands still expires, although its connection is open');

@@ -441,6 +441,11 @@ phase_takes_part(void)
 {
 	return true;
 }
+bool
+worker_awaits_jump(void)
+{
+	return false;
+}
 const Quorum__StoreMeta *
 store_meta(Store *store)
 {
