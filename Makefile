@@ -58,7 +58,7 @@ EXTENSION = $(patsubst %.control,%,$(wildcard control/*.control))
 DATA = $(wildcard control/*.sql)
 PGFILEDESC = "pg_quorum - a replicated key-value store inside PostgreSQL"
 
-PG_CFLAGS = -Wall -Wextra -Wno-unused-parameter $(WERROR)
+PG_CFLAGS = -Wall -Wextra -Wno-unused-parameter $(WERROR) $(UNION_CFLAGS)
 # Empty bytes and arrays have a null pointer, as in protobuf-c, and go to memcpy()
 # and memcmp() with a length of 0.  The compiler must conclude nothing from that.
 PG_CFLAGS += -fno-delete-null-pointer-checks

@@ -33,6 +33,11 @@ ifndef PROTOC
 PROTOC := $(if $(call has_program,protoc-c),protoc-c,protoc)
 endif
 
+# protobuf-c initialises the union of a oneof with {0}, which from GCC 15 on clears only
+# the first member.  The library would free what it finds in the rest of a longer one.
+UNION_CFLAGS := $(shell $(USABLE_CC) -Werror -fzero-init-padding-bits=unions -E -x c /dev/null \
+	>/dev/null 2>&1 && echo -fzero-init-padding-bits=unions)
+
 include $(dir $(lastword $(MAKEFILE_LIST)))llhttp.mk
 
 # For the files of src/gateway/http
