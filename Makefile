@@ -257,7 +257,7 @@ AS_COMPILE_COMMANDS = my ($$folder, $$files, @words) = @ARGV; \
 		file => $$_, arguments => [ @words, "-c", $$_ ] } } split(" ", $$files) ])
 compile_commands.json: FORCE | $(PROTO_H)
 	@perl -MJSON::PP -e '$(AS_COMPILE_COMMANDS)' '$(CURDIR)' '$(CORE_OBJS:.o=.c) $(HOST_OBJS:.o=.c) $(INSPECT_OWN)' \
-		$(CC) $(filter-out -MD -MP,$(CFLAGS) $(CPPFLAGS)) $(HTTP_CPPFLAGS) $(CLANG_CFLAGS) >$@
+		$(CC) $(filter-out -MD -MP $(UNION_CFLAGS),$(CFLAGS) $(CPPFLAGS)) $(HTTP_CPPFLAGS) $(CLANG_CFLAGS) >$@
 
 dist:
 	@$(MKDIR_P) build

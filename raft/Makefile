@@ -13,7 +13,7 @@
 
 CC ?= cc
 CFLAGS ?= -O2 -g
-CFLAGS_ALL = -std=c11 -Wall -Wextra -Werror -Wno-unused-parameter \
+CFLAGS_ALL = -std=c2x -Wall -Wextra -Werror -Wno-unused-parameter \
 	-Wdeclaration-after-statement -Wvla -Wshadow -Wstrict-prototypes \
 	-Wmissing-prototypes $(CFLAGS)
 CPPFLAGS_ALL = -I. -D_DEFAULT_SOURCE -MMD -MP $(CPPFLAGS)

@@ -15,7 +15,7 @@ PG_CONFIG ?= pg_config
 CC ?= cc
 WERROR ?= -Werror
 CFLAGS ?= -O2 -g
-PGQ_CFLAGS = $(CFLAGS) -std=gnu99 -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototypes \
+PGQ_CFLAGS = $(CFLAGS) -std=gnu2x -D_GNU_SOURCE -Wall -Wextra -Wmissing-prototypes \
 	-Wdeclaration-after-statement $(WERROR)
 
 PROGRAMS = build/load build/linearize build/make_history build/proxy build/watchers build/lockers \

@@ -37,7 +37,7 @@ SOURCES = $(EVERY) bolt.c fuzz.c json.c json_make.c jsonb.c numeric.c postgres.c
 HEADERS = $(EVERY:.c=.h) $(wildcard *.h $(TOP)/src/*/*.h $(TOP)/src/*/*/*.h $(TOP)/proto/build/*.h)
 
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
-PGQ_CFLAGS = -O1 -g -std=gnu99 -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra -Wno-unused-parameter \
+PGQ_CFLAGS = -O1 -g -std=gnu2x -D_GNU_SOURCE -DUSE_ASSERT_CHECKING -Wall -Wextra -Wno-unused-parameter \
 	-Wno-missing-field-initializers -Wno-missing-braces -Wno-sign-compare -Wno-clobbered $(WERROR) -fno-strict-aliasing -fwrapv $(HTTP_CPPFLAGS) \
 	-I"$$($(PG_CONFIG) --includedir-server)" -I"$$($(PG_CONFIG) --includedir)/internal" -I. -Ibuild -idirafter $(TOP)/src -idirafter $(TOP)/raft -idirafter $(TOP)/proto/build
 # PostgreSQL's own JSON parser comes from its library for client programs.
@@ -47,7 +47,7 @@ LIBS = -L"$$($(PG_CONFIG) --pkglibdir)" -L"$$($(PG_CONFIG) --libdir)" -lpgcommon
 all: build/fuzz
 
 build/fuzz: $(SOURCES) $(HEADERS) Makefile | build
-	$(CC) $(PGQ_CFLAGS) $(SANITIZE) -o $@ $(SOURCES) $(LIBS)
+	$(CC) $(PGQ_CFLAGS) $(UNION_CFLAGS) $(SANITIZE) -o $@ $(SOURCES) $(LIBS)
 
 # A program's target is its position in TARGETS, as in fuzz.c.
 libfuzzer: $(SOURCES) $(HEADERS) Makefile | build
