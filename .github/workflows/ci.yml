@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # Debian 12 with git and Node.  The tests make namespaces, mounts and loop devices.
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev --volume /var/tmp
     steps:
       - uses: actions/checkout@v5
@@ -28,8 +28,18 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: astral-sh/setup-uv@v7
+      - run: uv python install 3.15
+        env:
+          # The user of the tests must reach the interpreter.
+          UV_PYTHON_INSTALL_DIR: /opt/python
+          UV_PYTHON_BIN_DIR: /usr/local/bin
       - run: .ci/prepare
       - run: .ci/run
       - if: failure()

@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # Debian 12 with git and Node.  The tests make namespaces, mounts and loop devices.
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev --volume /var/tmp
     steps:
       - uses: actions/checkout@v5

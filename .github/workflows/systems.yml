@@ -66,7 +66,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     container:
       # Debian 12 with git and Node.  The tests make namespaces, mounts and control groups.
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --volume /dev:/dev --volume /var/tmp
     steps:
       - uses: actions/checkout@v5

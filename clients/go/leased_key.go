@@ -16,7 +16,9 @@ const (
 // renews the key, or writes it if it is gone or has another value.  Errors after the start are logged.
 func newLeasedKey(key, value string, ttl time.Duration, mode renewalMode) *item {
 	it := &item{
-		itemRequest:     itemRequest{Key: []byte(key), Value: []byte(value), TTL: milliseconds(ttl)},
+		Key:             []byte(key),
+		Value:           []byte(value),
+		TTL:             milliseconds(ttl),
 		renewalInterval: renewalInterval(ttl),
 	}
 	it.onAnswer = func(_ *answer, sentAt time.Time) {

@@ -102,14 +102,12 @@ func (c *Client) newHeld(ctx context.Context, name string, capacity int, o optio
 	// Renewals go on until the work has ended, also after the end of ctx.
 	h.lifetime, h.endLifetime = context.WithCancelCause(context.WithoutCancel(ctx))
 	h.item = &item{
-		itemRequest: itemRequest{
-			Lock:     []byte(name),
-			Holder:   []byte(c.uniqueName()),
-			TTL:      milliseconds(o.ttl),
-			Capacity: min(capacity, math.MaxInt32),
-			Address:  []byte(o.address),
-			Try:      o.wait <= 0,
-		},
+		Lock:            []byte(name),
+		Holder:          []byte(c.uniqueName()),
+		TTL:             milliseconds(o.ttl),
+		Capacity:        min(capacity, math.MaxInt32),
+		Address:         []byte(o.address),
+		Try:             o.wait <= 0,
 		queue:           lockQueue{name, capacity},
 		renewalInterval: renewalInterval(o.ttl),
 		onAnswer:        h.onAnswer,

@@ -27,6 +27,8 @@ PGQ_BUILD_DIR=${PGQ_BUILD_DIR:-/var/tmp/pg_quorum-build}
 PGQ_ETCD_TOOLS=${PGQ_ETCD_TOOLS:-/var/tmp/pg_quorum-etcd}
 JOBS=${JOBS:-$(nproc 2>/dev/null || echo 1)}
 OLDEST_POSTGRES=15
+# For the tools and the tests whose packages come from pip
+PYTHON=python3.15
 
 say() { printf '%s\n' "$*"; }
 die() { printf '%s: %s\n' "$PROGRAM" "$*" >&2; exit 1; }

@@ -133,7 +133,8 @@ needing_check()
 }
 
 # The toolchains that the scripts do not install
-declare -A toolchain_of=([go]=go [workflow]=go [javascript]=npm [java]=mvn)
+declare -A toolchain_of=([go]=go [workflow]=go [javascript]=npm [java]=mvn
+	[python]=$PYTHON [sql]=$PYTHON [proto]=$PYTHON [yaml]=$PYTHON [ansible]=$PYTHON)
 
 # for_each_language FUNCTION LIST LANGUAGE...
 # Call a function with each language and its files in LIST, a file that with_languages wrote.
@@ -224,5 +225,5 @@ tools()
 	install_once "lint-$digest" sh -c "cp \"\$0\"/scripts/lib/lint-tools/* . && $2" "$REPO"
 }
 
-python_tools() { tools requirements.txt '/usr/bin/python3 -m venv . && bin/pip -q install -r requirements.txt'; }
+python_tools() { tools requirements.txt "$PYTHON -m venv . && bin/pip -q install -r requirements.txt"; }
 node_tools() { tools package-lock.json 'npm ci --ignore-scripts --no-audit --no-fund --loglevel error'; }

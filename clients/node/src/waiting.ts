@@ -83,7 +83,7 @@ export function onAbort(signal: AbortSignal | undefined, listener: AbortListener
 
 /**
  * Returns a controller that is aborted together with any of these signals. Abort it after use, so
- * that it stops listening to them. AbortSignal.any() would leak memory in Node 20.
+ * that it stops listening to them.
  */
 export function linkedController(...signals: (AbortSignal | undefined)[]): AbortController {
     const controller = new AbortController();

@@ -122,6 +122,7 @@ my %NEEDS = (
 	java => toolchain('javac'),
 	micromamba => toolchain('micromamba'),
 	node => toolchain('npm'),
+	python => toolchain('python3.15'),
 
 	extension => built('extension'),
 	tools => built('tools'),
@@ -136,7 +137,7 @@ my %NEEDS = (
 
 	'last-release' => releases(['--last'], 'history'),
 	releases => releases([], 'last-release'),
-	'last-libraries' => releases(['--libraries'], qw(last-release libraries)),
+	'last-libraries' => releases(['--libraries'], qw(last-release libraries pip)),
 
 	'etcd-3.5' => etcd_tools([qw(etcd-3.5 etcdutl-3.5)]),
 	'etcd-3.5.16' => etcd_tools(['etcd-3.5.16']),
@@ -146,13 +147,13 @@ my %NEEDS = (
 	promtool => etcd_tools(['promtool']),
 	kubernetes => etcd_tools(['kubernetes']),
 
-	libraries => client_programs('libraries', 'pip'),
-	drivers => client_programs('drivers', 'pip'),
+	libraries => client_programs('libraries', 'git'),
+	drivers => client_programs('drivers'),
 	'go-client' => client_programs('clients/go'),
 	'java-client' => client_programs('clients/java'),
 	'node-client' => client_programs('clients/node'),
 	'rust-client' => client_programs('clients/rust', 'protoc'),
-	pools => client_programs('clients/pools', qw(pip activerecord)),
+	pools => client_programs('clients/pools', 'activerecord'),
 	console => client_programs('clients/console', 'browser'),
 
 	'arm64-packages' =>

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert';
 import * as c from './constants';
-import { bisect, divide, moveToEnd, take } from './sequences';
+import { bisect, divide, moveToEnd } from './sequences';
 
 /**
  * Why an item is due. Each class has its own quota in a request, so that none can starve another.
@@ -190,14 +190,14 @@ export class Schedule {
      * costs the server nothing. If they are too many for one poll, they take turns.
      */
     takeSubscribed(): number[] {
-        const items = take(this.subscribed, c.MAX_SUBSCRIBED_PER_POLL);
+        const items = this.subscribed.values().take(c.MAX_SUBSCRIBED_PER_POLL).toArray();
         for (const item of items) moveToEnd(this.subscribed, item);
         return items;
     }
 
     /** Returns the items of a load. The first can fill the whole response, so it goes last next. */
     takeLoading(): number[] {
-        const items = take(this.loading, c.MAX_ITEMS_PER_LOAD);
+        const items = this.loading.values().take(c.MAX_ITEMS_PER_LOAD).toArray();
         moveToEnd(this.loading, items[0]);
         return items;
     }

@@ -1,14 +1,4 @@
-// What the rules need of arrays, sets and numbers beyond the standard library of Node 20.
-
-/** Returns the first values of a collection, without a look at the others. */
-export function take<T>(values: Iterable<T>, count: number): T[] {
-    const taken: T[] = [];
-    for (const value of values) {
-        if (taken.length >= count) break;
-        taken.push(value);
-    }
-    return taken;
-}
+// What the rules need of arrays, sets and numbers beyond the standard library.
 
 /** Returns the first of the values with the least rank, or undefined if there are none. */
 export function least<T>(values: readonly T[], rank: (value: T) => number): T | undefined {

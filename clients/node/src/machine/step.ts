@@ -7,7 +7,7 @@ import { Connection } from './connection';
 import * as c from './constants';
 import type { Member } from './members';
 import { type Entry, POLLED_CLASSES } from './schedule';
-import { divide, least, take } from './sequences';
+import { divide, least } from './sequences';
 import type { State } from './state';
 import type { Timeout } from './timeout';
 import * as timing from './timing';
@@ -107,7 +107,7 @@ export class Step {
             needs.push({ kind: 'load', since: lanes.load.waitsSince });
         }
         const room = calls.limit - this.state.inFlight('call').length;
-        for (const call of take(calls.waiting.values(), room)) {
+        for (const call of calls.waiting.values().take(Math.max(room, 0))) {
             needs.push({ kind: 'call', since: call.waitsSince, call });
         }
         needs.sort((a, b) => a.since - b.since); // stable
