@@ -265,7 +265,9 @@ async function users(c) {
     equal('a client whose token is invalid authenticates again', await alice.get('u/a'), '2');
 
     if (secure.length === 2) {
-        const tls = login('root', 'of-root', { hosts: 'https://' + secure[0], credentials: { rootCertificate: fs.readFileSync(secure[1]) } });
+        /* grpc-js gives TLS the host as the server's name, which Node refuses for an IP address. */
+        const named = secure[0].replace('127.0.0.1', 'localhost');
+        const tls = login('root', 'of-root', { hosts: 'https://' + named, credentials: { rootCertificate: fs.readFileSync(secure[1]) } });
         await tls.put('u/a').value('3');
         equal('a user by TLS', await tls.get('u/a'), '3');
     }
