@@ -83,7 +83,7 @@ export function onAbort(signal: AbortSignal | undefined, listener: AbortListener
 
 /**
  * Returns a controller that is aborted together with any of these signals. Abort it after use, so
- * that it stops listening to them.
+ * that it stops listening to them. The result of AbortSignal.any() cannot be aborted by its owner.
  */
 export function linkedController(...signals: (AbortSignal | undefined)[]): AbortController {
     const controller = new AbortController();
