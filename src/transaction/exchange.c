@@ -20,11 +20,11 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
-#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "declarations/table_privilege.h"
 #include "transaction/internal.h"
 #include "transaction/open_commits.h"
 #include "util/pbmem.h"
@@ -216,7 +216,7 @@ may_read_history(void)
 										 get_namespace_oid("quorum", true));
 
 	return OidIsValid(getExtensionOfObject(RelationRelationId, mvcc)) &&
-		pg_class_aclcheck(mvcc, GetUserId(), ACL_SELECT) == ACLCHECK_OK;
+		table_is_granted(mvcc, GetUserId(), ACL_SELECT);
 }
 
 /*

@@ -34,6 +34,7 @@
 #include "utils/rel.h"
 
 #include "declarations/privilege.h"
+#include "declarations/table_privilege.h"
 #include "member/member.h"
 #include "sql/copy/export.h"
 #include "sql/copy/import.h"
@@ -112,8 +113,7 @@ may_dump(Relation store)
 		store_check_admin(store, sql_caller(store)) != STORE_OK)
 		return false;
 	return function_is_granted("export", GetUserId()) ||
-		(pg_class_aclcheck(RelationGetRelid(store), GetUserId(),
-						   ACL_SELECT) == ACLCHECK_OK &&
+		(table_is_granted(RelationGetRelid(store), GetUserId(), ACL_SELECT) &&
 		 !has_users_or_roles(store));
 }
 

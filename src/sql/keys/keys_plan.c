@@ -43,12 +43,12 @@
 #include "optimizer/restrictinfo.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
-#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
+#include "declarations/table_privilege.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 #include "sql/keys/keys.h"
@@ -385,6 +385,7 @@ sql_install_keys_hook(void)
 {
 	previous_stats_hook = get_relation_stats_hook;
 	get_relation_stats_hook = mark_keys_unique;
+	table_privilege_install_hook();
 }
 
 /*
@@ -398,7 +399,7 @@ may_look(PlannerInfo *root, const RelOptInfo *rel, Oid table)
 
 	if (proxy_is_on() && bms_membership(root->all_baserels) != BMS_MULTIPLE)
 		return false;
-	return pg_class_aclcheck(table, role, ACL_SELECT) == ACLCHECK_OK;
+	return table_is_granted(table, role, ACL_SELECT);
 }
 
 /*

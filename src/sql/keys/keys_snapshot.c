@@ -29,6 +29,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "declarations/table_privilege.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "sql/commit/guarded.h"
@@ -131,8 +132,8 @@ is_scan_of_proxy(const ScanState *node)
 		if (OidIsValid(relid) && relid != RelationGetRelid(keys))
 			return false;
 	}
-	if (pg_class_aclcheck(get_relname_relid("mvcc", RelationGetNamespace(keys)),
-						  GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+	if (!table_is_granted(get_relname_relid("mvcc", RelationGetNamespace(keys)),
+						  GetUserId(), ACL_SELECT))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, "mvcc");
 	return true;
 }
