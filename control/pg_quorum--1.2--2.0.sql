@@ -210,3 +210,26 @@ REVOKE ALL ON FUNCTION quorum.restore_dump_row FROM PUBLIC;
 CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_store
 	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
 ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;
+
+CREATE FUNCTION quorum.auth_close()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_auth_close'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.auth_close
+IS 'confine applications and refuse strangers in etcd''s API, without a user root';
+REVOKE ALL ON FUNCTION quorum.auth_close FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION quorum.auth_close TO quorum_admin;
+
+CREATE FUNCTION quorum.login_set(
+	name name,
+	privileges text,
+	verifier text,
+	certificate boolean,
+	prefix text
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_set'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_set(name, text, text, boolean, text)
+IS 'the same, and confine the role to a prefix';
+REVOKE ALL ON FUNCTION quorum.login_set(name, text, text, boolean, text) FROM PUBLIC;

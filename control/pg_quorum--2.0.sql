@@ -3488,6 +3488,14 @@ COMMENT ON FUNCTION quorum.auth_enable
 IS 'enable authentication: users then need permissions';
 GRANT EXECUTE ON FUNCTION quorum.auth_enable TO quorum_admin;
 
+CREATE FUNCTION quorum.auth_close()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_auth_close'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.auth_close
+IS 'confine applications and refuse strangers in etcd''s API, without a user root';
+GRANT EXECUTE ON FUNCTION quorum.auth_close TO quorum_admin;
+
 CREATE FUNCTION quorum.auth_disable()
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_auth_disable'
@@ -3582,6 +3590,19 @@ AS 'MODULE_PATHNAME', 'quorum_login_set'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.login_set
 IS 'make or change a PostgreSQL role on all members, return whether it is new';
+
+CREATE FUNCTION quorum.login_set(
+	name name,
+	privileges text,
+	verifier text,
+	certificate boolean,
+	prefix text
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_set'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_set(name, text, text, boolean, text)
+IS 'the same, and confine the role to a prefix';
 
 CREATE FUNCTION quorum.login_drop(name name)
 RETURNS boolean

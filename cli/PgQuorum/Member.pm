@@ -383,7 +383,7 @@ sub gateway_settings
 	return () unless defined $urls;
 	my %tls = (cert_file => $self->file('tls/member.crt'), key_file => $self->file('tls/member.key'),
 		trusted_ca_file => $anonymous ? '' : $self->file('tls/ca.crt'), client_cert_auth => $anonymous ? 'off' : 'on');
-	my %all = (listen_client_urls => $urls, $anonymous && $urls =~ /http:/i ? (allow_plain_listen => 'on') : (), $urls =~ /(?:http|unix)s:/i ? %tls : ());
+	my %all = (listen_client_urls => $urls, $anonymous ? (anonymous => 'on') : (), $anonymous && $urls =~ /http:/i ? (allow_plain_listen => 'on') : (), $urls =~ /(?:http|unix)s:/i ? %tls : ());
 	return map { ("pg_quorum.$_" => $all{$_}) } keys %all;
 }
 

@@ -260,6 +260,14 @@ sub require_current
 	return fail(@$objection{qw(problem step)});
 }
 
+# Can the member's SQL give a login its user and its prefix?  Not until it is updated.
+sub has_applications
+{
+	my ($member) = @_;
+	return $member->answer('the version of the SQL is not known',
+		q{SELECT to_regproc('quorum.auth_close') IS NOT NULL}) eq 't';
+}
+
 # A release such as "1.10.2" as a string that compares in the order of the releases
 sub comparable
 {

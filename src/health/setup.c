@@ -154,6 +154,20 @@ examine_kept_revisions(Diagnosis *d)
 					  command, command);
 }
 
+/* Other members keep etcd's default, and their operators have chosen the access */
+static void
+examine_access(Diagnosis *d)
+{
+	Finding    *finding;
+
+	if (d->tool != TOOL_COMMAND || store_checks_callers(d->meta) ||
+		d->meta->format < APPLICATION_CLUSTER_VERSION)
+		return;
+	finding = finding_add(d, "open", SEVERITY_WARNING,
+						  "The cluster is open: in etcd's API, each client may use all keys and change the members, whatever its role allows.  Switch authentication on.");
+	finding_mend(d, finding, NULL, "pg_quorum auth on", NULL);
+}
+
 /* PostgreSQL starts without the workers for which it has no room */
 static void
 examine_workers(Diagnosis *d)
@@ -210,5 +224,8 @@ examine_setup(Diagnosis *d)
 	examine_connections(d);
 	examine_listeners(d);
 	if (d->meta != NULL && d->leader != NULL)
+	{
+		examine_access(d);
 		examine_history(d);
+	}
 }

@@ -74,6 +74,18 @@ prefix_is_valid(const char *prefix)
 	return problem_of(prefix) == NULL;
 }
 
+void
+prefix_require_valid(const char *prefix)
+{
+	const char *problem = problem_of(prefix);
+
+	if (problem != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("\"%s\" is not a valid prefix", prefix),
+				 errdetail("%s", problem)));
+}
+
 static bool
 check_prefix(char **newval, void **extra, GucSource source)
 {

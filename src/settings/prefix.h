@@ -33,6 +33,9 @@ extern void prefix_define(void);
 /* May the setting have this value? */
 extern bool prefix_is_valid(const char *prefix);
 
+/* The same, with an ERROR that names the cause */
+extern void prefix_require_valid(const char *prefix);
+
 static inline bool
 prefix_is_set(void)
 {

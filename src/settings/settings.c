@@ -68,6 +68,7 @@ int			setting_tls_min_version = TLS1_2_VERSION;
 int			setting_tls_max_version;
 char	   *setting_cipher_suites;
 bool		setting_allow_plain_listen;
+bool		setting_anonymous;
 int			setting_max_client_connections;
 int			setting_max_concurrent_streams;
 int			setting_client_memory;
@@ -505,7 +506,7 @@ settings_is_of_gateway(const char *name)
 {
 	static const char *const names[] = {
 		"listen_client_urls", "advertise_client_urls", "client_cert_auth",
-		"allow_plain_listen", "max_client_connections",
+		"allow_plain_listen", "anonymous", "max_client_connections",
 		"max_concurrent_streams", "client_memory", "grpc_keepalive_min_time",
 		"grpc_keepalive_interval", "grpc_keepalive_timeout", "auth_token",
 		"auth_token_ttl", "watch_progress_notify_interval", "max_client_watches",
@@ -685,6 +686,11 @@ settings_define(void)
 							 "Allows clients of other machines to be served without TLS.",
 							 "Without it, URLs of http are served on the loopback interface only.",
 							 &setting_allow_plain_listen, false,
+							 PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("pg_quorum.anonymous",
+							 "Lets all clients of etcd's API use a closed cluster.",
+							 "It has no effect once etcd's authentication is enabled.",
+							 &setting_anonymous, false,
 							 PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.max_client_connections",
 							"Sets the number of connections that clients may have at a time.",

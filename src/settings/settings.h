@@ -81,6 +81,7 @@ extern int	setting_tls_min_version;	/* OpenSSL's number */
 extern int	setting_tls_max_version;	/* the same; 0: no limit */
 extern char *setting_cipher_suites;
 extern bool setting_allow_plain_listen;
+extern bool setting_anonymous;
 extern int	setting_max_client_connections;
 extern int	setting_max_concurrent_streams; /* for each connection */
 extern int	setting_client_memory;	/* KB, for all clients together */

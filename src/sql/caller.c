@@ -29,6 +29,7 @@
 #include "utils/rel.h"
 
 #include "member/member.h"
+#include "settings/prefix.h"
 #include "sql.h"
 #include "store/auth/access.h"
 #include "store/mvcc/items.h"
@@ -149,12 +150,11 @@ void
 sql_require_user(void)
 {
 	Relation	store = sql_open_store_if_any(false);
-	StorePermissions *permissions;
 	StoreError	error;
 
 	if (store == NULL)
 		return;
-	error = store_permissions(store, sql_caller(store), &permissions);
+	error = store_check_user(store, sql_caller(store));
 	relation_close(store, AccessShareLock);
 	if (error != STORE_OK)
 		sql_raise(error, 0, 0);
@@ -192,6 +192,7 @@ typedef struct ScanAccess
 	MemoryContext context;		/* of the scan */
 	Relation	store;
 	Oid			role;			/* that has begun the scan */
+	ProtobufCBinaryData prefix; /* of the session, at that time */
 	bool		auth_enabled;	/* when the permissions were read */
 	uint64		auth_revision;
 	StorePermissions *permissions;	/* NULL: all keys */
@@ -218,8 +219,8 @@ read_permissions(ScanAccess *access)
  * sql_scan_begin
  *
  * The log contains the writes of all users, so only root may read it.  In the
- * store, a role sees the versions of the keys that it may read.  Returns what
- * to pass to sql_scan_permits(), or NULL if no check of single rows is needed.
+ * store, a role sees the versions of the keys below its prefix that it may read.
+ * Returns what to pass to sql_scan_permits(), or NULL if no check of single rows is needed.
  */
 void *
 sql_scan_begin(Relation rel, StorageKind kind)
@@ -237,6 +238,7 @@ sql_scan_begin(Relation rel, StorageKind kind)
 	access->context = CurrentMemoryContext;
 	access->store = rel;
 	access->role = GetUserId();
+	access->prefix = prefix_current();
 	read_permissions(access);
 	return access;
 }
@@ -256,6 +258,8 @@ sql_scan_permits(void *arg, const TreeItem *item)
 	if (store_auth_enabled(access->store, &revision) != access->auth_enabled ||
 		revision != access->auth_revision)
 		read_permissions(access);
-	return access->permissions == NULL ||
-		store_item_permitted(item, access->permissions);
+	if (access->permissions == NULL && access->prefix.len == 0)
+		return true;
+	return store_item_permitted(item, access->permissions) &&
+		prefix_covers(access->prefix, bytes_of(item->key.data, item->key.len));
 }

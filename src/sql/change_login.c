@@ -21,12 +21,16 @@
 #include "sql/sql.h"
 
 bool
-sql_change_login(Quorum__Login *login, const Quorum__StoreMeta *meta)
+sql_change_login(Quorum__Login *login, Quorum__UserForLogin *user,
+				 const Quorum__StoreMeta *meta)
 {
+	Quorum__Command *command = sql_command(&login->base);
 	Quorum__Result *result;
 
 	login->unchanged_since = meta->applied_index;
-	result = sql_try_execute(sql_command(&login->base));
+	if (meta->format >= APPLICATION_CLUSTER_VERSION)
+		command->user_for_login = user;
+	result = sql_try_execute(command);
 	if (result->error != STORE_OK && result->error != STORE_GUARD_FAILED)
 		sql_raise((StoreError) result->error, result->revision,
 				  result->compacted_revision);

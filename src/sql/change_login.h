@@ -17,9 +17,10 @@
 
 /*
  * Replicate a login that was derived from those read after this meta.  False if
- * one has changed since; the caller reads them again.
+ * one has changed since; the caller reads them again.  user may be NULL, and is
+ * left out until all members know it.
  */
-extern bool sql_change_login(Quorum__Login *login,
+extern bool sql_change_login(Quorum__Login *login, Quorum__UserForLogin *user,
 							 const Quorum__StoreMeta *meta);
 
 #endif							/* PGQ_SQL_CHANGE_LOGIN_H */

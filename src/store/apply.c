@@ -34,7 +34,7 @@
 #include "store/counter.h"
 #include "store/sequential.h"
 #include "store/upkeep/alarms.h"
-#include "store/auth/auth.h"
+#include "store/auth/application.h"
 #include "store/command.h"
 #include "store/guard.h"
 #include "store/copy/import.h"
@@ -662,9 +662,13 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return apply_leased_batch(store, command->leased_batch);
 		case QUORUM__COMMAND__OP_IMPORT:
 			return apply_import(store, command->import);
-		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
+			error = policy_apply(store, command);
+			if (error == STORE_OK)
+				application_follow(store, command);
+			return error;
+		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_REVOCATION:
 			return policy_apply(store, command);
 		case QUORUM__COMMAND__OP_WATCH_CHANGE:
@@ -680,7 +684,7 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return apply_lease_checkpoint(store, command->lease_checkpoint,
 										  command->lease_index);
 		default:
-			return auth_apply(store, command);
+			return application_apply_auth(store, command);
 	}
 }
 

@@ -48,6 +48,9 @@
 /* From this cluster version on, all members know the command RevisionJump. */
 #define REVISION_JUMP_CLUSTER_VERSION	4
 
+/* From this one on, they know AuthClose, and users that follow a login. */
+#define APPLICATION_CLUSTER_VERSION		4
+
 /*
  * Maximum length of a key, in bytes.  The tree must take it with a lease id
  * before it and a zero byte after it.
@@ -137,6 +140,8 @@ typedef enum StoreError
 	STORE_NUMBER_OUT_OF_RANGE = 46,
 	/* keys with a lease of their own: another create revision than expected */
 	STORE_CONDITION_FAILED = 47,
+	/* users, continued: the command would part a user from its login */
+	STORE_FOLLOWS_LOGIN = 48,
 	/* imports */
 	STORE_IMPORT_NOT_EMPTY = 60,	/* store has keys, users or roles */
 	STORE_IMPORT_REVISION = 61, /* not above the store's revision */
@@ -161,6 +166,16 @@ typedef enum StoreError
  * always a user of this name that has this role.
  */
 #define STORE_ROOT				"root"
+
+/* The caller at a port that pg_quorum.anonymous has opened; no user */
+#define STORE_ANONYMOUS			"quorum_anonymous"
+
+/* Are the permissions of callers checked? */
+static inline bool
+store_checks_callers(const Quorum__StoreMeta *meta)
+{
+	return meta->auth_enabled || meta->is_closed;
+}
 
 /*
  * On whose behalf something is read.  user is the name of a user of the store.

@@ -327,7 +327,7 @@ execute_once(StoreTrial *trial, Relation tree, const StoreCaller *caller,
 	if (trial->auth_revision == 0)
 	{
 		trial->auth_revision = store->meta->auth_revision;
-		trial->auth_enabled = store->meta->auth_enabled;
+		trial->auth_enabled = store_checks_callers(store->meta);
 	}
 	error = store_permissions(tree, caller, &store->trial_permissions);
 	/* before any key is read: even an error tells something about them */

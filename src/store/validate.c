@@ -21,7 +21,7 @@
 #include "store/leases/leased_batch.h"
 #include "store/sequential.h"
 #include "store/upkeep/alarms.h"
-#include "store/auth/auth.h"
+#include "store/auth/application.h"
 #include "store/command.h"
 #include "store/mvcc/encoding.h"
 #include "store/copy/import.h"
@@ -292,7 +292,9 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
 		case QUORUM__COMMAND__OP_REVOCATION:
-			error = policy_is_valid(command) ? STORE_OK : STORE_INVALID_REQUEST;
+			error = policy_is_valid(command) &&
+				application_command_is_valid(command) ?
+				STORE_OK : STORE_INVALID_REQUEST;
 			break;
 		case QUORUM__COMMAND__OP_WATCH_CHANGE:
 			error = validate_watch_change(command->watch_change);
@@ -301,6 +303,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			error = alarms_validate(command->alarm);
 			break;
 		case QUORUM__COMMAND__OP_AUTH_ENABLE:
+		case QUORUM__COMMAND__OP_AUTH_CLOSE:
 		case QUORUM__COMMAND__OP_AUTH_DISABLE:
 		case QUORUM__COMMAND__OP_AUTH_USER_ADD:
 		case QUORUM__COMMAND__OP_AUTH_USER_DELETE:

@@ -45,8 +45,7 @@ my @client = (qw(pg_quorum client app --user nobody --prefix), $prefix, '--out',
 my (undef, $lines, $messages) = $host->run(\@client);
 my $config = Load($lines)->{etcd3};
 is_deeply($config->{hosts}, [$endpoint], 'the output is YAML, and has the members');
-like($messages, qr/auth on/, 'the command says that the prefix is not enforced yet');
-$host->pg_quorum(qw(auth on --yes));
+unlike($messages, qr/warning/, 'the command has no warning');
 is($host->must(\@client), $lines, 'a repetition prints the same');
 
 sub etcdctl
@@ -61,29 +60,19 @@ sub etcdctl
 
 like(etcdctl('put', "${prefix}a", 1), qr/^0 OK/, 'the client may use its prefix');
 like(etcdctl(qw(put other 1)), qr/permission denied/, 'and nothing else');
-like(
-	on('pg_quorum client app --prefix a/'),
-	qr/^1: .*has a password/,
-	'another folder does not lock it out');
-$host->sql("SELECT quorum.user_change_password('app', 'of a backup')");
+my $second = Load($host->must('cd /srv && pg_quorum client app'))->{etcd3};
+is($second->{password}, undef, 'another folder gets only a certificate');
 $host->write_file("$folder/app.password", "\xEF\xBB\xBF$config->{password}\r\n");
-like(
-	($host->run([ @client, '--yes' ]))[2],
-	qr/will get another password/,
-	'a change of the password is told');
-like(etcdctl('get', $prefix), qr/^0/, 'a repetition restores the password');
+is($host->must(\@client), $lines, 'a password that an editor has saved again stays');
+like(etcdctl('get', $prefix), qr/^0/, 'and works');
 unlike($host->server_log, qr/\Q$config->{password}/, 'which is not in the log');
 my $next = Load($host->must([ @client, qw(--new-password --yes) ]))->{etcd3};
 like(etcdctl('get', $prefix), qr/authentication failed/, '--new-password ends it');
 $config = $next;
+$host->pg_quorum(qw(auth on --yes));
 ($messages) = ($host->run([ map { $_ eq $prefix ? 'more/' : $_ } @client ]))[2];
 like($messages, qr/\A.*"more\/"\.\n.*keeps .*\Q$prefix\E\n?\z/, 'so are earlier prefixes');
 
-like(
-	on('pg_quorum role shop'),
-	qr/^0: .*no user for role "shop"/s,
-	'a role without a user is named');
-unlike(on('pg_quorum role app'), qr/no user/, 'but no other');
 like(
 	on('pg_quorum console --mode read'),
 	qr/needs a client certificate/,
@@ -135,9 +124,9 @@ ok(!$config->{use_proxies}, 'Patroni may ask for the members');
 like(post('cluster/member/list', {}, $_)->output, qr/clientURLs/, 'and needs no valid token for it')
   for undef, 'expired';
 like(
-	post('kv/range', { key => encode_base64($prefix, '') })->output,
-	qr/user name is empty/,
-	'but it does for its keys');
+	post('kv/range', { key => encode_base64('other', '') })->output,
+	qr/permission denied/,
+	'its certificate alone has its permissions');
 {
 	local @$config{qw(cert key)} = map { "/srv/files/web.$_" } qw(crt key);
 	like(

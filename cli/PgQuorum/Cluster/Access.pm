@@ -231,10 +231,10 @@ sub verify_restore
 
 # verify_members() after a client's role was dropped or its certificates were revoked.  Ends the
 # command if a member that works has not followed, and warns about the other ways in that the client
-# still has.  $facts is what auth_facts() returned before.
+# still has.
 sub verify_shut_out
 {
-	my ($member, $name, $facts) = @_;
+	my ($member, $name) = @_;
 	my %answer_of = verify_members($member, $name);
 	my @members = sort keys %answer_of;
 	if (my @open = grep { may_still_admit($member, $_, $answer_of{$_}, $name) } @members)
@@ -250,11 +250,6 @@ sub verify_shut_out
 		my $names = join(', ', @unprotected);
 		warning("etcd's API asks for neither a certificate nor a password on $names; "
 			  . 'see "pg_quorum serve" there');
-	}
-	if ($facts->{is_user})
-	{
-		warning("the store has a user \"$name\" too, whose password and tokens stay valid; "
-			  . "quorum.user_delete('$name') ends them");
 	}
 	return;
 }

@@ -52,7 +52,7 @@ sub differing_settings
 {
 	my ($member, %wanted) = @_;
 	my %running = running_settings($member);
-	return grep { $running{$_} ne $wanted{$_} } sort keys %wanted;
+	return grep { ($running{$_} // $wanted{$_}) ne $wanted{$_} } sort keys %wanted;
 }
 
 # ---------------------------------------------------------------------------

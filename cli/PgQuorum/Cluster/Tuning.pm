@@ -43,7 +43,7 @@ SQL
 # These concern a member's first start or its disk, or "serve" chooses them.
 my %IS_INDIVIDUAL = map { ($_ => 1) } qw(
   initial_cluster_state founding_quorum force_new_cluster keep_revisions etcd_enable_v2
-  allow_fsync_off allow_plain_listen client_cert_auth);
+  allow_fsync_off allow_plain_listen anonymous client_cert_auth);
 
 # Other texts are names, addresses and files of one member.
 my %IS_COMMON_TEXT = map { ($_ => 1) } qw(

@@ -1,5 +1,9 @@
 # PgQuorum::Command::Auth - the command "auth": switching the store's authentication on and off.
 #
+# A cluster that "create" has made is closed: permissions count, but --anonymous can open a port,
+# and a role that was made by hand needs no user.  "auth on" enables etcd's authentication, which
+# is strict: it admits nobody without a user.
+#
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
@@ -9,6 +13,7 @@ package PgQuorum::Command::Auth;
 
 use strict;
 use warnings;
+use PgQuorum::Backup::Contents;
 use PgQuorum::Base::Common;
 use PgQuorum::Cluster::Connected;
 use PgQuorum::Cluster::Majority;
@@ -22,6 +27,40 @@ SELECT quorum.user_grant_role('root', 'root');
 SELECT quorum.auth_enable();
 SQL
 
+# login_set() without a change gives a login its user.  It refuses a role that does not follow.
+use constant USERS_FOR_LOGINS_SQL => <<'SQL';
+SELECT quorum.login_set(name) FROM quorum.logins()
+WHERE NOT EXISTS (SELECT FROM pg_roles r WHERE rolname = name
+	AND (rolsuper OR NOT pg_has_role(r.oid, 'quorum_managed', 'MEMBER')));
+SQL
+
+# A role that was made by hand gets a user with all keys, so its privileges go on deciding.
+use constant USERS_FOR_OTHER_ROLES_SQL => <<'SQL';
+DO $$
+DECLARE
+	found record;
+BEGIN
+	FOR found IN
+		SELECT DISTINCT ON (r.rolname) r.rolname::text AS name, g.role, g.permission
+		FROM pg_roles r, pg_extension e, (VALUES (1, 'quorum_admin', 'root', NULL),
+			(2, 'quorum_writer', 'quorum_writer', 'readwrite'),
+			(3, 'quorum_reader', 'quorum_reader', 'read')) g (rank, privileges, role, permission)
+		WHERE extname = 'pg_quorum' AND r.rolname !~ '^(pg|quorum)_'
+			AND NOT pg_has_role(r.oid, extowner, 'USAGE') AND pg_has_role(r.oid, g.privileges, 'USAGE')
+			AND r.rolname NOT IN (SELECT l.name FROM quorum.logins() l
+				UNION SELECT unnest(u.mapped_roles || u.name) FROM quorum.users u)
+		ORDER BY r.rolname, g.rank
+	LOOP
+		IF found.role <> 'root' AND NOT EXISTS (SELECT FROM quorum.roles WHERE name = found.role) THEN
+			PERFORM quorum.role_add(found.role);
+			PERFORM quorum.role_grant_permission(found.role, found.permission, '', prefix => true);
+		END IF;
+		PERFORM quorum.user_add(found.name);
+		PERFORM quorum.user_grant_role(found.name, found.role);
+	END LOOP;
+END $$;
+SQL
+
 # The arguments of the command
 my %ENABLES = (on => 1, off => 0);
 
@@ -31,6 +70,38 @@ sub is_enabled
 	$outcome //= UNCHANGED;
 	my $query = 'SELECT enabled FROM quorum.auth_status()';
 	return PgQuorum::Cluster::Majority::change($member->must_run, $outcome, $query) eq 't' ? 1 : 0;
+}
+
+# The member need not have a majority.
+sub is_strict
+{
+	my ($member) = @_;
+	my $contents = PgQuorum::Backup::Contents->of_member($member);
+	fail("it is not known whether authentication is on: $contents->{unknown}")
+	  if $contents->{unknown};
+	return $contents->{auth} ? 1 : 0;
+}
+
+# Do the clients of this member's gateway need no user?  $settings are its running_settings().
+sub admits_anybody
+{
+	my ($member, $settings) = @_;
+	my $is_enabled = $member->try_sql(
+		'SET pg_quorum.keys_consistency = serializable; SELECT enabled FROM quorum.auth_status()');
+	return 1 if ($is_enabled // 'f') ne 't';
+	return 0 if ($settings->{'pg_quorum.anonymous'} // '') ne 'on';
+	return !PgQuorum::Backup::Contents->of_member($member)->{auth};
+}
+
+# After a restore.  A backup with etcd's authentication has the users that its roles were meant
+# to have.
+sub confine_restored_roles
+{
+	my ($member) = @_;
+	my $outcome = 'the restored roles have not got their users';
+	return if !is_enabled($member, $outcome) || is_strict($member);
+	PgQuorum::Cluster::Majority::change($member, $outcome, USERS_FOR_LOGINS_SQL);
+	return;
 }
 
 sub enables
@@ -51,8 +122,8 @@ sub lacks_root_password
 sub is_switched
 {
 	my ($member, undef, $word) = @_;
-	return 0 if enables($word) != is_enabled($member);
-	return !enables($word) || !lacks_root_password($member);
+	return !is_enabled($member) if !enables($word);
+	return is_enabled($member) && is_strict($member) && !lacks_root_password($member);
 }
 
 # Names that a query has returned in hexadecimal, one in each line
@@ -80,24 +151,8 @@ SQL
 	return printable_names($names);
 }
 
-# Warn of those roles for applications that authentication locks out; of all without a $name.
-sub warn_of_roles_without_user
-{
-	my ($member, $name) = @_;
-	my $query = 'SELECT enabled FROM quorum.auth_status()';
-	return if $member->answer('the users are not known', $query) ne 't';
-	for my $role (grep { $_ eq ($name // $_) } roles_without_user($member))
-	{
-		warning("authentication is on, and the store has no user for role \"$role\", "
-			  . "so its calls are refused\n"
-			  . "Hint: Make one with \"pg_quorum client $role --prefix PREFIX\", "
-			  . 'or with quorum.user_add() and quorum.user_grant_role().');
-	}
-	return;
-}
-
-# Name whom authentication would shut out, and ask if that may be anybody.  No client can log
-# in while it is off, so nobody knows which of them have a password.
+# Name whom authentication would shut out, and ask if that may be anybody.  Nobody knows which
+# clients have a password.
 sub announce_enabling
 {
 	my ($member, $option) = @_;
@@ -118,25 +173,39 @@ SQL
 	return;
 }
 
+sub switch_on
+{
+	my ($member, $option) = @_;
+	if (!is_enabled($member) || !is_strict($member))
+	{
+		PgQuorum::Cluster::Majority::change($member, UNCHANGED,
+			USERS_FOR_LOGINS_SQL . USERS_FOR_OTHER_ROLES_SQL);
+		announce_enabling($member, $option);
+		PgQuorum::Cluster::Majority::change($member, UNCHANGED, ENABLE_SQL);
+	}
+	PgQuorum::Command::RootPassword::give($member) if lacks_root_password($member);
+	return;
+}
+
 # "pg_quorum auth [on|off]"
 sub command
 {
 	my ($member, $option, $word) = @_;
-	if (defined $word && enables($word) != is_enabled($member))
+	if (defined $word && enables($word))
 	{
-		announce_enabling($member, $option) if enables($word);
-		my $sql = enables($word) ? ENABLE_SQL : 'SELECT quorum.auth_disable()';
-		PgQuorum::Cluster::Majority::change($member, UNCHANGED, $sql);
+		switch_on($member, $option);
 	}
-	if (defined $word && enables($word) && lacks_root_password($member))
+	elsif (defined $word && is_enabled($member))
 	{
-		PgQuorum::Command::RootPassword::give($member);
+		PgQuorum::Cluster::Majority::change($member, UNCHANGED, 'SELECT quorum.auth_disable()');
 	}
-	say_line(
-		is_enabled($member, 'it is not known whether authentication is on')
-		? 'Authentication is on: a client may use only the keys that its user is granted.'
-		: 'Authentication is off: each client may use all keys.');
-	warn_of_roles_without_user($member);
+	if (!is_enabled($member, 'it is not known whether authentication is on'))
+	{
+		return say_line('Authentication is off: each client may use all keys.');
+	}
+	say_line('Authentication is on: a client may use only the keys that its user is granted.');
+	say_line('A port with --anonymous would be open to all, until you run "pg_quorum auth on".')
+	  if !is_strict($member);
 	return;
 }
 

@@ -1,9 +1,11 @@
 # PgQuorum::Command::Client - the command "client": all that a client of etcd's API needs to get in.
 #
-# That is a user of the store, a role of the same name that may use prefixes, a certificate, and a
-# password.  The command makes only what is missing.  The password stays in the file NAME.password,
-# beside the certificate.  So a repetition prints the same lines, and after a restore it gives the
-# user the password that the client has.
+# That is its role, a certificate, and a password.  The command makes only what is missing.  The
+# password stays in the file NAME.password, beside the certificate, so a repetition prints the same
+# lines.  A role that has another password keeps that, and its client needs only the certificate.
+#
+# --prefix gives the role's user a permission.  It is not the prefix of "role", which would also
+# change the names of the keys in SQL.
 #
 # $option is the hash of the command's options.  $name has passed Roles::check_name().
 #
@@ -37,16 +39,30 @@ sub prefixes_of
 	return @{ $option->{prefix} // [] };
 }
 
+sub login_of
+{
+	my ($member, $name) = @_;
+	my %logins = PgQuorum::Command::Roles::logins($member);
+	return $logins{$name};
+}
+
 sub check_request
 {
 	my ($member, $option, $name) = @_;
 	fail('the user "root" is not for a client', 'Choose another name.') if $name eq 'root';
-	if (!prefixes_of($option))
+	my $is_user = "SELECT true FROM quorum.users WHERE name = '$name'";
+	if (   !prefixes_of($option)
+		&& !run_secretly($member->must_run, $is_user)
+		&& !login_of($member, $name))
 	{
 		fail('the client needs a prefix for its keys',
 			'Add --prefix. For Patroni that is its namespace and its scope: /service/demo/.');
 	}
-	$member->must_run;
+	my $login = login_of($member->must_run, $name);
+	if (prefixes_of($option) && $login && $login->{privileges} eq 'admin')
+	{
+		fail("a prefix cannot confine role \"$name\", which is an admin");
+	}
 	PgQuorum::Command::ClientCertificate::check_request($member, $option, $name);
 	return;
 }
@@ -74,10 +90,19 @@ sub kept_password
 		'Correct it, or remove it and add --new-password.');
 }
 
+sub is_in_place
+{
+	my ($option, $name) = @_;
+	return PgQuorum::Command::ClientCertificate::are_in_place($option,
+		password_file($option, $name));
+}
+
+# Write the password into the client's folder; remove its file if $password is undef.
 sub keep_password
 {
 	my ($option, $name, $password) = @_;
 	my $path = password_file($option, $name);
+	return -e $path ? remove_file($path) : () if !defined $password;
 	replace_files(
 		PgQuorum::Command::ClientCertificate::client_file($option, $path, "$password\n", oct(600)))
 	  or fail("could not write \"$path\": $!");
@@ -113,13 +138,14 @@ SQL
 	return first { !$is_shared{$_} } $name, map { "$name+$_" } 2 .. keys(%is_shared) + 1;
 }
 
-# What the store must have, in order.  Each is a condition in SQL, and the call that makes it true.
+# What the store must have for --prefix, in order.  Each is a condition in SQL, and the call that
+# makes it true.  A role that had all keys loses them last, so that it is never without its own.
 sub requirements
 {
-	my ($member, $option, $name, $password) = @_;
-	my $secret = PgQuorum::Member::quote($password);
+	my ($member, $option, $name) = @_;
+	return if !prefixes_of($option);
 	my $user = "SELECT FROM quorum.users WHERE name = '$name'";
-	my @requirements = ([ "EXISTS ($user)", "user_add('$name', $secret)" ]);
+	my @requirements = ([ "EXISTS ($user)", "user_add('$name')" ]);
 	for my $prefix (prefixes_of($option))
 	{
 		my $key = PgQuorum::Member::quote($prefix);
@@ -134,16 +160,10 @@ sub requirements
 			],
 			[ "EXISTS ($user AND '$role' = ANY (roles))", "user_grant_role('$name', '$role')" ]);
 	}
-
-	# A password can be checked only while authentication is enabled.
-	my $is_right = "CASE WHEN has_password AND (quorum.auth_status()).enabled "
-	  . "THEN quorum.user_check_password('$name', $secret) ELSE has_password END";
-	return (
-		@requirements,
-		[
-			"coalesce((SELECT $is_right FROM quorum.users WHERE name = '$name'), false)",
-			"user_change_password('$name', $secret)"
-		]);
+	my $all_keys =
+	  "SELECT FROM quorum.roles WHERE name = 'login:$name' AND key_bytes = decode('00', 'hex')";
+	return (@requirements,
+		[ "NOT EXISTS ($all_keys)", "user_revoke_role('$name', 'login:$name')" ]);
 }
 
 sub run_secretly
@@ -154,58 +174,94 @@ sub run_secretly
 		PgQuorum::Command::Roles::STOP_LOGGING . $sql);
 }
 
-# End the command rather than lock out a client of this name that has its files elsewhere.
-sub require_no_password
+sub user_has_password
+{
+	my ($member, $name) = @_;
+	return run_secretly($member, "SELECT has_password FROM quorum.users WHERE name = '$name'") eq
+	  't';
+}
+
+# Has the user this password?  That can be checked only while authentication is on.
+sub is_password_of
+{
+	my ($member, $name, $password) = @_;
+	my $secret = PgQuorum::Member::quote($password);
+	return run_secretly($member, <<"SQL") eq 't';
+SELECT CASE WHEN has_password AND (quorum.auth_status()).enabled
+	THEN quorum.user_check_password('$name', $secret) ELSE has_password END
+FROM quorum.users WHERE name = '$name'
+SQL
+}
+
+# Ask, and end the credentials that a copy of the client's folder has.
+sub revoke_credentials
 {
 	my ($member, $option, $name) = @_;
-	my $query = "SELECT has_password FROM quorum.users WHERE name = '$name'";
-	return if run_secretly($member, $query) ne 't';
-	return fail(
-		"the user \"$name\" has a password, which is not in \""
-		  . password_file($option, $name) . '"',
-		'Give each machine its own name, or copy the folder. --new-password ends the old one.');
-}
-
-# Before the user gets $password in place of another one: name its clients, and ask if there may be
-# any.  While authentication is off, only a password that is $is_new is known to be another one.
-sub confirm_password
-{
-	my ($member, $option, $name, $password, $is_new) = @_;
-	my $secret = PgQuorum::Member::quote($password);
-	my $differs = 'CASE WHEN has_password AND (quorum.auth_status()).enabled '
-	  . "THEN NOT quorum.user_check_password('$name', $secret) ELSE false END";
-	my $condition = $is_new ? 'has_password' : $differs;
-	return
-	  if run_secretly($member, "SELECT $condition FROM quorum.users WHERE name = '$name'") ne 't';
-
 	my $ask = sub {
-		plan("The user \"$name\" will get another password, and its present one will end.");
-		my $heading = 'These clients will need the new password, if they log in with one:';
+		plan("The present password and certificates of \"$name\" will end.");
+		my $heading = 'These clients will need the new files:';
 		confirm($option) if PgQuorum::Cluster::Connected::announce_name($member, $name, $heading);
 	};
-	return keep_stdout_for_data($ask);
+	keep_stdout_for_data($ask);
+	run_secretly($member, "SELECT quorum.login_revoke('$name')");
+	return;
 }
 
-# With $sets_password, the user gets the password even if it seems to have it.
-sub set_up_user
+# The password for the client's folder, or undef; and whether the cluster must be given it.  One
+# that the cluster has ended or changed must not come back from the folder.
+sub choose_password
 {
-	my ($member, $option, $name, $password, $sets_password) = @_;
-	my @requirements = requirements($member, $option, $name, $password);
-	my ($has_password, $change_password) = @{ pop @requirements };
-	my @steps = map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } @requirements;
-	my $is_right = run_secretly($member, join('', @steps, "SELECT $has_password")) =~ /^t\z/m;
-	return if $is_right && !$sets_password;
-	run_secretly($member, "SELECT quorum.$change_password");
+	my ($member, $option, $name) = @_;
+	my $replaces = $option->{'new-password'} && !$option->{'if-needed'};
+	my $kept = $replaces ? undef : kept_password($option, $name);
+	return ($kept, 0) if defined $kept && is_password_of($member, $name, $kept);
+
+	my $has_login = login_of($member, $name);
+	if ($has_login || user_has_password($member, $name))
+	{
+		return (undef, 0) if $has_login && !$option->{'new-password'};
+		fail(
+			"the user \"$name\" has a password, which is not in \""
+			  . password_file($option, $name) . '"',
+			'Give each machine its own name, or copy the folder. --new-password ends the old one.'
+		) if !$option->{'new-password'};
+		revoke_credentials($member, $option, $name);
+	}
+	undef $kept
+	  if run_secretly($member, "SELECT true FROM quorum.login_revocations() WHERE name = '$name'");
+	return ($kept // PgQuorum::Cluster::Trust::random_word(), 1);
+}
+
+# The permissions come before the login, which would otherwise begin with all keys.  A role that
+# was made by hand stays one, and gets only a user.
+sub set_up_role
+{
+	my ($member, $option, $name, $password, $is_new) = @_;
+	my @steps =
+	  map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } requirements($member, $option, $name);
+	run_secretly($member, join('', @steps)) if @steps;
+	if (!PgQuorum::Command::Roles::is_made_by_hand($member, $name))
+	{
+		my $needs_password = $is_new || !login_of($member, $name);
+		PgQuorum::Command::Roles::store_login($member, {}, $name,
+			$needs_password ? $password : undef);
+		PgQuorum::Command::Roles::apply_logins($member, $name);
+	}
+	return if !$is_new || is_password_of($member, $name, $password);
+	my $secret = PgQuorum::Member::quote($password);
+	run_secretly($member, "SELECT quorum.user_change_password('$name', $secret)");
 	return;
 }
 
 sub report_permissions
 {
 	my ($member, $option, $name) = @_;
-	my @prefixes = prefixes_of($option);
+	my @prefixes = prefixes_of($option) or return;
+	my $privileges = (login_of($member, $name) // {})->{privileges} // '';
+	my $actions = $privileges eq 'reader' ? 'read' : 'read and write';
 	for my $prefix (@prefixes)
 	{
-		relay("The user \"$name\" may read and write the keys that begin with \"$prefix\".\n");
+		relay("The user \"$name\" may $actions the keys that begin with \"$prefix\".\n");
 		my $role = role_for($member, $name, $prefix);
 		next if $role eq $name;
 		relay("That is by the role \"$role\", since other users have the role \"$name\".\n");
@@ -287,8 +343,7 @@ sub print_configuration
 		[ cacert => "$folder/ca.crt" ],
 		[ cert => "$folder/$name.crt" ],
 		[ key => "$folder/$name.key" ],
-		[ username => $name ],
-		[ password => $password ]);
+		defined $password ? ([ username => $name ], [ password => $password ]) : ());
 	say_line('etcd3:');
 	say_line("  $_->[0]: " . $json->encode($_->[1])) for @lines;
 	return;
@@ -302,12 +357,13 @@ sub is_set_up
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
-	return 0
-	  if !PgQuorum::Command::ClientCertificate::are_in_place($option,
-		password_file($option, $name));
+	my $kept = kept_password($option, $name);
+	return 0 if !defined $kept && (!login_of($member, $name) || $option->{'new-password'});
+	return 0 if defined $kept && !is_in_place($option, $name);
+	return 0 if defined $kept && !is_password_of($member, $name, $kept);
 	return 0 if !PgQuorum::Command::ClientCertificate::is_current($member, $option, $name);
-	my @requirements = requirements($member, $option, $name, kept_password($option, $name));
-	return run_secretly($member, 'SELECT ' . join(' AND ', map { $_->[0] } @requirements)) eq 't';
+	my @conditions = map { $_->[0] } requirements($member, $option, $name);
+	return run_secretly($member, 'SELECT ' . join(' AND ', 'true', @conditions)) eq 't';
 }
 
 # "pg_quorum client NAME".  The standard output gets only the lines of the configuration.
@@ -316,11 +372,7 @@ sub command
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
 	my @addresses = address_settings($member);
-	my $replaces_password = $option->{'new-password'} && !$option->{'if-needed'};
-	my $kept = $replaces_password ? undef : kept_password($option, $name);
-	require_no_password($member, $option, $name) if !defined $kept && !$option->{'new-password'};
-	my $password = $kept // PgQuorum::Cluster::Trust::random_word();
-	confirm_password($member, $option, $name, $password, !defined $kept);
+	my ($password, $is_new) = choose_password($member, $option, $name);
 
 	if (!PgQuorum::Command::ClientCertificate::stays($member, $option, $name))
 	{
@@ -330,12 +382,11 @@ sub command
 	PgQuorum::Command::ClientCertificate::require_readable($option, $name);
 
 	# The file comes before the store, so that no interruption loses the password.
-	my $is_kept = defined $kept
-	  && PgQuorum::Command::ClientCertificate::are_in_place($option, password_file($option, $name));
-	keep_password($option, $name, $password) if !$is_kept;
-	my $is_enforced = run_secretly($member, 'SELECT enabled FROM quorum.auth_status()') eq 't';
-	set_up_user($member, $option, $name, $password, !$is_enforced);
+	keep_password($option, $name, $password)
+	  if $is_new || !defined $password || !is_in_place($option, $name);
+	set_up_role($member, $option, $name, $password, $is_new);
 
+	my $is_enforced = run_secretly($member, 'SELECT enabled FROM quorum.auth_status()') eq 't';
 	report_permissions($member, $option, $name);
 	warning('it may do everything else too, until you run "pg_quorum auth on"') if !$is_enforced;
 	print_configuration($option, $name, $password, @addresses);

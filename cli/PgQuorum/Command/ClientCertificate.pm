@@ -260,6 +260,7 @@ sub command
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
+	PgQuorum::Command::Roles::make_role_for_certificate($member, $name) if $member->is_running;
 	my $has_backups = issue($member, $option, $name);
 	if ($has_backups)
 	{
@@ -272,9 +273,6 @@ sub command
 	say_line("Give the client ca.crt, $name.crt and $name.key:");
 	say_line(
 		"  etcdctl --endpoints $url --cacert ca.crt --cert $name.crt --key $name.key endpoint health"
-	);
-	say_line(
-		"Through etcd's API it may do everything, or what the user \"$name\" may if authentication is enabled."
 	);
 	return;
 }

@@ -34,6 +34,7 @@ use PgQuorum::Cluster::Remote;
 use PgQuorum::Cluster::Trust;
 use PgQuorum::Cluster::Tuning;
 use PgQuorum::Command::Actions;
+use PgQuorum::Command::Auth;
 use PgQuorum::Command::Doctor;
 use PgQuorum::Command::History;
 use PgQuorum::Command::Restore;
@@ -85,6 +86,9 @@ sub check_gateway_settings
 	my ($member, $option) = @_;
 	my %wanted = wanted_gateway_settings($member, $option);
 	my $differs = 0;
+
+	# The other settings show --anonymous too, also where an upgrade has left this one out.
+	delete $wanted{'pg_quorum.anonymous'};
 	for my $name (keys %wanted)
 	{
 		my $written = written_setting($member, $name) =~ tr/ //dr;
@@ -245,7 +249,9 @@ sub create
 
 	$member->start;
 	$member->settle;
+	$member->sql('SELECT quorum.auth_close()');
 	PgQuorum::Command::Restore::load_into_new_member($member, $option);
+	PgQuorum::Command::Auth::confine_restored_roles($member) if defined $option->{restore};
 	PgQuorum::Cluster::Peers::install_extension($member);
 
 	my $address = PgQuorum::Base::Address::with_port($member->{address}, $member->{port});

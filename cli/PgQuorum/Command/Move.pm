@@ -297,6 +297,7 @@ sub new_gateway_settings
 		# Keep the settings of TLS, so that the present clients are not locked out.
 		return %settings{'pg_quorum.listen_client_urls'};
 	}
+	$settings{'pg_quorum.anonymous'} = 'off' if $settings{'pg_quorum.trusted_ca_file'};
 	return %settings;
 }
 

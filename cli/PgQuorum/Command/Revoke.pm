@@ -96,7 +96,7 @@ sub revoke_client
 	}
 
 	plan(
-		"All certificates made for \"$name\" so far will be refused on all members, and its connections will end."
+		"The password and all certificates of \"$name\" will be refused on all members, and its connections will end."
 	);
 	my $may_be_connected =
 	  PgQuorum::Cluster::Connected::announce_name($member, $name,
@@ -113,16 +113,11 @@ sub revoke_client
 		$member,
 		'nothing was revoked',
 		"SELECT quorum.login_revoke('$name')");
-	PgQuorum::Cluster::Access::verify_shut_out($member, $name, $facts);
+	PgQuorum::Cluster::Access::verify_shut_out($member, $name);
 	PgQuorum::Command::Roles::apply_logins($member, '');
-	say_line(
-		"The certificates for \"$name\" are revoked. \"pg_quorum client-certificate $name\" makes a new one."
-	);
-	if ($login && $login->{method} eq 'password')
-	{
-		warning("role \"$name\" still logs in with its password; "
-			  . "\"pg_quorum role $name\" with --new-password or --drop ends that");
-	}
+	my $command = $login
+	  && $login->{method} eq 'password' ? "role $name --new-password" : "client-certificate $name";
+	say_line("All credentials of \"$name\" are revoked. \"pg_quorum $command\" makes a new one.");
 	return;
 }
 

@@ -1,7 +1,8 @@
-# PgQuorum::Command::Roles - the command "role": PostgreSQL roles for applications, on all members.
+# PgQuorum::Command::Roles - the command "role": applications, on all members and in all interfaces.
 #
 # Raft does not replicate PostgreSQL's roles.  So the cluster stores a "login" for each such role,
 # and every member creates, changes and drops its own role to match (src/member/logins/logins.c).
+# The store gives each login a user for etcd's API (src/store/auth/application.c).
 # Here a login is a hash:
 #
 #   privileges   "reader", "writer" or "admin"
@@ -20,7 +21,7 @@ package PgQuorum::Command::Roles;
 use strict;
 use warnings;
 use List::Util 'any';
-use MIME::Base64 'decode_base64';
+use MIME::Base64 qw(decode_base64 encode_base64);
 use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
 use PgQuorum::Base::Address;
 use PgQuorum::Base::Common;
@@ -32,11 +33,14 @@ use PgQuorum::Cluster::Trust;
 use PgQuorum::Command::Auth;
 use PgQuorum::Command::Drivers;
 use PgQuorum::Member;
+use PgQuorum::Migration;
 
 # The order of the privileges, and what each allows
 my %RANK = (reader => 1, writer => 2, admin => 3);
 my %ALLOWED_ACTIONS =
   (reader => 'read', writer => 'read and write', admin => 'read, write and manage');
+
+use constant BCRYPT_BYTES => 72;
 
 # SQL that keeps the following statements of its session out of the server's log
 use constant STOP_LOGGING => 'SET log_statement = none; SET log_min_error_statement = panic; '
@@ -141,9 +145,10 @@ sub logins
 
 sub describe_login
 {
-	my ($name, $login) = @_;
+	my ($name, $login, $prefix) = @_;
 	my $actions = $ALLOWED_ACTIONS{ $login->{privileges} };
-	return "Role \"$name\" may $actions the store, and logs in with a $login->{method}.";
+	my $keys = defined $prefix ? "the keys below \"$prefix\"" : 'the store';
+	return "Role \"$name\" may $actions $keys, and logs in with a $login->{method}.";
 }
 
 # Print a line for each setting of quorum.prefix that these roles have on this member.  Only a
@@ -207,7 +212,6 @@ sub drop_role
 	PgQuorum::Cluster::Majority::change($member, 'nothing was changed', '');
 	my %logins = logins($member);
 	my $has_existed = exists $logins{$name};
-	my $facts = PgQuorum::Cluster::Access::auth_facts($member, $name);
 	require_dropped_role($member, $name) if !$has_existed;
 	if ($has_existed)
 	{
@@ -222,7 +226,7 @@ sub drop_role
 		$member,
 		'the role was not dropped',
 		"SELECT quorum.login_drop('$name')");
-	PgQuorum::Cluster::Access::verify_shut_out($member, $name, $facts);
+	PgQuorum::Cluster::Access::verify_shut_out($member, $name);
 	apply_logins($member, $name);
 
 	my $not_revoked =
@@ -253,18 +257,61 @@ sub require_acceptable_role
 	return;
 }
 
+# What the cluster stores of a password: a verifier for SCRAM, and a hash for an etcd that is
+# restored from a backup.  bcrypt would not tell longer passwords apart.
+sub verifier_for
+{
+	my ($member, $password) = @_;
+	my $verifier = PgQuorum::Cluster::Trust::verifier($password);
+	return $verifier if length($password) > BCRYPT_BYTES;
+	return $verifier if !PgQuorum::Migration::has_applications($member);
+	my $salt = encode_base64(PgQuorum::Cluster::Trust::random_bytes(16), '') =~ tr{+=}{.}dr;
+	return "$verifier " . crypt($password, '$2a$10$' . $salt);
+}
+
+sub prefix_of
+{
+	my ($option) = @_;
+	return ($option->{prefix} // [])->[0];
+}
+
 # Store the login in the cluster.  An option that is not given, or an undef $password, keeps the
 # value that the login has.
 sub store_login
 {
 	my ($member, $option, $name, $password) = @_;
-	my $verifier = defined $password ? PgQuorum::Cluster::Trust::verifier($password) : undef;
+	my $verifier = defined $password ? verifier_for($member, $password) : undef;
 	my @values = ($name, $option->{privileges}, $verifier, $option->{certificate});
-	my $arguments = join(', ', map { defined $_ ? "'$_'" : 'NULL' } @values);
+	push(@values, prefix_of($option)) if defined prefix_of($option);
+	my $arguments = join(', ', map { defined $_ ? PgQuorum::Member::quote($_) : 'NULL' } @values);
 	PgQuorum::Cluster::Majority::change(
 		$member,
 		'the role was not changed',
 		STOP_LOGGING . "SELECT quorum.login_set($arguments)");
+	return;
+}
+
+# Has PostgreSQL a role of this name that is none of the cluster's?
+sub is_made_by_hand
+{
+	my ($member, $name) = @_;
+	my %logins = logins($member);
+	return !$logins{$name} && $member->sql("SELECT true FROM pg_roles WHERE rolname = '$name'");
+}
+
+# For "client-certificate": a new name becomes a writer.  With etcd's authentication, the operator
+# chooses what a name may do.
+sub make_role_for_certificate
+{
+	my ($member, $name) = @_;
+	my $is_known = "SELECT true FROM quorum.users WHERE name = '$name' UNION "
+	  . "SELECT true FROM pg_roles WHERE rolname = '$name'";
+	return if $name eq 'root';
+	return if PgQuorum::Cluster::Majority::change($member, 'no certificate was made', $is_known);
+	return if PgQuorum::Command::Auth::is_strict($member);
+	store_login($member, { certificate => 1 }, $name, undef);
+	apply_logins($member, $name);
+	say_line(describe_login($name, { privileges => 'writer', method => 'certificate' }));
 	return;
 }
 
@@ -300,39 +347,11 @@ sub show_connection_string
 	return;
 }
 
-# Warn of the access that the change from the login $old, which may be undef, to $new has not ended.
-sub warn_of_remaining_access
-{
-	my ($member, $name, $old, $new, $has_new_password) = @_;
-	if ($old && ($has_new_password || $old->{method} ne $new->{method}))
-	{
-		warning(
-			"open sessions of \"$name\" go on, and so do its certificates; \"pg_quorum revoke $name\" ends both"
-		);
-	}
-
-	# etcd's API ignores the privileges of a login.  Say so if the user has restricted them.
-	my $was_admin = $old && $old->{privileges} eq 'admin';
-	my $is_restricted =
-	  $new->{privileges} eq 'reader' || ($new->{privileges} eq 'writer' && $was_admin);
-	return if !$is_restricted || $new->{method} ne 'certificate';
-
-	my $facts = PgQuorum::Cluster::Access::auth_facts($member, $name);
-	my $allowed =
-	  $facts->{has_authentication}
-	  ? 'what the user of this name may do'
-	  : 'everything, until authentication is enabled';
-	warning(
-		"these privileges hold in SQL only: in etcd's API, a certificate for \"$name\" allows $allowed"
-	);
-	return;
-}
-
 # Tell the user what the role may do, and how applications connect.
 sub report_login
 {
 	my ($member, $option, $name, $login, $has_new_password) = @_;
-	say_line(describe_login($name, $login));
+	say_line(describe_login($name, $login, prefix_of($option)));
 	if ($login->{method} eq 'certificate')
 	{
 		say_line("\"pg_quorum client-certificate $name\" makes one.");
@@ -341,9 +360,33 @@ sub report_login
 	{
 		say_line('It keeps its password; --new-password makes another one.');
 	}
-	show_prefixes($member, $name);
+	show_prefixes($member, $name) if !defined prefix_of($option);
 	show_connection_string($member, $name, $login->{method}, $option->{driver});
 	return;
+}
+
+# Has the role this prefix and no other, in SQL and as its only permission?
+sub has_prefix
+{
+	my ($member, $name, $prefix) = @_;
+	my $wanted = PgQuorum::Member::quote("0 $prefix");
+	return $member->answer('the prefixes are not known', <<"SQL") eq 't';
+SELECT array_agg(setdatabase || ' ' || option_value) = ARRAY[$wanted]
+	AND EXISTS (SELECT FROM quorum.users WHERE name = '$name' AND roles = ARRAY['login:$name'])
+FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole, pg_options_to_table(setconfig)
+WHERE rolname = '$name' AND lower(option_name) = 'quorum.prefix'
+SQL
+}
+
+# An application that runs would lose sight of its keys and locks.
+sub announce_prefix
+{
+	my ($member, $option, $name) = @_;
+	my $prefix = prefix_of($option);
+	return if has_prefix($member, $name, $prefix);
+	plan(   "It will have the prefix \"$prefix\", and no other permission. "
+		  . 'Its present keys are not moved, and its sessions must connect again.');
+	return confirm($option);
 }
 
 # "role NAME": create the role, or change it as the options say.
@@ -351,6 +394,10 @@ sub create_or_change_role
 {
 	my ($member, $option, $name) = @_;
 	require_acceptable_role($member, $name);
+	if (defined prefix_of($option) && !PgQuorum::Migration::has_applications($member))
+	{
+		fail('--prefix needs a cluster whose upgrade is complete', 'See "pg_quorum doctor".');
+	}
 	my %logins_before = logins($member);
 	my $old = $logins_before{$name};
 
@@ -377,6 +424,8 @@ sub create_or_change_role
 		plan('Its sessions will end, because it loses privileges.');
 	}
 
+	announce_prefix($member, $option, $name) if $old && defined prefix_of($option);
+
 	# Show the password as soon as the cluster has it, because the later steps can fail.
 	store_login($member, $option, $name, $password);
 	say_line("Its password is shown only now:\n  $password") if $is_random;
@@ -395,8 +444,6 @@ sub create_or_change_role
 	my $has_new_password = defined $password;
 	report_login($member, $option, $name, $new, $has_new_password);
 	PgQuorum::Cluster::Access::verify_members($member, $name);
-	warn_of_remaining_access($member, $name, $old, $new, $has_new_password);
-	PgQuorum::Command::Auth::warn_of_roles_without_user($member, $name);
 	return;
 }
 
@@ -404,7 +451,7 @@ sub create_or_change_role
 sub show_existing_role
 {
 	my ($member, $option, $name) = @_;
-	return 0 if any { $option->{$_} } qw(privileges password new-password certificate);
+	return 0 if any { $option->{$_} } qw(privileges prefix password new-password certificate);
 	my %logins = logins($member);
 	return 0 if !$logins{$name};
 	report_login($member, $option, $name, $logins{$name}, 0);
@@ -424,7 +471,6 @@ sub list_roles
 	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
 	show_prefixes($member, keys %logins);
 	PgQuorum::Cluster::Access::warn_of_own_changes($member);
-	PgQuorum::Command::Auth::warn_of_roles_without_user($member);
 	return;
 }
 
@@ -437,10 +483,12 @@ sub check_options
 	# These go with any way to log in, but need a role that stays.
 	if ($option->{drop} || !defined $name)
 	{
-		push(@exclusive, grep { $option->{$_} } qw(privileges driver));
+		push(@exclusive, grep { $option->{$_} } qw(privileges prefix driver));
 	}
 	fail("--$exclusive[0] needs the name of a role") if @exclusive && !defined $name;
 	fail("--$exclusive[0] and --$exclusive[1] do not go together") if @exclusive > 1;
+
+	fail('a role has only one prefix') if @{ $option->{prefix} // [] } > 1;
 
 	# Each has the last line of the output.
 	if ($option->{driver} && $option->{'if-needed'})
@@ -477,6 +525,7 @@ sub is_as_asked
 	my $login = $logins{$name};
 	return !$login if $option->{drop};
 	return 0 if !$login || ($option->{privileges} // $login->{privileges}) ne $login->{privileges};
+	return 0 if defined prefix_of($option) && !has_prefix($member, $name, prefix_of($option));
 	return $login->{method} eq 'certificate' if $option->{certificate};
 	return $login->{method} eq 'password' if $option->{'new-password'};
 	return !$option->{password} || has_password($member, $name, given_password());

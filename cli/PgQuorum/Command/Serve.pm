@@ -20,6 +20,7 @@ use PgQuorum::Base::Common;
 use PgQuorum::Cluster::Connected;
 use PgQuorum::Member::Certificates;
 use PgQuorum::Cluster::Gateway 'running_settings';
+use PgQuorum::Command::Auth;
 use PgQuorum::Command::Restart;
 use PgQuorum::Usage::Options;
 
@@ -32,17 +33,20 @@ sub uses_tls
 # In words, who can use the gateway at a URL, given a reference to the running_settings()
 sub audience_of
 {
-	my ($text, $settings) = @_;
+	my ($text, $settings, $is_open) = @_;
 	my ($url) = PgQuorum::Base::ClientUrl::parse($text);
 	if ($url->{tls} && $settings->{'pg_quorum.trusted_ca_file'} ne '')
 	{
 		return 'clients with a certificate; "pg_quorum client-certificate NAME" makes one';
 	}
+	my $is_local = defined $url->{path} || PgQuorum::Base::ClientUrl::is_local($url);
+	if (!$is_local && !$url->{tls} && $settings->{'pg_quorum.allow_plain_listen'} ne 'on')
+	{
+		return 'nobody: plain HTTP for other machines needs "pg_quorum serve --anonymous"';
+	}
+	return 'clients with a name and a password; "pg_quorum role NAME" makes them' if !$is_open;
 	return 'the programs that may open this socket' if defined $url->{path};
-	return 'all programs on this machine' if PgQuorum::Base::ClientUrl::is_local($url);
-	return 'whoever reaches it'
-	  if $url->{tls} || $settings->{'pg_quorum.allow_plain_listen'} eq 'on';
-	return 'nobody: plain HTTP for other machines needs "pg_quorum serve --anonymous"';
+	return $is_local ? 'all programs on this machine' : 'whoever reaches it';
 }
 
 # Print a line for each URL of the running member's gateway, which says who can use it.  Returns
@@ -52,9 +56,10 @@ sub describe
 	my ($member) = @_;
 	my %settings = running_settings($member);
 	my @urls = PgQuorum::Base::ClientUrl::of_setting($settings{'pg_quorum.listen_client_urls'});
+	my $is_open = @urls && PgQuorum::Command::Auth::admits_anybody($member, \%settings);
 	for my $url (@urls)
 	{
-		my $audience = audience_of($url->{text}, \%settings);
+		my $audience = audience_of($url->{text}, \%settings, $is_open);
 		say_line("etcd's API at $url->{text} is for $audience.");
 	}
 	return scalar @urls;
@@ -131,6 +136,7 @@ sub wanted_settings
 	my ($member, $option, $urls) = @_;
 	return (
 		'pg_quorum.allow_plain_listen' => 'off',
+		'pg_quorum.anonymous' => 'off',
 		$member->gateway_settings($urls, $option->{anonymous}));
 }
 

@@ -82,7 +82,8 @@ our %OPTIONS = (
 	  { help => 'replace the keys of the store, except those with a lease, such as locks' },
 	everything => { help => 'also return to the users, roles, locks and leases of the backup' },
 
-	anonymous => { help => "serve etcd's API also to other machines that have no certificate" },
+	anonymous =>
+	  { help => "open etcd's API to all who reach it, without a certificate or password" },
 	out => {
 		value => 'FOLDER',
 		help => 'where to write the files (default: the folder NAME)'
@@ -393,12 +394,15 @@ our @COMMANDS = (
 	{
 		name => 'role',
 		heading => 'Manage clients',
-		summary => 'make, change or drop a PostgreSQL role for applications, on all members',
-		about => 'Members that are down or join later get it too. A new role gets a random '
+		summary => 'make, change or drop the role of an application, on all members',
+		about =>
+		  'It holds in SQL and in the API of etcd, also on members that join later. A new role gets a random '
 		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
-		options => [qw(privileges password new-password certificate driver drop yes if-needed)],
+		options =>
+		  [qw(prefix privileges password new-password certificate driver drop yes if-needed)],
+		help => { prefix => 'confine the role to the keys below this, such as shop/' },
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
 		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
@@ -436,7 +440,7 @@ our @COMMANDS = (
 	},
 	{
 		name => 'client',
-		summary => 'give a client such as Patroni a user, a prefix and a certificate',
+		summary => 'give a client such as Patroni its role and its files',
 		about => 'Makes what is missing, and prints the section "etcd3" for the configuration '
 		  . 'of Patroni. Other clients of etcd take the same values.',
 		arguments => ['NAME'],
@@ -447,8 +451,8 @@ our @COMMANDS = (
 	{
 		name => 'client-certificate',
 		summary => 'make a certificate and a key for a client',
-		about => "All members accept it: for etcd's API as the user NAME, and for the role "
-		  . 'NAME after "pg_quorum role NAME --certificate".',
+		about => "All members accept it for the role NAME: in etcd's API, and in SQL if that role "
+		  . 'logs in with a certificate. A new NAME becomes a role that may use all keys.',
 		arguments => ['NAME'],
 		options => [qw(out user days if-needed)],
 		not_etcd => 'Ask the authority of its --trusted-ca-file.',
@@ -456,8 +460,9 @@ our @COMMANDS = (
 	},
 	{
 		name => 'revoke',
-		summary => "withdraw a client's certificates, or a lost machine, on all members",
-		about => 'All earlier certificates for NAME are refused, and their connections end. '
+		summary => "end all credentials of a role, or a lost machine, on all members",
+		about =>
+		  'The password, tokens and certificates of NAME are refused, and its connections end. '
 		  . 'Without NAME, the revocations are listed.',
 		arguments => ['[NAME]'],
 		options => [qw(member earlier-authorities force yes if-needed)],

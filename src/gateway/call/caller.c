@@ -6,10 +6,10 @@
  * A token takes precedence over a certificate.  An invalid token is an error
  * even if there is a valid certificate.
  *
- * The common name of a certificate counts only for gRPC.  etcd's JSON gateway
- * is itself a client of etcd's gRPC server, which never sees the certificate
- * of the JSON client.  So etcd does not authenticate JSON clients by
- * certificate, and neither do we, except for MemberList.
+ * etcd's JSON gateway is itself a client of etcd's gRPC server, which never sees
+ * the certificate of the JSON client.  So with etcd's authentication, the common
+ * name counts only for gRPC and MemberList, as there.  But the certificate of an
+ * application is the same caller through each door.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -23,6 +23,7 @@
 #include "gateway/call/caller.h"
 #include "gateway/call/request.h"
 #include "gateway/token/token.h"
+#include "settings/settings.h"
 #include "store/auth/access.h"
 
 /*
@@ -66,32 +67,52 @@ caller_wait_end(CallerWait *wait)
 	wait->barrier = NULL;
 }
 
+static bool
+is_open(StoreAuthState auth)
+{
+	return !auth.enabled || (setting_anonymous && !auth.is_strict);
+}
+
+bool
+caller_must_authenticate(uint64 *auth_revision)
+{
+	StoreAuthState auth = store_auth_state(call_store());
+
+	*auth_revision = auth.revision;
+	return !is_open(auth);
+}
+
 /* caller_of_call(); also sets *enabled to whether authentication is on */
 static StoreError
 find_caller(const Call *call, StoreCaller *caller, bool *enabled)
 {
-	uint64		auth_revision;
+	StoreAuthState auth = store_auth_state(call_store());
 
 	memset(caller, 0, sizeof(*caller));
 	caller->user = "";
-	*enabled = store_auth_enabled(call_store(), &auth_revision);
-	if (likely(!*enabled))
-		return STORE_OK;
-
-	if (call->token != NULL)
+	*enabled = !is_open(auth);
+	if (!*enabled)
+	{
+		if (auth.enabled)
+			caller->user = STORE_ANONYMOUS;
+	}
+	else if (call->token != NULL)
 	{
 		TokenBearer bearer;
 
 		if (!token_check(call_store(), without_scheme(call->token),
-						 auth_revision, &bearer))
+						 auth.revision, &bearer))
 			return STORE_INVALID_AUTH_TOKEN;
 		caller->user = bearer.user;
 		caller->auth_revision = bearer.auth_revision;
 	}
-	else if (call->peer_user != NULL && !call->json)
+	else if (call->peer_user != NULL)
 	{
-		caller->user = pstrdup(call->peer_user);
-		caller->auth_revision = auth_revision;
+		StoreCaller certified = {.user = call->peer_user};
+
+		if (!call->json || !auth.is_strict ||
+			store_is_application(call_store(), &certified))
+			caller->user = pstrdup(call->peer_user);
 	}
 	return STORE_OK;
 }
@@ -108,13 +129,12 @@ StoreError
 caller_name_command(const Call *call, Quorum__Command *command)
 {
 	StoreCaller caller;
-	StorePermissions *permissions;
 	bool		enabled;
 	StoreError	error = find_caller(call, &caller, &enabled);
 
 	/* the user of a valid token exists */
 	if (error == STORE_OK && enabled && call->token == NULL)
-		error = store_permissions(call_store(), &caller, &permissions);
+		error = store_check_user(call_store(), &caller);
 	if (error == STORE_OK)
 	{
 		command->user = unconstify(char *, caller.user);
@@ -127,23 +147,18 @@ StoreError
 caller_require_user(const Call *call)
 {
 	StoreCaller caller;
-	StorePermissions *permissions;
 	StoreError	error = caller_of_call(call, &caller);
 
-	return error != STORE_OK ? error :
-		store_permissions(call_store(), &caller, &permissions);
+	return error != STORE_OK ? error : store_check_user(call_store(), &caller);
 }
 
 bool
 caller_has_user_certificate(const Call *call)
 {
 	StoreCaller caller = {.user = call->peer_user};
-	StorePermissions *permissions;
 
-	if (call->peer_user == NULL)
-		return false;
-	(void) store_auth_enabled(call_store(), &caller.auth_revision);
-	return store_permissions(call_store(), &caller, &permissions) == STORE_OK;
+	return call->peer_user != NULL &&
+		store_check_user(call_store(), &caller) == STORE_OK;
 }
 
 StoreError

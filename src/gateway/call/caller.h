@@ -30,6 +30,9 @@ typedef struct CallerWait
 extern bool caller_is_awaited(CallerWait *wait, const Call *call);
 extern void caller_wait_end(CallerWait *wait);
 
+/* Is authentication on for the clients of this gateway? */
+extern bool caller_must_authenticate(uint64 *auth_revision);
+
 /*
  * Find the user of a call: the user of its token, or else the common name of
  * the client's certificate, or else nobody.  For nobody, caller->user is "",

@@ -114,6 +114,8 @@ static const StoreText store_texts[] = {
 		"etcdserver: permission is not granted to the role"}},
 	{STORE_INVALID_AUTH_MANAGEMENT, {GRPC_INVALID_ARGUMENT,
 		"etcdserver: invalid auth management"}},
+	{STORE_FOLLOWS_LOGIN, {GRPC_FAILED_PRECONDITION,
+		"pg_quorum: this belongs to an application; use \"pg_quorum role\""}},
 	{STORE_ROLE_EMPTY, {GRPC_INVALID_ARGUMENT,
 		"etcdserver: role name is empty"}},
 	{STORE_PERMISSION_NOT_GIVEN, {GRPC_INVALID_ARGUMENT,

@@ -230,7 +230,7 @@ answer_status(Call *call)
 		errors_finish(call, error);
 		return;
 	}
-	response.enabled = store_auth_enabled(call_store(), &response.authrevision);
+	response.enabled = caller_must_authenticate(&response.authrevision);
 	header_fill(&header, header_revision());
 	response.header = &header;
 	call_reply(call, &response.base);

@@ -28,6 +28,7 @@
 #include "utils/memutils.h"
 
 #include "util/clock.h"
+#include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
 #include "gateway/services/authenticate.h"
@@ -256,7 +257,7 @@ queue_check(Call *call)
 {
 	uint64		auth_revision;
 
-	if (!store_auth_enabled(call_store(), &auth_revision))
+	if (!caller_must_authenticate(&auth_revision))
 		errors_finish(call, STORE_AUTH_NOT_ENABLED);
 	else if (((HashJob *) call->state)->password == NULL || tokens_are_off())
 		errors_finish(call, STORE_AUTH_FAILED);

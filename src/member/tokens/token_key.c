@@ -279,20 +279,21 @@ token_key_turn(void)
 	static const uint8 none[TOKEN_KEY_BYTES];
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	bool		known = member_token_key_number() != 0;
+	bool		needed = store_checks_callers(meta);
 
 	if (known &&
-		(!meta->auth_enabled ||
+		(!needed ||
 		 member_shared->token_key_enabled_at != meta->auth_enabled_at ||
 		 member_shared->token_key_cluster != worker->meta.cluster_id))
 	{
 		set_key(0, none);
 		known = false;
 	}
-	if (!meta->auth_enabled || worker->role == MEMBER_LEADER)
+	if (!needed || worker->role == MEMBER_LEADER)
 		stop_asking();
 	else if (!known)
 		ask();
-	if (!known && meta->auth_enabled && worker->role == MEMBER_LEADER)
+	if (!known && needed && worker->role == MEMBER_LEADER)
 		draw();
 }
 

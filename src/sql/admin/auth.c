@@ -35,6 +35,7 @@
 #include "sql/prefixed.h"
 #include "store/auth/access.h"
 #include "store/auth/password.h"
+#include "store/read/meta.h"
 
 /* ----------------------------------------------------------------
  *	Arguments
@@ -295,6 +296,22 @@ SQL_FUNCTION(quorum_auth_enable)
 		ETCDSERVERPB__AUTH_ENABLE_REQUEST__INIT;
 
 	sql_require_writable("auth_enable");
+	return execute(&request.base);
+}
+
+/* auth_close(): false until all members know how to */
+SQL_FUNCTION(quorum_auth_close)
+{
+	Quorum__AuthClose request = QUORUM__AUTH_CLOSE__INIT;
+	Relation	store;
+	uint32		cluster_version;
+
+	sql_require_writable("auth_close");
+	store = sql_begin_import_read(false);
+	cluster_version = store_read_meta(store)->format;
+	sql_end_read(store);
+	if (cluster_version < APPLICATION_CLUSTER_VERSION)
+		PG_RETURN_BOOL(false);
 	return execute(&request.base);
 }
 

@@ -30,11 +30,14 @@
 #include "member/trust/revocations.h"
 #include "member/logins/logins.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "settings/prefix_catalog.h"
 #include "settings/settings.h"
 #include "sql/change_login.h"
 #include "sql/sql.h"
 #include "sql/role_prefix.h"
+#include "store/auth/access.h"
+#include "store/auth/password.h"
 #include "store/read/meta.h"
 #include "util/clock.h"
 #include "util/reason.h"
@@ -45,6 +48,7 @@ typedef struct Stored
 	Quorum__StoreMeta *meta;
 	Quorum__Login *login;		/* a dropped one if there is none */
 	int64		next_stamp;		/* for a revocation */
+	Authpb__User *user;			/* NULL if there is none */
 } Stored;
 
 static void
@@ -93,6 +97,7 @@ begin_login(FunctionCallInfo fcinfo, const char *function)
 	Stored		stored;
 	Relation	store;
 	char	   *name;
+	uint64		auth_revision;
 
 	require_superuser();
 	sql_require_argument(fcinfo, 0, "name");
@@ -103,6 +108,7 @@ begin_login(FunctionCallInfo fcinfo, const char *function)
 	stored.login = policy_find_login(policy_read_logins(store), name);
 	stored.next_stamp = revocations_next_stamp(policy_read_revocations(store),
 											   name);
+	stored.user = store_find_user(store, name, &auth_revision);
 	sql_end_read(store);
 	if (stored.login == NULL)
 	{
@@ -154,9 +160,54 @@ adopt_prefixes(Quorum__Login *login)
 	login->n_prefixes = n;
 }
 
+/* The argument may have a hash for etcd's snapshots, which only the user gets */
+static void
+set_verifier(Quorum__Login *login, Quorum__UserForLogin *user, char *verifier)
+{
+	user->password = verifier;
+	login->verifier = pnstrdup(verifier, strcspn(verifier, " "));
+	/* a password must not get into the log */
+	if (get_password_type(login->verifier) != PASSWORD_TYPE_SCRAM_SHA_256 ||
+		!password_verifier_is_valid(verifier, strlen(verifier)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("verifier must be one of SCRAM-SHA-256")));
+}
+
+/* Give a login this prefix in all databases; with "", none */
+static void
+set_prefix(Quorum__Login *login, Quorum__UserForLogin *user, char *prefix)
+{
+	Quorum__RolePrefix **all = palloc((login->n_prefixes + 1) * sizeof(*all));
+	size_t		n = 1;
+
+	prefix_require_valid(prefix);
+	if (prefix[0] != '\0' &&
+		login->privileges == QUORUM__LOGIN__PRIVILEGES__ADMIN)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("a prefix cannot confine an admin"),
+				 errhint("Give the role the privileges of a writer or a reader.")));
+	all[0] = palloc(sizeof(Quorum__RolePrefix));
+	quorum__role_prefix__init(all[0]);
+	all[0]->role = login->name;
+	all[0]->prefix = prefix;
+	all[0]->origin = prefix[0] != '\0' ? PREFIX_SET : PREFIX_RESET;
+	for (size_t i = 0; i < login->n_prefixes; i++)
+	{
+		login->prefixes[i]->origin = PREFIX_RESET;
+		if (login->prefixes[i]->database[0] != '\0')
+			all[n++] = login->prefixes[i];
+	}
+	login->prefixes = all;
+	login->n_prefixes = n;
+	user->resets_permissions = true;
+}
+
 /* Change a login as the arguments say.  Returns whether it is new. */
 static bool
-edit_login(Quorum__Login *login, FunctionCallInfo fcinfo)
+edit_login(Quorum__Login *login, Quorum__UserForLogin *user,
+		   FunctionCallInfo fcinfo)
 {
 	bool		is_new = login->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED;
 	bool		has_verifier = !PG_ARGISNULL(2);
@@ -165,8 +216,6 @@ edit_login(Quorum__Login *login, FunctionCallInfo fcinfo)
 	logins_require_role(login->name);
 	if (is_new)
 		adopt_prefixes(login);
-	else
-		login->n_prefixes = 0;	/* they stay, also if they change meanwhile */
 	if (has_verifier ? certificate : is_new && !certificate)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -178,30 +227,51 @@ edit_login(Quorum__Login *login, FunctionCallInfo fcinfo)
 	if (certificate)
 		login->verifier = "";
 	else if (has_verifier)
-	{
-		login->verifier = sql_arg_string(fcinfo, 2);
-		/* a password must not get into the log */
-		if (get_password_type(login->verifier) != PASSWORD_TYPE_SCRAM_SHA_256)
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("verifier must be one of SCRAM-SHA-256")));
-	}
+		set_verifier(login, user, sql_arg_string(fcinfo, 2));
+	if (PG_NARGS() > 4 && !PG_ARGISNULL(4))
+		set_prefix(login, user, sql_arg_string(fcinfo, 4));
 	login->imported = false;
 	return is_new;
 }
 
-/* login_set(name, privileges, verifier, certificate): NULL changes nothing */
+static Quorum__UserForLogin *
+user_for_login(void)
+{
+	Quorum__UserForLogin *user = palloc(sizeof(*user));
+
+	quorum__user_for_login__init(user);
+	user->database = setting_database;
+	return user;
+}
+
+/*
+ * login_set(name, privileges, verifier, certificate [, prefix]): NULL changes
+ * nothing
+ */
 static Datum
 login_set(PG_FUNCTION_ARGS)
 {
+	Quorum__UserForLogin *user;
 	Stored		stored;
 	bool		is_new;
 
 	do
 	{
+		bool		had_certificate;
+
 		stored = begin_login(fcinfo, "login_set");
-		is_new = edit_login(stored.login, fcinfo);
-	} while (!sql_change_login(stored.login, stored.meta));
+		had_certificate = stored.login->verifier[0] == '\0';
+		user = user_for_login();
+		is_new = edit_login(stored.login, user, fcinfo);
+		if (is_new && strcmp(stored.login->name, STORE_ROOT) == 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_RESERVED_NAME),
+					 errmsg("role name \"%s\" is reserved", STORE_ROOT),
+					 errdetail("The store's user of this name may do everything.")));
+		/* etcd's API would go on admitting the certificates */
+		if (!is_new && had_certificate && stored.login->verifier[0] != '\0')
+			stored.login->revocation = stored.next_stamp;
+	} while (!sql_change_login(stored.login, user, stored.meta));
 	PG_RETURN_BOOL(is_new);
 }
 
@@ -221,6 +291,7 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	Stored		stored = begin_login(fcinfo, "login_drop");
 	Quorum__Login *login = stored.login;
 	bool		existed = login->privileges != LOGIN_DROPPED;
+	Quorum__Command *command;
 
 	/* what an import has dropped, another one could bring back */
 	if (!existed && !login->imported)
@@ -232,11 +303,34 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	/* a member that misses the drop must not give them to a later role */
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		login->prefixes[i]->origin = PREFIX_RESET;
-	(void) sql_execute(sql_command(&login->base));
+	command = sql_command(&login->base);
+	if (stored.meta->format >= APPLICATION_CLUSTER_VERSION)
+		command->user_for_login = user_for_login();
+	(void) sql_execute(command);
 	/* at once, or the next login_set() would adopt them from the old role */
 	if (login->n_prefixes > 0)
 		(void) logins_apply();
 	PG_RETURN_BOOL(existed);
+}
+
+/* End the passwords of a name.  False: its login has changed meanwhile. */
+static bool
+end_passwords(const Stored *stored)
+{
+	Etcdserverpb__AuthUserChangePasswordRequest request =
+		ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
+	Quorum__Login *login = stored->login;
+	bool		has_verifier = login->verifier[0] != '\0';
+
+	request.name = login->name;
+	if (stored->user != NULL && stored->user->password.len > 0 &&
+		(stored->user->application == NULL || !has_verifier))
+		(void) sql_execute(sql_command(&request.base));
+	if (!has_verifier)
+		return true;
+	login->verifier = password_unknown_verifier();
+	login->imported = false;
+	return sql_change_login(login, NULL, stored->meta);
 }
 
 /* login_revoke(name) */
@@ -254,6 +348,9 @@ quorum_login_revoke(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"%s\" is not the name of a client", revocation.name)));
+	/* first, or a session that ends could log in again */
+	while (!end_passwords(&stored))
+		stored = begin_login(fcinfo, "login_revoke");
 	(void) sql_execute(sql_command(&revocation.base));
 	PG_RETURN_BOOL(true);
 }
@@ -383,7 +480,8 @@ Datum
 quorum_login_problems(PG_FUNCTION_ARGS)
 {
 	Relation	store = sql_begin_import_read(false);
-	bool		has_users = store_read_meta(store)->auth_enabled;
+	StoreAuthState auth = store_auth_state(store);
+	bool		has_users = auth.is_strict || (auth.enabled && !setting_anonymous);
 	LoginProblem anonymous = {NULL, "anonymous"};
 	List	   *problems;
 	ListCell   *cell;

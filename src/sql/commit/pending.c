@@ -38,6 +38,7 @@
 #include "sql/commit/fences.h"
 #include "sql/commit/guarded.h"
 #include "sql/commit/pending.h"
+#include "sql/commit/writers.h"
 #include "store/auth/access.h"
 #include "store/command.h"
 #include "store/trial.h"
@@ -157,31 +158,42 @@ begin_change(Relation store)
 	MemoryContextSwitchTo(old);
 }
 
+/* Ends the read of the store */
+static Quorum__Result *
+execute_in_trial(Relation store, Quorum__Command *command, int64 snapshot,
+				 bool must_hold)
+{
+	Quorum__Result *result;
+
+	writers_note(store);
+	begin_change(store);
+	result = store_trial_execute(trial, store, sql_caller(store), command,
+								 snapshot, must_hold);
+	sql_end_read(store);
+	return result;
+}
+
 /*
  * Try a command out.  Only what it does to the trial is sent, so the trial must
  * not begin with the state of a member that is behind.  Otherwise a deletion
- * would miss keys.  And permissions are not checked again.
+ * would miss keys.
  *
  * After the first command, one that does not depend on the state needs no
- * further read barrier.
+ * further read barrier, unless this member may have missed its permission.  If
+ * the member has missed the loss of one, the commit fails.
  */
 static Quorum__Result *
 collect(Quorum__Command *command, int64 snapshot, bool depends, bool must_hold)
 {
 	bool		is_current = depends || trial == NULL;
 	Relation	store = guarded_begin_read(snapshot, !is_current, -1);
-	uint64		auth_revision;
-	Quorum__Result *result;
+	Quorum__Result *result = execute_in_trial(store, command, snapshot,
+											  must_hold);
 
-	if (!is_current && store_auth_enabled(store, &auth_revision))
-	{
-		sql_end_read(store);
-		store = sql_begin_read(false);
-	}
-	begin_change(store);
-	result = store_trial_execute(trial, store, sql_caller(store), command,
-								 snapshot, must_hold);
-	sql_end_read(store);
+	if (!is_current && (result->error == STORE_PERMISSION_DENIED ||
+						result->error == STORE_USER_EMPTY))
+		result = execute_in_trial(sql_begin_read(false), command, snapshot,
+								  must_hold);
 	return result;
 }
 
@@ -603,31 +615,32 @@ note_commit(int64 revision, size_t n_sequential)
 }
 
 /*
- * A change of users or roles cannot forbid the writes while authentication is
- * off, nor those of an administrator.  Otherwise a script that puts a key and
- * adds a user in one transaction could never commit.
+ * Let the command pass the changes of users and roles that take nothing from
+ * its writers.  Returns whether there were any, and all were such.
  */
-static void
+static bool
 accept_harmless_auth_change(Quorum__Command *command)
 {
 	Relation	store = sql_begin_read(true);
 	uint64		revision;
 	bool		enabled = store_auth_enabled(store, &revision);
+	bool		accepts = (revision != command->auth_revision ||
+						   enabled != command->auth_enabled) &&
+		writers_keep_permissions(store);
 
-	if ((revision != command->auth_revision ||
-		 enabled != command->auth_enabled) &&
-		store_check_admin(store, sql_caller(store)) == STORE_OK)
+	if (accepts)
 	{
 		command->auth_revision = revision;
 		command->auth_enabled = enabled;
 	}
 	sql_end_read(store);
+	return accepts;
 }
 
 /*
  * Send the writes.  The permissions of whoever made them have been checked; by
- * now the role may be another one.  If users or roles of the store have
- * changed since, or authentication was turned on, the store refuses the writes.
+ * now the role may be another one.  If they have lost permissions since, the
+ * store refuses the writes.
  *
  * The transaction may also have become read-only.  As for a table, that does
  * not affect its earlier writes.
@@ -642,7 +655,7 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	command.op_case = QUORUM__COMMAND__OP_TXN;
 	sequential_calls_attach(&command);
 	store_trial_name_auth(trial, &command);
-	accept_harmless_auth_change(&command);
+	(void) accept_harmless_auth_change(&command);
 	check_operations(TRIAL_MAX_OPERATIONS);
 	if (quorum__command__get_packed_size(&command) >
 		(size_t) setting_max_request_bytes)
@@ -651,7 +664,10 @@ send_writes(Etcdserverpb__TxnRequest *txn)
 	expiries_attach(txn);
 	local_commit_begin();
 	sent_write_expect();
-	result = guarded_commit(&command);
+	do
+		result = guarded_commit(&command);
+	while (result->error == STORE_AUTH_OLD_REVISION &&
+		   accept_harmless_auth_change(&command));
 	if (result->error != STORE_OK || !result->txn->succeeded)
 		expiries_revoke();
 	if (result->error == STORE_AUTH_OLD_REVISION)
@@ -726,6 +742,7 @@ pending_end_transaction(XactEvent event)
 			sequential_calls_truncate(0);
 			fences_forget();
 			expiries_forget();
+			writers_forget();
 			wrote_in = InvalidSubTransactionId;
 			break;
 		default:

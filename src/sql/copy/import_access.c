@@ -197,7 +197,7 @@ try_login(const Quorum__Login *wanted)
 	}
 	command = replacement(wanted, known != NULL ? known : &none);
 	command->login->imported = true;
-	if (!sql_change_login(command->login, cluster.meta))
+	if (!sql_change_login(command->login, NULL, cluster.meta))
 		return false;
 	if (wanted->privileges == LOGIN_DROPPED)
 		ereport(NOTICE,
@@ -292,10 +292,10 @@ import_report_users(const ImportUsers *before)
 	const ImportUsers *after;
 
 	/* until now, nobody was kept out */
-	if (!before->meta->auth_enabled)
+	if (!store_checks_callers(before->meta))
 		return;
 	after = import_read_users();
-	if (!after->meta->auth_enabled)
+	if (!store_checks_callers(after->meta))
 	{
 		ereport(WARNING,
 				(errmsg("the import has switched authentication off"),

@@ -21,12 +21,14 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "util/compat.h"
 #include "store/auth/auth.h"
+#include "store/auth/user.h"
 #include "store/mvcc/items.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
@@ -34,10 +36,10 @@
 #include "store/store_int.h"
 
 /*
- * Number of callers whose permissions a process caches.  Most processes act
- * for one or two.
+ * Number of callers whose permissions a process caches, each in the place that
+ * its name hashes to.  The gateway acts for all applications.
  */
-#define REMEMBERED_CALLERS	4
+#define REMEMBERED_CALLERS	256
 
 /* A cached caller and its permissions, in a memory context of its own */
 typedef struct Finding
@@ -50,11 +52,10 @@ typedef struct Finding
 	char	   *user;
 	char	   *role;
 	StoreError	error;			/* why there is no user for the caller */
-	StorePermissions *permissions;
+	const StorePermissions *permissions;
 } Finding;
 
 static Finding findings[REMEMBERED_CALLERS];
-static int	next_finding = 0;
 
 /* ----------------------------------------------------------------
  *	Reading items as of an auth revision
@@ -116,37 +117,40 @@ read_role(Relation tree, const char *name, uint64 auth_revision)
  * ----------------------------------------------------------------
  */
 
+/* The user that a caller names itself, or NULL */
+static const char *
+name_of(const StoreCaller *caller)
+{
+	return caller->user != NULL && caller->user[0] != '\0' ? caller->user : NULL;
+}
+
+static bool
+is_role(const StoreCaller *caller)
+{
+	return caller->role != NULL && caller->role[0] != '\0';
+}
+
 /*
  * Find the user that the caller stands for, as of an auth revision, by the
- * same rules as for commands (find_user() in auth_apply.c).  Returns NULL and
- * sets *error if there is none.
+ * same rules as for commands (find_permissions() in auth_apply.c).  Returns NULL
+ * if there is none, and sets *needs_user if the user map names one.
  */
 static Authpb__User *
 find_user(Relation tree, const StoreCaller *caller, uint64 auth_revision,
-		  StoreError *error)
+		  bool *needs_user)
 {
-	Authpb__User *user = NULL;
+	const char *name = name_of(caller);
 	uint32		len;
 
-	*error = STORE_OK;
-	if (caller->user != NULL && caller->user[0] != '\0')
+	if (name == NULL && is_role(caller))
 	{
-		user = read_user(tree, caller->user, auth_revision);
-		if (user == NULL)
-			*error = STORE_PERMISSION_DENIED;
-		return user;
+		name = read_item(tree, SPACE_USER_MAP, caller->role, auth_revision,
+						 &len);
+		*needs_user |= name != NULL;
+		if (name == NULL)
+			name = caller->role;
 	}
-	if (caller->role != NULL && caller->role[0] != '\0')
-	{
-		const char *mapped = read_item(tree, SPACE_USER_MAP, caller->role,
-									   auth_revision, &len);
-
-		user = read_user(tree, mapped != NULL ? mapped : caller->role,
-						 auth_revision);
-	}
-	if (user == NULL)
-		*error = STORE_USER_EMPTY;
-	return user;
+	return name != NULL ? read_user(tree, name, auth_revision) : NULL;
 }
 
 /*
@@ -156,10 +160,8 @@ find_user(Relation tree, const StoreCaller *caller, uint64 auth_revision,
 static StorePermissions *
 make_permissions(Relation tree, const Authpb__User *user, uint64 auth_revision)
 {
-	StorePermissions *permissions;
 	Authpb__Role **roles = palloc(Max(user->n_roles, 1) *
 								  sizeof(Authpb__Role *));
-	bool		everything = false;
 	int			nroles = 0;
 	size_t		i;
 
@@ -167,14 +169,10 @@ make_permissions(Relation tree, const Authpb__User *user, uint64 auth_revision)
 	{
 		Authpb__Role *role = read_role(tree, user->roles[i], auth_revision);
 
-		if (strcmp(user->roles[i], STORE_ROOT) == 0)
-			everything = true;
 		if (role != NULL)
 			roles[nroles++] = role;
 	}
-	permissions = permissions_make(roles, nroles);
-	permissions->everything = everything;
-	return permissions;
+	return user_permissions(user, roles, nroles);
 }
 
 static bool
@@ -185,6 +183,17 @@ same_name(const char *a, const char *b)
 	return strcmp(a, b) == 0;
 }
 
+static Finding *
+place_of(const StoreCaller *caller)
+{
+	const char *name = caller->user != NULL ? caller->user : caller->role;
+
+	if (name == NULL)
+		return &findings[0];
+	return &findings[hash_bytes((const unsigned char *) name, strlen(name)) %
+					 REMEMBERED_CALLERS];
+}
+
 /*
  * Look up the cache.  Returns NULL if the caller is not in it, or if its entry
  * belongs to an older state.
@@ -192,20 +201,15 @@ same_name(const char *a, const char *b)
 static Finding *
 remembered(Relation tree, const StoreCaller *caller, const MetaHead *head)
 {
-	int			i;
+	Finding    *finding = place_of(caller);
 
-	for (i = 0; i < REMEMBERED_CALLERS; i++)
-	{
-		Finding    *finding = &findings[i];
-
-		if (finding->context != NULL &&
-			finding->auth_revision == head->auth_revision &&
-			PgqRelNodeEquals(finding->file, PgqRelationNode(tree)) &&
-			finding->generation == head->generation &&
-			same_name(finding->user, caller->user) &&
-			same_name(finding->role, caller->role))
-			return finding;
-	}
+	if (finding->context != NULL &&
+		finding->auth_revision == head->auth_revision &&
+		PgqRelNodeEquals(finding->file, PgqRelationNode(tree)) &&
+		finding->generation == head->generation &&
+		same_name(finding->user, caller->user) &&
+		same_name(finding->role, caller->role))
+		return finding;
 	return NULL;
 }
 
@@ -224,10 +228,9 @@ forget(Finding *finding)
 static Finding *
 find_out(Relation tree, const StoreCaller *caller, MetaHead *head)
 {
-	Finding    *finding = &findings[next_finding];
+	Finding    *finding = place_of(caller);
 	MemoryContext context;
 
-	next_finding = (next_finding + 1) % REMEMBERED_CALLERS;
 	forget(finding);
 	context = AllocSetContextCreate(CurrentMemoryContext,
 									"pg_quorum permissions",
@@ -235,14 +238,18 @@ find_out(Relation tree, const StoreCaller *caller, MetaHead *head)
 	for (;;)
 	{
 		MemoryContext old_context = MemoryContextSwitchTo(context);
-		StorePermissions *permissions = NULL;
-		StoreError	error;
-		Authpb__User *user;
+		const StorePermissions *permissions = NULL;
+		StoreError	error = STORE_USER_EMPTY;
+		bool		needs_user = head->auth_is_strict;
+		Authpb__User *user = find_user(tree, caller, head->auth_revision,
+									   &needs_user);
 		MetaHead	after;
 
-		user = find_user(tree, caller, head->auth_revision, &error);
 		if (user != NULL)
 			permissions = make_permissions(tree, user, head->auth_revision);
+		if (name_of(caller) != NULL || is_role(caller))
+			error = user_judge(name_of(caller), permissions, needs_user,
+							   &permissions);
 		read_head(tree, &after);
 		if (after.auth_revision == head->auth_revision)
 		{
@@ -271,7 +278,7 @@ find_out(Relation tree, const StoreCaller *caller, MetaHead *head)
  */
 static StoreError
 caller_permissions(Relation tree, const StoreCaller *caller,
-				   const MetaHead *known, StorePermissions **permissions)
+				   const MetaHead *known, const StorePermissions **permissions)
 {
 	MetaHead	head = *known;
 	Finding    *finding = remembered(tree, caller, &head);
@@ -297,7 +304,7 @@ access_check(Relation tree, const StoreCaller *caller, const MetaHead *head,
 			 StoreAccess access, const char *key, uint32 key_len,
 			 const char *range_end, uint32 range_end_len)
 {
-	StorePermissions *permissions;
+	const StorePermissions *permissions;
 	StoreError	error;
 
 	if (!head->auth_enabled || caller == NULL)
@@ -330,7 +337,7 @@ store_check_access(Relation tree, const StoreCaller *caller, StoreAccess access,
  */
 static StoreError
 current_permissions(Relation tree, const StoreCaller *caller,
-					StorePermissions **permissions)
+					const StorePermissions **permissions)
 {
 	MetaHead	head;
 
@@ -343,9 +350,26 @@ current_permissions(Relation tree, const StoreCaller *caller,
 }
 
 StoreError
+store_check_user(Relation tree, const StoreCaller *caller)
+{
+	const StorePermissions *permissions;
+
+	return current_permissions(tree, caller, &permissions);
+}
+
+bool
+store_is_application(Relation tree, const StoreCaller *caller)
+{
+	const StorePermissions *permissions;
+
+	return current_permissions(tree, caller, &permissions) == STORE_OK &&
+		permissions != NULL && permissions->follows_login;
+}
+
+StoreError
 store_check_admin(Relation tree, const StoreCaller *caller)
 {
-	StorePermissions *permissions;
+	const StorePermissions *permissions;
 	StoreError	error = current_permissions(tree, caller, &permissions);
 
 	if (error != STORE_OK || permissions == NULL)
@@ -357,7 +381,7 @@ StoreError
 store_check_lease(Relation tree, const StoreCaller *caller, StoreAccess access,
 				  int64 id)
 {
-	StorePermissions *permissions;
+	const StorePermissions *permissions;
 	StoreError	error = current_permissions(tree, caller, &permissions);
 	StoreView	view;
 	int64		compacted;
@@ -365,6 +389,8 @@ store_check_lease(Relation tree, const StoreCaller *caller, StoreAccess access,
 
 	if (error != STORE_OK || permissions == NULL)
 		return error;
+	if (access == STORE_WRITE && permissions->only_reads)
+		return STORE_PERMISSION_DENIED;
 
 	/*
 	 * A compaction can remove the version of a key that is looked for, but only
@@ -407,13 +433,14 @@ StoreError
 store_permissions(Relation tree, const StoreCaller *caller,
 				  StorePermissions **permissions)
 {
-	StorePermissions *found;
+	const StorePermissions *found;
 	StoreError	error = current_permissions(tree, caller, &found);
 
 	*permissions = NULL;
 	if (error != STORE_OK || found == NULL || found->everything)
 		return error;
 	*permissions = palloc0(sizeof(StorePermissions));
+	(*permissions)->only_reads = found->only_reads;
 	copy_intervals(&(*permissions)->allowed[STORE_READ],
 				   &found->allowed[STORE_READ]);
 	copy_intervals(&(*permissions)->allowed[STORE_WRITE],
@@ -437,6 +464,15 @@ store_auth_enabled(Relation tree, uint64 *auth_revision)
 	read_head(tree, &head);
 	*auth_revision = head.auth_revision;
 	return head.auth_enabled;
+}
+
+StoreAuthState
+store_auth_state(Relation tree)
+{
+	MetaHead	head;
+
+	read_head(tree, &head);
+	return (StoreAuthState) {head.auth_enabled, head.auth_is_strict, head.auth_revision};
 }
 
 /* ----------------------------------------------------------------
@@ -546,7 +582,10 @@ store_read_auth(Relation tree, const StoreCaller *caller, StoreAuthList *list)
 		if (error == STORE_PERMISSION_DENIED)
 		{
 			/* a user without the role root sees itself and its own roles */
-			self = find_user(tree, caller, head.auth_revision, &error);
+			self = find_user(tree, caller, head.auth_revision,
+							 &head.auth_is_strict);
+			if (self != NULL)
+				error = STORE_OK;
 		}
 		else
 			self = NULL;

@@ -27,17 +27,22 @@ typedef enum StoreAccess
  * to every key of the range (etcd's range_end conventions), otherwise the
  * reason why not.  The read functions below check this by themselves; call it
  * only when reading on behalf of several callers at once.  store_check_admin()
- * checks whether the caller may do what needs the role root.
+ * checks whether the caller may do what needs the role root, and
+ * store_check_user() whether it is admitted at all.
  */
 extern StoreError store_check_access(Relation tree, const StoreCaller *caller,
 									 StoreAccess access,
 									 const char *key, uint32 key_len,
 									 const char *range_end,
 									 uint32 range_end_len);
+extern StoreError store_check_user(Relation tree, const StoreCaller *caller);
 extern StoreError store_check_admin(Relation tree, const StoreCaller *caller);
 
+/* reader: is the caller admitted, as a user that follows a login? */
+extern bool store_is_application(Relation tree, const StoreCaller *caller);
+
 /*
- * reader: the same for all keys that are attached to a lease.  STORE_OK if
+ * reader: store_check_access() for all keys that are attached to a lease.  STORE_OK if
  * there are none, or no such lease.  The time that this takes does not depend
  * on the number of keys.
  *
@@ -65,6 +70,15 @@ extern bool store_permits(const StorePermissions *permissions,
  * map, and when authentication is turned off.
  */
 extern bool store_auth_enabled(Relation tree, uint64 *auth_revision);
+
+/* reader: the same, and why it is on */
+typedef struct StoreAuthState
+{
+	bool		enabled;
+	bool		is_strict;		/* by etcd's switch: each caller needs a user */
+	uint64		revision;
+} StoreAuthState;
+extern StoreAuthState store_auth_state(Relation tree);
 
 /*
  * reader: users (Authpb__User *), roles (Authpb__Role *) and the user map

@@ -174,6 +174,88 @@ auth_set(Store *store, AuthItem *item, const char *data, uint32 len)
 	store->nchanges++;
 }
 
+/* A user, unpacked into the current memory context; NULL if there is none */
+Authpb__User *
+auth_get_user(Store *store, const char *name)
+{
+	AuthItem   *item = auth_find(&store->auth->tables[AUTH_USERS], name,
+								 strlen(name));
+
+	return item == NULL ? NULL : (Authpb__User *)
+		auth_unpack(&authpb__user__descriptor, item->data, item->len);
+}
+
+/* Make or replace a user or role; message NULL deletes it, if it exists */
+void
+auth_put(Store *store, int table, const char *name,
+		 const ProtobufCMessage *message)
+{
+	AuthTable  *items = &store->auth->tables[table];
+	size_t		len = 0;
+	char	   *packed = message != NULL ? pb_pack(message, &len) : NULL;
+
+	if (message != NULL || auth_find(items, name, strlen(name)) != NULL)
+		auth_set(store, auth_enter(store, items, name, strlen(name)), packed,
+				 len);
+}
+
+/*
+ * Delete the entries of the user map that lead to a deleted user.  Otherwise
+ * PostgreSQL roles would get the rights of a later user with the same name.
+ */
+void
+auth_end_mapping_to(Store *store, const char *user)
+{
+	AuthTable  *map = &store->auth->tables[AUTH_MAP];
+	int			i;
+
+	for (i = 0; i < map->n; i++)
+	{
+		AuthItem   *item = map->items[i];
+
+		if (item->data != NULL && strcmp(item->data, user) == 0)
+			auth_set(store, item, NULL, 0);
+	}
+}
+
+/* The position of a role among those of a user, or -1 */
+int
+auth_find_role_of(const Authpb__User *user, const char *role)
+{
+	size_t		i;
+
+	for (i = 0; i < user->n_roles; i++)
+	{
+		if (strcmp(user->roles[i], role) == 0)
+			return (int) i;
+	}
+	return -1;
+}
+
+/* The roles of a user are kept sorted */
+void
+auth_add_role_to(Authpb__User *user, char *role)
+{
+	char	  **roles = palloc((user->n_roles + 1) * sizeof(char *));
+	size_t		at;
+
+	for (at = 0; at < user->n_roles && strcmp(user->roles[at], role) < 0; at++)
+		roles[at] = user->roles[at];
+	roles[at] = role;
+	for (; at < user->n_roles; at++)
+		roles[at + 1] = user->roles[at];
+	user->roles = roles;
+	user->n_roles++;
+}
+
+void
+auth_remove_role_from(Authpb__User *user, int at)
+{
+	memmove(&user->roles[at], &user->roles[at + 1],
+			(user->n_roles - at - 1) * sizeof(char *));
+	user->n_roles--;
+}
+
 /* Begin a new auth revision, because a command has changed something */
 void
 auth_revise(Store *store)

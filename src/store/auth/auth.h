@@ -79,6 +79,13 @@ extern AuthItem *auth_enter(Store *store, AuthTable *table, const char *name,
 							uint32 len);
 extern void auth_set(Store *store, AuthItem *item, const char *data,
 					 uint32 len);
+extern Authpb__User *auth_get_user(Store *store, const char *name);
+extern void auth_put(Store *store, int table, const char *name,
+					 const ProtobufCMessage *message);
+extern void auth_end_mapping_to(Store *store, const char *user);
+extern int	auth_find_role_of(const Authpb__User *user, const char *role);
+extern void auth_add_role_to(Authpb__User *user, char *role);
+extern void auth_remove_role_from(Authpb__User *user, int at);
 extern void auth_revise(Store *store);
 extern void auth_write(Store *store, int table, ChangeSlice *slice);
 extern void auth_written(Store *store);

@@ -29,6 +29,7 @@
 #include "store/leases/leased_batch.h"
 #include "store/auth/auth.h"
 #include "store/auth/password.h"
+#include "store/auth/user.h"
 #include "util/pbmem.h"
 
 /* ----------------------------------------------------------------
@@ -157,23 +158,10 @@ save_message(Store *store, AuthItem *item, const ProtobufCMessage *message)
 	auth_set(store, item, packed, len);
 }
 
-static int
-find_role_of(const Authpb__User *user, const char *role)
-{
-	size_t		i;
-
-	for (i = 0; i < user->n_roles; i++)
-	{
-		if (strcmp(user->roles[i], role) == 0)
-			return (int) i;
-	}
-	return -1;
-}
-
 static bool
 has_root_role(const Authpb__User *user)
 {
-	return find_role_of(user, STORE_ROOT) >= 0;
+	return auth_find_role_of(user, STORE_ROOT) >= 0;
 }
 
 /* ----------------------------------------------------------------
@@ -206,37 +194,40 @@ permissions_of(Store *store, AuthItem *item)
 			roles[nroles++] = unpack_role(role);
 	}
 	old_context = MemoryContextSwitchTo(auth->permission_context);
-	item->permissions = permissions_make(roles, nroles);
+	item->permissions = user_permissions(user, roles, nroles);
 	MemoryContextSwitchTo(old_context);
-	item->permissions->everything = has_root_role(user);
 	item->permissions_revision = store->meta->auth_revision;
 	return item->permissions;
 }
 
-/*
- * Find the user on whose behalf a command is executed.  A user named in the
- * command must exist.  A PostgreSQL role need not stand for any user.
- */
+/* Find the permissions of the caller on whose behalf a command is executed */
 static StoreError
-find_user(Store *store, const Quorum__Command *command, AuthItem **user)
+find_permissions(Store *store, const Quorum__Command *command,
+				 const StorePermissions **permissions)
 {
-	*user = NULL;
-	if (command->user[0] != '\0')
+	const char *name = command->user[0] != '\0' ? command->user : NULL;
+	bool		needs_user = store->meta->auth_enabled;
+	AuthItem   *user;
+
+	if (name != NULL)
 	{
 		if (command->auth_revision != 0 &&
 			command->auth_revision < store->meta->auth_revision)
 			return STORE_AUTH_OLD_REVISION;
-		*user = find_item(store, AUTH_USERS, command->user);
-		return *user != NULL ? STORE_OK : STORE_PERMISSION_DENIED;
+		user = find_item(store, AUTH_USERS, name);
 	}
-	if (command->role[0] != '\0')
+	else if (command->role[0] != '\0')
 	{
 		AuthItem   *mapped = find_item(store, AUTH_MAP, command->role);
 
-		*user = find_item(store, AUTH_USERS, mapped != NULL ? mapped->data :
-						  command->role);
+		user = find_item(store, AUTH_USERS, mapped != NULL ? mapped->data :
+						 command->role);
+		needs_user |= mapped != NULL;
 	}
-	return *user != NULL ? STORE_OK : STORE_USER_EMPTY;
+	else
+		return STORE_USER_EMPTY;
+	return user_judge(name, user != NULL ? permissions_of(store, user) : NULL,
+					  needs_user, permissions);
 }
 
 static bool
@@ -469,11 +460,11 @@ permit_command(Store *store, const StorePermissions *permissions,
 				 permits_leases(store, permissions, &leases));
 			break;
 		case QUORUM__COMMAND__OP_LEASE_GRANT:
-			permitted = true;
+			permitted = !permissions->only_reads;
 			break;
 		case QUORUM__COMMAND__OP_LEASE_REVOKE:
-			permitted = permits_lease(store, permissions,
-									  command->lease_revoke->id);
+			permitted = !permissions->only_reads &&
+				permits_lease(store, permissions, command->lease_revoke->id);
 			break;
 		case QUORUM__COMMAND__OP_INCREMENT:
 			permitted = permits(permissions, STORE_READ,
@@ -524,20 +515,20 @@ permit_command(Store *store, const StorePermissions *permissions,
 StoreError
 auth_permit(Store *store, const Quorum__Command *command)
 {
-	AuthItem   *user;
+	const StorePermissions *permissions;
 	StoreError	error;
 
 	if (command->internal)
 		return command->auth_revision == 0 ||
 			(command->auth_revision == store->meta->auth_revision &&
-			 (command->auth_enabled || !store->meta->auth_enabled)) ?
+			 (command->auth_enabled || !store_checks_callers(store->meta))) ?
 			STORE_OK : STORE_AUTH_OLD_REVISION;
-	if (likely(!store->meta->auth_enabled))
+	if (!store_checks_callers(store->meta))
 		return STORE_OK;
-	error = find_user(store, command, &user);
+	error = find_permissions(store, command, &permissions);
 	if (error != STORE_OK)
 		return error;
-	return permit_command(store, permissions_of(store, user), command);
+	return permit_command(store, permissions, command);
 }
 
 /*
@@ -584,20 +575,32 @@ enable(Store *store)
 	if (store->meta->auth_enabled)
 		return STORE_OK;
 	error = auth_has_root(store);
-	if (error == STORE_OK)
-	{
-		store->meta->auth_enabled = true;
+	if (error != STORE_OK)
+		return error;
+	/* callers without a user lose their permissions, but tokens stay valid */
+	if (store->meta->is_closed)
+		auth_revise(store);
+	else
 		store->meta->auth_enabled_at = store->meta->auth_revision;
-	}
-	return error;
+	store->meta->auth_enabled = true;
+	return STORE_OK;
+}
+
+static StoreError
+close_store(Store *store)
+{
+	if (!store_checks_callers(store->meta))
+		store->meta->auth_enabled_at = store->meta->auth_revision;
+	store->meta->is_closed = true;
+	return STORE_OK;
 }
 
 static StoreError
 disable(Store *store)
 {
-	if (store->meta->auth_enabled)
+	if (store_checks_callers(store->meta))
 	{
-		store->meta->auth_enabled = false;
+		store->meta->auth_enabled = store->meta->is_closed = false;
 		auth_revise(store);
 	}
 	return STORE_OK;
@@ -622,25 +625,6 @@ user_add(Store *store, const Etcdserverpb__AuthUserAddRequest *request)
 	return STORE_OK;
 }
 
-/*
- * Delete the entries of the user map that lead to a deleted user.  Otherwise
- * PostgreSQL roles would get the rights of a later user with the same name.
- */
-static void
-end_mapping_to(Store *store, const char *user)
-{
-	AuthTable  *map = &store->auth->tables[AUTH_MAP];
-	int			i;
-
-	for (i = 0; i < map->n; i++)
-	{
-		AuthItem   *item = map->items[i];
-
-		if (item->data != NULL && strcmp(item->data, user) == 0)
-			auth_set(store, item, NULL, 0);
-	}
-}
-
 static StoreError
 user_delete(Store *store, const char *name)
 {
@@ -652,7 +636,7 @@ user_delete(Store *store, const char *name)
 	if (item == NULL)
 		return STORE_USER_NOT_FOUND;
 	auth_set(store, item, NULL, 0);
-	end_mapping_to(store, name);
+	auth_end_mapping_to(store, name);
 	auth_revise(store);
 	return STORE_OK;
 }
@@ -682,8 +666,6 @@ user_grant_role(Store *store,
 {
 	AuthItem   *item = find_item(store, AUTH_USERS, request->user);
 	Authpb__User *user;
-	char	  **roles;
-	size_t		at;
 
 	if (item == NULL)
 		return STORE_USER_NOT_FOUND;
@@ -691,19 +673,10 @@ user_grant_role(Store *store,
 		find_item(store, AUTH_ROLES, request->role) == NULL)
 		return STORE_ROLE_NOT_FOUND;
 	user = unpack_user(item);
-	if (find_role_of(user, request->role) >= 0)
+	if (auth_find_role_of(user, request->role) >= 0)
 		return STORE_OK;
 
-	/* roles are kept sorted */
-	roles = palloc((user->n_roles + 1) * sizeof(char *));
-	for (at = 0; at < user->n_roles &&
-		 strcmp(user->roles[at], request->role) < 0; at++)
-		roles[at] = user->roles[at];
-	roles[at] = request->role;
-	for (; at < user->n_roles; at++)
-		roles[at + 1] = user->roles[at];
-	user->roles = roles;
-	user->n_roles++;
+	auth_add_role_to(user, request->role);
 	if (!message_fits(&user->base))
 		return STORE_REQUEST_TOO_LARGE;
 	save_message(store, item, &user->base);
@@ -714,9 +687,7 @@ user_grant_role(Store *store,
 static void
 take_role(Store *store, AuthItem *item, Authpb__User *user, int at)
 {
-	memmove(&user->roles[at], &user->roles[at + 1],
-			(user->n_roles - at - 1) * sizeof(char *));
-	user->n_roles--;
+	auth_remove_role_from(user, at);
 	save_message(store, item, &user->base);
 }
 
@@ -735,7 +706,7 @@ user_revoke_role(Store *store,
 	if (item == NULL)
 		return STORE_USER_NOT_FOUND;
 	user = unpack_user(item);
-	at = find_role_of(user, request->role);
+	at = auth_find_role_of(user, request->role);
 	if (at < 0)
 		return STORE_ROLE_NOT_GRANTED;
 	take_role(store, item, user, at);
@@ -779,7 +750,7 @@ role_delete(Store *store, const char *name)
 		if (users->items[i]->data == NULL)
 			continue;
 		user = unpack_user(users->items[i]);
-		at = find_role_of(user, name);
+		at = auth_find_role_of(user, name);
 		if (at >= 0)
 			take_role(store, users->items[i], user, at);
 	}
@@ -964,6 +935,8 @@ auth_apply(Store *store, const Quorum__Command *command)
 	{
 		case QUORUM__COMMAND__OP_AUTH_ENABLE:
 			return enable(store);
+		case QUORUM__COMMAND__OP_AUTH_CLOSE:
+			return close_store(store);
 		case QUORUM__COMMAND__OP_AUTH_DISABLE:
 			return disable(store);
 		case QUORUM__COMMAND__OP_AUTH_USER_ADD:

@@ -173,6 +173,22 @@ password_verifier_of_text(const char *password)
 	return build_verifier(password);
 }
 
+char *
+password_unknown_verifier(void)
+{
+	char		random[33];
+	int			i;
+
+	if (!pg_strong_random(random, sizeof(random)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INTERNAL_ERROR),
+				 errmsg("could not generate a random password")));
+	for (i = 0; i < (int) sizeof(random) - 1; i++)
+		random[i] = 'a' + (uint8) random[i] % 26;
+	random[sizeof(random) - 1] = '\0';
+	return build_scram(random);
+}
+
 /*
  * A verifier of a random password, made once in each process.  It is checked
  * if there is no such user, so that this takes the same time as a wrong
@@ -184,20 +200,8 @@ nobodys_verifier(void)
 	static char *verifier = NULL;
 
 	if (verifier == NULL)
-	{
-		char		random[33];
-		int			i;
-
-		if (!pg_strong_random(random, sizeof(random)))
-			ereport(ERROR,
-					(errcode(ERRCODE_INTERNAL_ERROR),
-					 errmsg("could not generate a random password")));
-		for (i = 0; i < (int) sizeof(random) - 1; i++)
-			random[i] = 'a' + (uint8) random[i] % 26;
-		random[sizeof(random) - 1] = '\0';
 		verifier = MemoryContextStrdup(TopMemoryContext,
-									   build_scram(random));
-	}
+									   password_unknown_verifier());
 	return verifier;
 }
 

@@ -75,4 +75,7 @@ extern StoreError password_authenticate(Relation store, const char *user,
 										uint64 *auth_revision,
 										const char **verifier);
 
+/* A palloc'd verifier of SCRAM-SHA-256 whose password nobody knows */
+extern char *password_unknown_verifier(void);
+
 #endif							/* PGQ_STORE_PASSWORD_H */

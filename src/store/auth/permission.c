@@ -240,3 +240,27 @@ store_permits(const StorePermissions *permissions, StoreAccess access,
 	}
 	return false;
 }
+
+/*
+ * permissions_cover
+ *		Does wide allow all access to keys that narrow allows?  NULL allows all.
+ */
+bool
+permissions_cover(const StorePermissions *wide, const StorePermissions *narrow)
+{
+	for (int access = STORE_READ; access <= STORE_WRITE; access++)
+	{
+		if (narrow == NULL && !store_permits(wide, access, "", 0, "", 1))
+			return false;
+		for (int i = 0; narrow != NULL && i < narrow->allowed[access].n; i++)
+		{
+			const KeyInterval *part = &narrow->allowed[access].intervals[i];
+
+			if (!store_permits(wide, access, part->start, part->start_len,
+							   part->open ? "" : part->end,
+							   part->open ? 1 : part->end_len))
+				return false;
+		}
+	}
+	return true;
+}

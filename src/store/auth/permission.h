@@ -36,6 +36,10 @@ typedef struct IntervalSet
 struct StorePermissions
 {
 	bool		everything;		/* the user has the role root */
+	bool		follows_login;
+	bool		only_reads;		/* not even a lease without keys is its own */
+	bool		is_for_sql;		/* see Application in authpb.proto */
+	bool		is_suspended;	/* it waits for its login */
 	IntervalSet allowed[2];		/* indexed by StoreAccess */
 };
 
@@ -44,6 +48,8 @@ extern bool permission_range_is_valid(const char *key, uint32 key_len,
 									  uint32 range_end_len);
 extern StorePermissions *permissions_make(Authpb__Role *const *roles,
 										  int nroles);
+extern bool permissions_cover(const StorePermissions *wide,
+							  const StorePermissions *narrow);
 extern const KeyInterval *permission_around(const StorePermissions *permissions,
 											StoreAccess access,
 											const char *key, uint32 key_len);

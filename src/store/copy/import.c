@@ -67,7 +67,7 @@
 #include "storage/damage.h"
 #include "util/fault.h"
 #include "store/upkeep/alarms.h"
-#include "store/auth/auth.h"
+#include "store/auth/application.h"
 #include "store/command.h"
 #include "store/copy/carry.h"
 #include "store/copy/copy.h"
@@ -503,7 +503,7 @@ store_plan_import(const Quorum__StoreMeta *meta, bool occupied,
 
 /* Are there users, roles or entries of the user map? */
 static bool
-has_auth_items(Store *store)
+has_auth_items(Store *store, const List *kept)
 {
 	int			table;
 	int			i;
@@ -512,7 +512,9 @@ has_auth_items(Store *store)
 	{
 		for (i = 0; i < store->auth->tables[table].n; i++)
 		{
-			if (store->auth->tables[table].items[i]->data != NULL)
+			AuthItem   *item = store->auth->tables[table].items[i];
+
+			if (item->data != NULL && !list_member_ptr(kept, item))
 				return true;
 		}
 	}
@@ -532,7 +534,7 @@ remove_keys(Store *store)
 }
 
 static void
-remove_auth(Store *store)
+remove_auth(Store *store, const List *kept)
 {
 	int			table;
 	int			i;
@@ -543,14 +545,14 @@ remove_auth(Store *store)
 		{
 			AuthItem   *item = store->auth->tables[table].items[i];
 
-			if (item->data != NULL)
+			if (item->data != NULL && !list_member_ptr(kept, item))
 				auth_set(store, item, NULL, 0);
 		}
 	}
 }
 
 static void
-put_auth(Store *store, const Quorum__CopyAuth *auth)
+put_auth(Store *store, const Quorum__CopyAuth *auth, const List *kept)
 {
 	int			table = auth->kind == QUORUM__COPY_AUTH__KIND__ROLE ?
 		AUTH_ROLES :
@@ -558,9 +560,16 @@ put_auth(Store *store, const Quorum__CopyAuth *auth)
 	AuthItem   *item = auth_enter(store, &store->auth->tables[table],
 								  (const char *) auth->name.data,
 								  (uint32) auth->name.len);
+	const Quorum__StoreMeta *meta = store->meta;
 
+	if (list_member_ptr(kept, item))
+		return;
 	auth_set(store, item, (const char *) auth->value.data,
 			 (uint32) auth->value.len);
+	/* a cluster with logins of its own may have dropped that of this user */
+	if (table == AUTH_USERS && meta->format >= APPLICATION_CLUSTER_VERSION &&
+		meta->logins_index != 0 && !meta->awaits_contents)
+		application_suspend(store, item);
 }
 
 /*
@@ -602,7 +611,7 @@ put_key(Store *store, const Quorum__CopyKey *key, int64 shift, int64 place)
 }
 
 static void
-put_portions(Store *store, int64 shift)
+put_portions(Store *store, int64 shift, const List *kept)
 {
 	MemoryContext context = AllocSetContextCreate(store->scratch,
 												  "quorum import",
@@ -617,7 +626,7 @@ put_portions(Store *store, int64 shift)
 		const Quorum__CopyChunk *chunk = read_portion(store, number);
 
 		for (i = 0; i < chunk->n_auth; i++)
-			put_auth(store, chunk->auth[i]);
+			put_auth(store, chunk->auth[i], kept);
 		for (i = 0; i < chunk->n_leases; i++)
 			put_lease(store, chunk->leases[i]);
 		if (chunk->n_keys > 0 && store->meta->import->key_set != 0)
@@ -777,12 +786,13 @@ put_rest(Store *store, int64 shift)
 {
 	Quorum__StoreMeta *meta = store->meta;
 	bool		auth_enabled = meta->import->auth_enabled;
-	bool		had_auth = has_auth_items(store);
+	List	   *kept = application_items(store);
+	bool		had_auth = has_auth_items(store, kept);
 
-	remove_auth(store);
-	put_portions(store, shift);
+	remove_auth(store, kept);
+	put_portions(store, shift, kept);
 	if (auth_enabled != (bool) meta->auth_enabled || had_auth ||
-		has_auth_items(store))
+		has_auth_items(store, kept))
 	{
 		meta->auth_enabled = auth_enabled && auth_has_root(store) == STORE_OK;
 		auth_revise(store);
@@ -795,7 +805,8 @@ switch_over(Store *store, const Quorum__ImportRequest *request, int64 last_sub)
 {
 	Quorum__StoreMeta *meta = store->meta;
 	const Quorum__ImportState *import = meta->import;
-	bool		occupied = meta->live_keys > 0 || has_auth_items(store);
+	bool		occupied = meta->live_keys > 0 ||
+		has_auth_items(store, application_items(store));
 	bool		has_set = import->key_set != 0;
 	KeySet		former_set = meta->key_set;
 	int64		revision;
@@ -865,6 +876,7 @@ import_comes_first(const Quorum__StoreMeta *meta,
 		case QUORUM__COMMAND__OP_MEMBER_CHANGE:
 		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
 		case QUORUM__COMMAND__OP_ALARM:
+		case QUORUM__COMMAND__OP_AUTH_CLOSE:
 		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:

@@ -44,6 +44,7 @@
 #define META_COUNTED_FROM		35
 #define META_COUNT_NEXT_REVISION	36
 #define META_COUNT_NEXT_SUB		37
+#define META_IS_CLOSED			100
 
 /* Field number in AlarmMember */
 #define ALARM_KIND				2
@@ -630,7 +631,11 @@ meta_head(const char *meta, uint32 len, MetaHead *head)
 						head->set = (KeySet) value;
 						break;
 					case META_AUTH_ENABLED:
-						head->auth_enabled = value != 0;
+						head->auth_is_strict = value != 0;
+						head->auth_enabled |= value != 0;
+						break;
+					case META_IS_CLOSED:
+						head->auth_enabled |= value != 0;
 						break;
 					case META_AUTH_REVISION:
 						head->auth_revision = value;

@@ -262,7 +262,8 @@ typedef struct MetaHead
 	int64		archived_revision;
 	int64		counted_from;
 	StorePosition counted;		/* count_next_revision and count_next_sub */
-	bool		auth_enabled;
+	bool		auth_enabled;	/* store_checks_callers() */
+	bool		auth_is_strict; /* StoreMeta.auth_enabled */
 	uint64		auth_revision;
 	uint64		watches_index;
 	KeySet		set;			/* that contains the keys */

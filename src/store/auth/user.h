@@ -1,0 +1,35 @@
+/*-------------------------------------------------------------------------
+ *
+ * user.h
+ *	  The rules by which readers and the writer judge a caller alike.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/store/auth/user.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_STORE_USER_H
+#define PGQ_STORE_USER_H
+
+#include "store/auth/permission.h"
+
+/*
+ * What a user may do, in the current memory context.  roles are those of its
+ * roles that exist.
+ */
+extern StorePermissions *user_permissions(const Authpb__User *user,
+										  Authpb__Role *const *roles,
+										  int nroles);
+
+/*
+ * What a caller may do, in *result.  name is the user that it names, or NULL for
+ * a PostgreSQL role.  found has the permissions of its user, and is NULL if there
+ * is none.  needs_user: etcd's authentication is enabled, or the user map names a
+ * user for the role.
+ */
+extern StoreError user_judge(const char *name, const StorePermissions *found,
+							 bool needs_user, const StorePermissions **result);
+
+#endif							/* PGQ_STORE_USER_H */
