@@ -83,10 +83,22 @@ extern void proxy_check_reads(void);
 /* The ChangeFinder of a proxy; see transaction/snapshot.h */
 extern List *proxy_find_changes(const List *revisions);
 
-/* Lock a row of quorum.keys for the transaction; see row_locks_acquire() */
-extern bool proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait);
+/*
+ * proxy_execute() for a read of quorum.keys.  Its rows are in binary format.
+ * The session prepares each text once, so there must be few.
+ */
+extern void proxy_fetch(const char *sql, int nparams, const char *const *values,
+						ProxyResultVisit visit, void *arg);
 
-/* End the lock that proxy_lock_row() has just taken */
+/*
+ * The same for one that calls quorum.lock_row(), whose result visit stores in
+ * *claim.  The lock lasts as long as the transaction.
+ */
+extern void proxy_fetch_locked(const char *sql, int nparams,
+							   const char *const *values, ProxyResultVisit visit,
+							   void *arg, const int64 *claim);
+
+/* End the lock that proxy_fetch_locked() has just taken */
 extern void proxy_unlock_last_row(void);
 
 /* The next call may lock rows until the member's transaction ends */

@@ -53,27 +53,35 @@ proxy_expect_row_locks(void)
 	client_watch_rows(true);
 }
 
-bool
-proxy_lock_row(ProtobufCBinaryData key, bool shared, bool wait)
+/* The claim of a statement that has failed must end with its subtransaction */
+static void
+note_claim(int64 claim)
 {
-	static ProxyPrepared prepared;
-	const char *values[] = {proxy_bytea(key.data, key.len), shared ? "t" : "f",
-	wait ? "t" : "f"};
-	int64		claim = 0;
+	last_claim = 0;
+	if (claim <= 0 ||
+		(row_locks_are_marked() && locked_on != proxy_connection_number()))
+		return;
+	locked_on = proxy_connection_number();
+	row_locks_mark(claim);
+	last_claim = claim;
+}
 
+void
+proxy_fetch_locked(const char *sql, int nparams, const char *const *values,
+				   ProxyResultVisit visit, void *arg, const int64 *claim)
+{
 	proxy_expect_row_locks();
 	asked_for_rows = true;
-	proxy_execute_prepared("SELECT quorum.lock_row($1, $2, $3)", &prepared,
-						   lengthof(values), values, PROXY_READ,
-						   proxy_take_bigint, &claim);
-	require_same_connection();
-	if (claim > 0)
+	PG_TRY();
 	{
-		locked_on = proxy_connection_number();
-		row_locks_mark(claim);
+		proxy_fetch(sql, nparams, values, visit, arg);
 	}
-	last_claim = Max(claim, 0);
-	return claim >= 0;
+	PG_FINALLY();
+	{
+		note_claim(*claim);
+	}
+	PG_END_TRY();
+	require_same_connection();
 }
 
 /* A connection begins with 0 */
