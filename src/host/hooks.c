@@ -112,7 +112,7 @@ plan_query(Query *query, const char *text, int options, ParamListInfo params
 	reads_ahead = proxy_is_on() && keys_may_read_ahead(query);
 	statement = next_planner(query, text, options, params PGQ_SINCE_19(es));
 	if (reads_ahead)
-		keys_add_read_ahead(statement);
+		keys_add_read_ahead(statement, options);
 	keys_prepare_repeat(statement);
 	return statement;
 }
