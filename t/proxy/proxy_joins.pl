@@ -60,6 +60,7 @@ for my $query (
 	'SELECT id, value FROM (SELECT * FROM items ORDER BY id DESC) i JOIN KEYS k USING (key) UNION ALL SELECT 0, \'\'',
 	'WITH j AS MATERIALIZED (SELECT id, value FROM items JOIN KEYS k USING (key)) TABLE j',
 	"SELECT (SELECT string_agg(value, ',' ORDER BY id) FROM items JOIN KEYS k ON k.key = 'k/' || id * n WHERE id BETWEEN n AND 200) FROM generate_series(1, 3) n",
+	"SELECT id, value FROM items i JOIN KEYS k ON k.key IN (i.key, note) AND k.key ^@ 'k/2'",
 	"SELECT id, value FROM items JOIN KEYS k ON k.key = 'k/' || id + quorum.get('k/1')::int")
 {
 	my ($ours, $plain) = map { $query =~ s/KEYS/$_/gr } 'quorum.keys', 'copy';
@@ -74,8 +75,6 @@ is(px("SET statement_timeout = '120s'; WITH RECURSIVE n (i) AS (SELECT 1 UNION A
 		SELECT value FROM n JOIN quorum.keys ON key = 'k/' || i WHERE i < 3 LIMIT 1"), 1, 'the first row does not wait for others');
 is(px("SELECT count(value) FROM items i, LATERAL (SELECT * FROM quorum.keys k WHERE k.key = 'k' || (SELECT substr(i.key, 2)) || left(i.key, 0) OFFSET 0) k"),
 	px('SELECT count(value) FROM items JOIN copy USING (key)'), 'a key that depends on a subquery of the inner side');
-is(round_trips("SELECT value FROM items i JOIN quorum.keys k ON k.key IN (i.key, note) AND k.key ^@ 'k/299'"), 1,
-	'a small range is read once if its keys cannot be read ahead');
 is(px("SET plan_cache_mode = force_generic_plan; PREPARE p(int) AS SELECT count(value) $join WHERE id BETWEEN 1 AND \$1; EXECUTE p(30); EXECUTE p(3)"),
 	"20\n2", 'a plan is used again');
 

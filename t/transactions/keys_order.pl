@@ -1,5 +1,5 @@
-# Descending scans of quorum.keys, min, max, counts and regular expressions: they return what an ordinary table
-# does, and read little more.
+# Descending scans of quorum.keys, min, max, counts, regular expressions and OR: they return what an ordinary
+# table does, and read little more.
 #
 # Tier: ci
 # Needs: nothing
@@ -64,6 +64,21 @@ my @cases = (
 		80,
 		"SELECT (SELECT max(key) FROM KEYS WHERE key ~ p) FROM unnest('{^k/1,^k/2,^k/35,^z\$,NULL}'::text[]) p"
 	],
+	[ 20, "$keys WHERE key LIKE 'k/123%' OR key ^@ 'k/395' ORDER BY key" ],
+	[ 20, "$keys WHERE key LIKE 'k/1%' OR key ^@ 'k/2' ORDER BY key DESC NULLS LAST LIMIT 3" ],
+	[ 21, "$keys WHERE key ^@ ANY ('{k/199,NULL,k/123,k/1234,z}') ORDER BY key" ],
+	[
+		14,
+		"$keys WHERE key_bytes < 'k/1002' OR key IN ('k/2000', 'x') OR key ~ '^k/399' AND value > '3995' ORDER BY key_bytes DESC"
+	],
+	[
+		12,
+		"$keys WHERE (key < 'k/1300' OR key > 'k/3990') AND (key ^@ 'k/129' OR key >= 'k/3998' AND key < 'l') ORDER BY key"
+	],
+	[ 1, "$keys WHERE key = 'k/1000' OR key BETWEEN 'k/3' AND 'k/2' OR key ^@ NULL" ],
+	[ undef, "$keys WHERE key ^@ 'k/123' OR value = 'last' ORDER BY key" ],
+	[ undef, "$keys WHERE key_bytes LIKE 'k/2%' OR key_bytes > 'k/39' ORDER BY key LIMIT 1500" ],
+	[ undef, "SELECT count(*) FROM KEYS WHERE key_bytes < 'k/12' OR key_bytes > 'k/29'" ],
 	[ undef, "$keys ORDER BY key DESC, key_bytes LIMIT 3" ],
 	[ undef, "$keys ORDER BY key_bytes DESC" ],
 	[ undef, "$keys WHERE key > '' ORDER BY key DESC" ],

@@ -14,6 +14,7 @@
 #define PGQ_SQL_KEYS_H
 
 #include "foreign/fdwapi.h"
+#include "nodes/extensible.h"
 
 #include "member/rows/row_locks.h"
 #include "store/store.h"
@@ -52,13 +53,26 @@ typedef enum KeysCondition
 	KEYS_ANY
 } KeysCondition;
 
+/* Added to a condition: its operand is an array, of which one element will do */
+#define KEYS_EACH				0x100
+
+/* The keys from start to before end.  An empty end is none. */
+typedef struct KeysRange
+{
+	ProtobufCBinaryData start;
+	ProtobufCBinaryData end;
+} KeysRange;
+
 /*
  * ForeignScan.fdw_private contains these lists and values.  The expressions of
  * the conditions are in fdw_exprs, in the same order.
+ *
+ * All conditions of a list must hold.  Each is an Integer with a KeysCondition,
+ * or for an OR a List of such lists.
  */
 enum
 {
-	KEYS_PRIVATE_CONDITIONS,	/* integers, KeysCondition */
+	KEYS_PRIVATE_CONDITIONS,
 	KEYS_PRIVATE_COLUMNS,		/* integers, columns that are needed */
 	KEYS_PRIVATE_BYTE_ORDER,	/* see keys_scan.c */
 	KEYS_PRIVATE_TEXT,			/* the conditions for EXPLAIN */
@@ -66,6 +80,27 @@ enum
 	KEYS_PRIVATE_UPCOMING,		/* parameter of keys_readahead.c, or -1 */
 	KEYS_PRIVATE_DESCENDING
 };
+
+/*
+ * The node of keys_readahead.c has such a list in custom_private for each scan,
+ * and the operands of the conditions in custom_exprs.  A direct scan is the
+ * inner side of a loop, so each row computes its operands.
+ */
+enum
+{
+	KEYS_AHEAD_PARAM,			/* KEYS_PRIVATE_UPCOMING of the scan */
+	KEYS_AHEAD_CONDITIONS,
+	KEYS_AHEAD_DIRECT
+};
+
+/* A row lock that a proxy takes with the statement that reads the row */
+typedef struct KeysClaim
+{
+	bool		shared;
+	bool		wait;
+	bool		always_reads;	/* the newest row, even without the lock */
+	int64		number;			/* the result; -1: it would have to wait */
+} KeysClaim;
 
 /* The state of the store that all scans of one query read */
 typedef struct KeysSnapshot
@@ -75,6 +110,7 @@ typedef struct KeysSnapshot
 	bool		of_proxy;		/* on a member: a proxy has sent it */
 	bool		for_change;		/* the query changes quorum.keys */
 	bool		locks;			/* it has FOR UPDATE or the like on it */
+	KeysClaim  *claim;			/* comes before the only read; can be NULL */
 	List	   *scans;			/* KeysScan */
 	MemoryContext context;		/* of the query */
 	struct seen_rows_hash *seen_rows;	/* keys_ctid.c */
@@ -100,8 +136,8 @@ extern KeysSnapshot keys_snapshot_parse(const char *text);
 #define KEYS_RANGE_SELECTIVITY	0.005
 
 /*
- * keys_estimate.c: the number of keys in a range that keys_complete_range() has
- * accepted.  Without look, it is only a guess.  With look, a proxy takes a
+ * keys_estimate.c: the number of keys in a range from keys_request_range().
+ * Without look, it is only a guess.  With look, a proxy takes a
  * round trip, and raises the errors of a read.
  */
 extern double keys_estimate(const Etcdserverpb__RangeRequest *range, bool look);
@@ -159,7 +195,16 @@ extern void keys_add_count_path(PlannerInfo *root, UpperRelationKind stage,
 								RelOptInfo *input, RelOptInfo *output,
 								void *extra);
 
+/*
+ * keys_alternatives.c: the condition for an OR or ANY that limits the key, or
+ * NULL.  Appends its operands to *values.
+ */
+extern Node *keys_match_alternatives(PlannerInfo *root, Node *clause,
+									 Index relid, List **values);
+
 /* keys_plan.c */
+extern bool keys_match_clause(PlannerInfo *root, Node *clause, Index relid,
+							  KeysCondition *condition, Expr **value);
 extern bool keys_range_is_exact(PlannerInfo *root, const RelOptInfo *rel);
 extern bool keys_is_table(Oid table);
 extern void keys_require_table(Oid table);
@@ -173,24 +218,28 @@ extern ForeignScan *keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table,
 /*
  * keys_range.c
  *
- * A range begins as an empty request.  keys_narrow_range() applies a condition
- * other than KEYS_ANY; the range can then point into the operand.  At the end,
- * keys_complete_range() gives it etcd's form.  Both return false if no key can
+ * A range begins as all zeroes.  keys_narrow_range() applies a condition other
+ * than KEYS_ANY; the range can then point into the operand.  At the end,
+ * keys_request_range() gives it etcd's form.  Both return false if no key can
  * be in the range.
  */
-extern bool keys_narrow_range(Etcdserverpb__RangeRequest *range,
-							  KeysCondition condition, Datum operand);
-extern bool keys_complete_range(Etcdserverpb__RangeRequest *range);
+extern bool keys_narrow_range(KeysRange *range, KeysCondition condition,
+							  Datum operand);
+extern bool keys_request_range(KeysRange range,
+							   Etcdserverpb__RangeRequest *request);
+
+/* keys_readahead.c */
+extern const CustomScanMethods keys_read_ahead_methods;
 
 /*
- * keys_readahead.c
+ * keys_readahead_plan.c
  *
  * keys_may_read_ahead(): would it be harmless to compute rows of a join that
  * the query never needs?  Call it before the query is planned.
  * keys_add_read_ahead() changes the plan of such a query in place.
  */
 extern bool keys_may_read_ahead(Query *query);
-extern void keys_add_read_ahead(PlannedStmt *statement);
+extern void keys_add_read_ahead(PlannedStmt *statement, int cursor_options);
 
 /* keys_scan.c */
 extern void keys_begin(ForeignScanState *node, int eflags);

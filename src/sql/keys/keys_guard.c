@@ -4,7 +4,7 @@
  *	  Which reads of a scan of quorum.keys are conditions of writes.
  *
  * An isolation level and a writing statement count the keys that it has looked
- * for, whether they exist or not: for a range, up to the last row that was used.
+ * for, whether they exist or not: for one range, up to the last row that was used.
  * FOR UPDATE and its like count the rows that they lock (keys_lock.c).
  *
  * At READ COMMITTED the target of an UPDATE or DELETE does not count.  Its rows
@@ -66,31 +66,31 @@ keys_guard_begin(KeysScan *scan, ScanState *node)
 void
 keys_guard_start(KeysScan *scan)
 {
-	ProtobufCBinaryData key = scan->request.key;
-	ProtobufCBinaryData end = scan->request.range_end;
+	const KeysSought *sought = &scan->sought;
 
-	scan->nsought = 0;
+	scan->nspans = 0;
 	scan->noted = false;
 	if (scan->finished || scan->snapshot->of_proxy || !reads_count())
 		return;
 	if ((scan->is_target || scan->skips_locked) && !IsolationUsesXactSnapshot())
 		return;
-	scan->sought = palloc(Max(scan->nkeys, 1) * sizeof(Quorum__Span));
-	if (scan->keys == NULL)
+	scan->spans = palloc((sought->nkeys + sought->ranges.count) *
+						 sizeof(Quorum__Span));
+	for (int i = 0; i < sought->ranges.count; i++)
 	{
-		prefix_add_to_range(scan->prefix, &key, &end);
-		scan->sought[scan->nsought++] =
-			span_of_range(bytes_copy(key.data, key.len),
-						  bytes_copy(end.data, end.len));
+		KeysRange	range = keys_prefixed_range(scan->prefix,
+												sought->ranges.items[i]);
+
+		scan->spans[scan->nspans++] = keys_span(range);
 		scan->needed[KEYS_KEY_BYTES] = true;
-		return;
 	}
-	for (int i = 0; i < scan->nkeys; i++)
+	for (int i = 0; i < sought->nkeys; i++)
 	{
-		if (scan->keys[i].len > 0 && scan->keys[i].len <= STORE_MAX_KEY_BYTES)
-			scan->sought[scan->nsought++] =
-				span_of_range(prefix_add(scan->prefix, scan->keys[i]),
-							  bytes_of("", 0));
+		ProtobufCBinaryData key = sought->keys[i];
+
+		if (key.len > 0 && key.len <= STORE_MAX_KEY_BYTES)
+			scan->spans[scan->nspans++] =
+				span_of_range(prefix_add(scan->prefix, key), bytes_of("", 0));
 	}
 }
 
@@ -100,15 +100,15 @@ keys_guard_note(KeysScan *scan)
 	int64		revision = scan->snapshot->revision;
 
 	scan->noted = true;
-	if (scan->nsought == 0 || revision == 0 || !reads_count())
+	if (scan->nspans == 0 || revision == 0 || !reads_count())
 		return;
 	/* a report would tell what a view or a policy looks up */
 	reads_leave_proxy();
 	snapshot_keep(revision);
-	if (!span_is_single(&scan->sought[0]))
-		scan->open_read = reads_open(scan->sought[0], revision);
-	for (int i = 0; i < scan->nsought && scan->open_read == NULL; i++)
-		reads_note(scan->sought[i].start, scan->sought[i].end, revision);
+	if (scan->nspans == 1 && !span_is_single(&scan->spans[0]))
+		scan->open_read = reads_open(scan->spans[0], revision);
+	for (int i = 0; i < scan->nspans && scan->open_read == NULL; i++)
+		reads_note_span(scan->spans[i], revision);
 	snapshot_verify();
 }
 

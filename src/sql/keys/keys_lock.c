@@ -97,16 +97,43 @@ typedef struct Candidate
 	int64		seen;			/* its mod_revision in the scan */
 	bool		updated;		/* "row" is a later version */
 	int64		revision;		/* of the store, at which "row" was read */
+	bool		has_newest;		/* a proxy has got it with the lock */
+	HeapTuple	newest;			/* NULL if the key is gone */
 } Candidate;
+
+static HeapTuple
+newest_row(const KeysSnapshot *snapshot, TupleDesc desc,
+		   ProtobufCBinaryData key, KeysClaim *claim, int64 *revision)
+{
+	KeysSnapshot newest = {.writes = snapshot->writes, .locks = true,
+	.claim = claim};
+	List	   *found = keys_look_up(&newest, desc, &key, 1);
+
+	*revision = newest.revision;
+	return found != NIL ? linitial(found) : NULL;
+}
+
+/* One round trip takes the lock, and reads the row for recheck() */
+static bool
+lock_on_proxy(Candidate *candidate, bool shared, bool wait)
+{
+	const KeysScan *scan = candidate->scan;
+	KeysClaim	claim = {shared, wait, IsolationUsesXactSnapshot(), 0};
+
+	candidate->newest = newest_row(scan->snapshot, scan->desc, candidate->key,
+								   &claim, &candidate->revision);
+	candidate->has_newest = claim.number >= 0 || claim.always_reads;
+	return claim.number >= 0;
+}
 
 /* If it returns true, keep_lock() or drop_lock() must follow */
 static bool
-try_lock(const Candidate *candidate, bool wait)
+try_lock(Candidate *candidate, bool wait)
 {
 	bool		shared = candidate->mark->markType == ROW_MARK_SHARE;
 
 	if (proxy_is_on())
-		return proxy_lock_row(candidate->key, shared, wait);
+		return lock_on_proxy(candidate, shared, wait);
 	return claim_row(prefix_add(candidate->scan->prefix, candidate->key),
 					 shared, wait, ROW_LOCK_LASTING);
 }
@@ -168,11 +195,7 @@ HeapTuple
 keys_newest_row(const KeysSnapshot *snapshot, TupleDesc desc,
 				ProtobufCBinaryData key, int64 *revision)
 {
-	KeysSnapshot newest = {.writes = snapshot->writes, .locks = true};
-	List	   *found = keys_look_up(&newest, desc, &key, 1);
-
-	*revision = newest.revision;
-	return found != NIL ? linitial(found) : NULL;
+	return newest_row(snapshot, desc, key, NULL, revision);
 }
 
 void
@@ -202,8 +225,9 @@ recheck(Candidate *candidate)
 {
 	const KeysScan *scan = candidate->scan;
 	TupleTableSlot *row = candidate->row;
-	HeapTuple	newest = keys_newest_row(scan->snapshot, scan->desc,
-										 candidate->key, &candidate->revision);
+	HeapTuple	newest = candidate->has_newest ? candidate->newest :
+		keys_newest_row(scan->snapshot, scan->desc, candidate->key,
+						&candidate->revision);
 
 	ExecClearTuple(row);
 	if (newest != NULL)

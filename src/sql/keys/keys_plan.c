@@ -73,9 +73,6 @@
 
 static get_relation_stats_hook_type previous_stats_hook = NULL;
 
-static bool match_clause(PlannerInfo *root, Node *clause, Index relid,
-						 KeysCondition *condition, Expr **value);
-
 /* ----------------------------------------------------------------
  *	Conditions
  * ----------------------------------------------------------------
@@ -193,7 +190,7 @@ alternative_keys(PlannerInfo *root, List *clauses, Index relid)
 		KeysCondition condition;
 		Expr	   *value;
 
-		if (!match_clause(root, lfirst(cell), relid, &condition, &value) ||
+		if (!keys_match_clause(root, lfirst(cell), relid, &condition, &value) ||
 			condition != KEYS_EQUAL ||
 			(array->elements != NIL &&
 			 keys_is_bytes(value) != keys_is_bytes(linitial(array->elements))))
@@ -210,8 +207,8 @@ alternative_keys(PlannerInfo *root, List *clauses, Index relid)
  * Is this clause a condition on the key?  Returns the expression with which the
  * key is compared.
  */
-static bool
-match_clause(PlannerInfo *root, Node *clause, Index relid,
+bool
+keys_match_clause(PlannerInfo *root, Node *clause, Index relid,
 			 KeysCondition *condition, Expr **value)
 {
 	Node	   *left;
@@ -280,6 +277,20 @@ match_clause(PlannerInfo *root, Node *clause, Index relid,
 	return true;
 }
 
+/* Does this clause limit what the scan reads? */
+static bool
+limits_scan(PlannerInfo *root, const RestrictInfo *info, Index relid)
+{
+	KeysCondition condition;
+	Expr	   *value;
+	List	   *values = NIL;
+
+	return keys_match_clause(root, (Node *) info->clause, relid, &condition,
+							 &value) ||
+		keys_match_alternatives(root, (Node *) info->clause, relid,
+								&values) != NULL;
+}
+
 /* ----------------------------------------------------------------
  *	Sizes and paths
  * ----------------------------------------------------------------
@@ -304,7 +315,7 @@ keys_range_is_exact(PlannerInfo *root, const RelOptInfo *rel)
 		KeysCondition condition;
 		Expr	   *value;
 
-		if (!match_clause(root, (Node *) info->clause,
+		if (!keys_match_clause(root, (Node *) info->clause,
 						  rel->relid, &condition, &value) ||
 			!is_range(condition) || condition == KEYS_LIKE ||
 			!keys_is_bytes(value))
@@ -341,10 +352,16 @@ keys_read(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
 		KeysCondition condition;
 		Expr	   *value;
 
-		if (!match_clause(root, (Node *) info->clause, rel->relid,
+		if (!keys_match_clause(root, (Node *) info->clause, rel->relid,
 						  &condition, &value))
-			continue;
-		if (condition == KEYS_EQUAL)
+		{
+			if (limits_scan(root, info, rel->relid))
+				keys = Min(keys, rel->tuples *
+						   clause_selectivity(root, (Node *) info,
+											  (int) rel->relid, JOIN_INNER,
+											  NULL));
+		}
+		else if (condition == KEYS_EQUAL)
 			keys = 1;
 		else if (condition == KEYS_ANY)
 			keys = Min(keys, pgq_array_length(root, (Node *) value));
@@ -410,7 +427,8 @@ static double
 keys_in_bounds(PlannerInfo *root, const RelOptInfo *rel, Oid table,
 			   List **others)
 {
-	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	KeysRange	range = {0};
 	ListCell   *cell;
 
 	foreach(cell, rel->baserestrictinfo)
@@ -420,18 +438,19 @@ keys_in_bounds(PlannerInfo *root, const RelOptInfo *rel, Oid table,
 		Expr	   *value;
 		Const	   *bound;
 
-		if (!match_clause(root, (Node *) info->clause, rel->relid,
-						  &condition, &value))
+		if (!limits_scan(root, info, rel->relid))
 			*others = lappend(*others, info);
-		else if (is_range(condition) &&
+		else if (keys_match_clause(root, (Node *) info->clause, rel->relid,
+								   &condition, &value) &&
+				 is_range(condition) &&
 				 (bound = known_value(root, value)) != NULL &&
 				 (bound->constisnull ||
 				  !keys_narrow_range(&range, condition, bound->constvalue)))
 			return 0;
 	}
-	if (!keys_complete_range(&range))
+	if (!keys_request_range(range, &request))
 		return 0;
-	return keys_estimate(&range, may_look(root, rel, table));
+	return keys_estimate(&request, may_look(root, rel, table));
 }
 
 bool
@@ -511,12 +530,7 @@ can_read_ahead(PlannerInfo *root, const RelOptInfo *rel, List *clauses)
 
 	foreach(cell, clauses)
 	{
-		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
-		KeysCondition condition;
-		Expr	   *value;
-
-		if (match_clause(root, (Node *) info->clause, rel->relid,
-						 &condition, &value) && condition == KEYS_EQUAL)
+		if (limits_scan(root, lfirst(cell), rel->relid))
 			return true;
 	}
 	return false;
@@ -607,15 +621,12 @@ add_join_paths(PlannerInfo *root, RelOptInfo *rel)
 	foreach(cell, clauses)
 	{
 		RestrictInfo *info = lfirst_node(RestrictInfo, cell);
-		KeysCondition condition;
-		Expr	   *value;
 		Relids		outer;
 		ListCell   *other;
 		bool		known = false;
 
 		if (!join_clause_is_movable_to(info, rel) ||
-			!match_clause(root, (Node *) info->clause, rel->relid,
-						  &condition, &value))
+			!limits_scan(root, info, rel->relid))
 			continue;
 		outer = bms_union(info->clause_relids, rel->lateral_relids);
 		outer = bms_del_member(outer, rel->relid);
@@ -732,6 +743,41 @@ value_text(PlannerInfo *root, Expr *value)
 	return "(expression)";
 }
 
+/* Conditions as EXPLAIN shows them.  *next counts the operands. */
+static void
+append_conditions(StringInfo text, PlannerInfo *root, const List *conditions,
+				  const List *values, int *next)
+{
+	static const char *const names[] = {"<", "<=", "=", ">=", ">", "^@", "~~",
+	"~", "= ANY"};
+
+	for (int i = 0; i < list_length(conditions); i++)
+	{
+		Node	   *node = list_nth(conditions, i);
+		const List *arms = (const List *) node;
+
+		if (i > 0)
+			appendStringInfoString(text, " AND ");
+		if (IsA(node, Integer))
+		{
+			Expr	   *value = list_nth(values, (*next)++);
+
+			appendStringInfo(text, "%s %s%s %s",
+							 keys_is_bytes(value) ? "key_bytes" : "key",
+							 names[intVal(node) & ~KEYS_EACH],
+							 intVal(node) & KEYS_EACH ? " ANY" : "",
+							 value_text(root, value));
+			continue;
+		}
+		for (int arm = 0; arm < list_length(arms); arm++)
+		{
+			appendStringInfoString(text, arm == 0 ? "(" : " OR ");
+			append_conditions(text, root, list_nth(arms, arm), values, next);
+		}
+		appendStringInfoChar(text, ')');
+	}
+}
+
 /*
  * The rows of a range that a proxy fetches first; 0: all.  A query with LIMIT
  * or EXISTS, a cursor and a join on a range may stop early.
@@ -749,10 +795,9 @@ ForeignScan *
 keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 			  List *tlist, List *clauses, Plan *outer_plan)
 {
-	static const char *const names[] = {"<", "<=", "=", ">=", ">", "^@", "~~",
-	"~", "= ANY"};
 	List	   *conditions = NIL;
 	List	   *values = NIL;
+	List	   *others = NIL;
 	List	   *columns = NIL;
 	List	   *filters = extract_actual_clauses(clauses, false);
 	List	   *rechecks = NIL;
@@ -761,6 +806,7 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 	StringInfoData text;
 	ListCell   *cell;
 	int			column = -1;
+	int			shown = 0;
 
 	keys_plan_locks(root, rel->relid);
 	initStringInfo(&text);
@@ -775,10 +821,15 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 			keys_refuse("WHERE CURRENT OF",
 						"Fetch the column key, and name that key in WHERE.");
 		pull_varattnos((Node *) info->clause, rel->relid, &used);
-		if (info->pseudoconstant ||
-			!match_clause(root, (Node *) info->clause, rel->relid,
-						  &condition, &value))
+		if (info->pseudoconstant)
 			continue;
+		if (!keys_match_clause(root, (Node *) info->clause, rel->relid,
+							   &condition, &value))
+		{
+			others = lappend(others, info->clause);
+			continue;
+		}
+
 		/*
 		 * The scan reads exactly the keys of the first list.  A filter would
 		 * search the whole list again for each of them.
@@ -788,12 +839,18 @@ keys_get_plan(PlannerInfo *root, RelOptInfo *rel, Oid table, ForeignPath *path,
 			rechecks = list_make1(info->clause);
 			filters = list_delete_ptr(filters, info->clause);
 		}
-		conditions = lappend_int(conditions, condition);
+		conditions = lappend(conditions, makeInteger((int) condition));
 		values = lappend(values, value);
-		appendStringInfo(&text, "%s%s %s %s", text.len > 0 ? " AND " : "",
-						 keys_is_bytes(value) ? "key_bytes" : "key",
-						 names[condition], value_text(root, value));
 	}
+	foreach(cell, others)
+	{
+		Node	   *condition = keys_match_alternatives(root, lfirst(cell),
+														rel->relid, &values);
+
+		if (condition != NULL)
+			conditions = lappend(conditions, condition);
+	}
+	append_conditions(&text, root, conditions, values, &shown);
 	keys_check_system_columns(used);
 	while ((column = bms_next_member(used, column)) >= 0)
 		columns = lappend_int(columns,

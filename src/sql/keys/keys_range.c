@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * keys_range.c
- *	  From the conditions of a scan of quorum.keys to a range of keys.
+ *	  From the conditions of a scan of quorum.keys to ranges of keys.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -17,6 +17,7 @@
 #include "executor/executor.h"
 #include "lib/qunique.h"
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -25,7 +26,6 @@
 #include "util/secret_hash.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
-#include "store/auth/permission.h"
 
 #include "util/compat.h"
 
@@ -85,22 +85,22 @@ keys_after(ProtobufCBinaryData key)
 }
 
 static void
-raise_start(Etcdserverpb__RangeRequest *range, ProtobufCBinaryData key)
+raise_start(KeysRange *range, ProtobufCBinaryData key)
 {
-	if (keys_compare(&key, &range->key) > 0)
-		range->key = cut_bound(key);
+	if (keys_compare(&key, &range->start) > 0)
+		range->start = cut_bound(key);
 }
 
 /* The end is exclusive; the range has no end as long as it is empty */
 static void
-lower_end(Etcdserverpb__RangeRequest *range, ProtobufCBinaryData key)
+lower_end(KeysRange *range, ProtobufCBinaryData key)
 {
-	if (range->range_end.len == 0 || keys_compare(&key, &range->range_end) < 0)
-		range->range_end = cut_bound(key);
+	if (range->end.len == 0 || keys_compare(&key, &range->end) < 0)
+		range->end = cut_bound(key);
 }
 
 static void
-set_prefix(Etcdserverpb__RangeRequest *range, ProtobufCBinaryData prefix)
+set_prefix(KeysRange *range, ProtobufCBinaryData prefix)
 {
 	ProtobufCBinaryData end;
 	uint32		len;
@@ -139,7 +139,7 @@ pattern_prefix(ProtobufCBinaryData pattern)
  * all keys that go on with such a character.
  */
 static bool
-convert_operand(KeysScan *scan, KeysCondition condition,
+convert_operand(const KeysScan *scan, KeysCondition condition,
 				ProtobufCBinaryData *value)
 {
 	size_t		ascii = recode_ascii_length(value->data, value->len);
@@ -157,11 +157,9 @@ convert_operand(KeysScan *scan, KeysCondition condition,
 	return true;
 }
 
-/*
- * keys_of_array() -- see keys_scan.h.
- */
-int
-keys_of_array(KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
+/* The distinct elements of an array of text or bytea, in their order */
+static int
+keys_of_array(const KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
 {
 	bool		converts = scan->converts &&
 		getBaseType(ARR_ELEMTYPE(array)) != BYTEAOID;
@@ -208,7 +206,7 @@ operand_bytes(KeysCondition condition, Datum operand)
 
 /* Returns false if no key can satisfy the condition */
 static bool
-narrow(Etcdserverpb__RangeRequest *range, KeysCondition condition,
+narrow(KeysRange *range, KeysCondition condition,
 	   ProtobufCBinaryData value)
 {
 	switch (condition)
@@ -247,135 +245,192 @@ narrow(Etcdserverpb__RangeRequest *range, KeysCondition condition,
  * keys_narrow_range() -- see keys.h.
  */
 bool
-keys_narrow_range(Etcdserverpb__RangeRequest *range, KeysCondition condition,
+keys_narrow_range(KeysRange *range, KeysCondition condition,
 				  Datum operand)
 {
 	return narrow(range, condition, operand_bytes(condition, operand));
 }
 
+/* The least key.  As the end of etcd's range, it means that there is none. */
+static const ProtobufCBinaryData zero = {1, (uint8_t *) ""};
+
 /*
- * keys_complete_range() -- see keys.h.
+ * keys_request_range() -- see keys.h.
  */
 bool
-keys_complete_range(Etcdserverpb__RangeRequest *range)
+keys_request_range(KeysRange range, Etcdserverpb__RangeRequest *request)
 {
-	/* in etcd's request, this means the first key, or all keys to the last */
-	static const ProtobufCBinaryData zero = {1, (uint8_t *) ""};
+	raise_start(&range, zero);
+	request->key = range.start;
+	request->range_end = range.end.len > 0 ? range.end : zero;
+	return !keys_range_is_empty(range);
+}
 
-	if (range->key.len == 0)
-		range->key = zero;
-	if (range->range_end.len > 0)
-		return keys_compare(&range->key, &range->range_end) < 0;
-	range->range_end = zero;
-	return true;
+/* The conditions take their operands one after the other */
+typedef struct Evaluation
+{
+	const KeysScan *scan;
+	const KeysOperands *operands;
+	int			next;
+	bool		converts;		/* the last one */
+} Evaluation;
+
+/* Returns false for NULL */
+static bool
+next_operand(Evaluation *evaluation, Datum *datum)
+{
+	const KeysOperands *operands = evaluation->operands;
+	ExprState  *expression = list_nth(operands->values, evaluation->next++);
+	bool		isnull;
+
+	evaluation->converts = evaluation->scan->converts &&
+		!keys_is_bytes(expression->expr);
+	*datum = ExecEvalExpr(expression, operands->econtext, &isnull);
+	return !isnull;
 }
 
 /* Returns false if no key can satisfy the condition */
 static bool
-add_condition(KeysScan *scan, KeysCondition condition, ExprState *expression,
-			  ExprContext *econtext)
+apply(const Evaluation *evaluation, KeysRange *range, KeysCondition condition,
+	  Datum operand)
 {
-	ProtobufCBinaryData value;
-	bool		converts = scan->converts && !keys_is_bytes(expression->expr);
+	ProtobufCBinaryData value = operand_bytes(condition, operand);
+
+	if (evaluation->converts &&
+		!convert_operand(evaluation->scan, condition, &value))
+		return false;
+	return narrow(range, condition, value);
+}
+
+/* The keys that satisfy the condition with some element of the next operand */
+static KeysRanges
+allowed_by_array(Evaluation *evaluation, KeysCondition condition)
+{
+	KeysRanges	allowed = {0};
+	ArrayIterator elements;
+	Datum		datum;
 	bool		isnull;
-	Datum		datum = ExecEvalExpr(expression, econtext, &isnull);
 
-	if (isnull)
-		return false;
-	if (condition == KEYS_ANY)
+	if (!next_operand(evaluation, &datum))
+		return allowed;
+	elements = array_create_iterator(DatumGetArrayTypeP(datum), 0, NULL);
+	while (array_iterate(elements, &datum, &isnull))
 	{
-		if (scan->keys == NULL)
-			scan->nkeys = keys_of_array(scan, DatumGetArrayTypeP(datum),
-										&scan->keys);
-		return true;
+		KeysRange	range = {.start = zero};
+
+		CHECK_FOR_INTERRUPTS();
+		if (!isnull && apply(evaluation, &range, condition, datum))
+			keys_add_range(&allowed, range);
 	}
-	value = operand_bytes(condition, datum);
-	if (converts && !convert_operand(scan, condition, &value))
-		return false;
-	return narrow(&scan->request, condition, value);
+	keys_merge_ranges(&allowed);
+	return allowed;
 }
 
-/*
- * Set the range, or the list of keys.  A range of a single key becomes a list,
- * since that is faster to read.
- */
-void
-keys_set_range(ForeignScanState *node, KeysScan *scan)
+static KeysSought allowed_by_all(Evaluation *evaluation, const List *conditions);
+
+static KeysRanges
+allowed_by_any(Evaluation *evaluation, const List *arms)
 {
-	Etcdserverpb__RangeRequest *request = &scan->request;
-	ProtobufCBinaryData key;
-	ListCell   *condition;
-	ListCell   *value;
+	KeysRanges	allowed = {0};
 
-	etcdserverpb__range_request__init(request);
-	request->keys_only = scan->keys_only;
-	scan->keys = NULL;
-	scan->nkeys = scan->next_key = 0;
-	forboth(condition, scan->conditions, value, scan->values)
+	check_stack_depth();
+	for (int i = 0; i < list_length(arms); i++)
 	{
-		if (!add_condition(scan, lfirst_int(condition), lfirst(value),
-						   node->ss.ps.ps_ExprContext))
-		{
-			scan->finished = true;
-			return;
-		}
-	}
-	if (scan->keys != NULL)
-		return;
+		KeysRanges	arm = allowed_by_all(evaluation, list_nth(arms, i)).ranges;
 
-	if (!keys_complete_range(request))
-	{
-		scan->finished = true;
-		return;
+		for (int j = 0; j < arm.count; j++)
+			keys_add_range(&allowed, arm.items[j]);
 	}
-	key = request->key;
-	if (request->range_end.len == key.len + 1 &&
-		request->range_end.data[key.len] == 0 &&
-		memcmp(request->range_end.data, key.data, key.len) == 0)
-	{
-		scan->keys = palloc(sizeof(ProtobufCBinaryData));
-		scan->keys[0] = key;
-		scan->nkeys = 1;
-	}
+	keys_merge_ranges(&allowed);
+	return allowed;
 }
 
-/* On a member: turn the range or the list into keys of the store */
+/* The first list of keys replaces the ranges.  An arm of an OR has none. */
+static KeysSought
+allowed_by_all(Evaluation *evaluation, const List *conditions)
+{
+	KeysSought	sought = {0};
+	KeysRange	range = {.start = zero};
+	KeysRanges	alternatives = {0};
+	bool		has_alternatives = false;
+	bool		possible = true;
+
+	for (int i = 0; i < list_length(conditions); i++)
+	{
+		Node	   *node = list_nth(conditions, i);
+		Datum		datum;
+
+		if (IsA(node, List) || (intVal(node) & KEYS_EACH) != 0)
+		{
+			KeysRanges	allowed = IsA(node, List) ?
+				allowed_by_any(evaluation, (const List *) node) :
+				allowed_by_array(evaluation, intVal(node) & ~KEYS_EACH);
+
+			alternatives = has_alternatives ?
+				keys_intersect(alternatives, allowed) : allowed;
+			has_alternatives = true;
+		}
+		else if (!possible)
+			evaluation->next++;
+		else if (!next_operand(evaluation, &datum))
+			possible = false;
+		else if (intVal(node) != KEYS_ANY)
+			possible = apply(evaluation, &range, intVal(node), datum);
+		else if (sought.keys == NULL)
+			sought.nkeys = keys_of_array(evaluation->scan,
+										 DatumGetArrayTypeP(datum),
+										 &sought.keys);
+	}
+	if (!possible)
+		return (KeysSought) {0};
+	if (sought.keys == NULL)
+		keys_add_range(&sought.ranges, range);
+	if (has_alternatives)
+		sought.ranges = keys_intersect(sought.ranges, alternatives);
+	return sought;
+}
+
+static bool
+is_single_key(KeysRange range)
+{
+	return range.end.len == range.start.len + 1 &&
+		range.end.data[range.start.len] == 0 &&
+		memcmp(range.end.data, range.start.data, range.start.len) == 0;
+}
+
+/* A range of a single key becomes a list, since that is faster to read */
+KeysSought
+keys_sought(const KeysScan *scan, const KeysOperands *operands)
+{
+	Evaluation	evaluation = {.scan = scan, .operands = operands};
+	KeysSought	sought = allowed_by_all(&evaluation, operands->conditions);
+
+	if (sought.ranges.count == 1 && is_single_key(sought.ranges.items[0]))
+		return (KeysSought) {.keys = &sought.ranges.items[0].start, .nkeys = 1};
+	return sought;
+}
+
+/* The keys of the store that a range stands for under a prefix */
+KeysRange
+keys_prefixed_range(ProtobufCBinaryData prefix, KeysRange range)
+{
+	if (prefix.len == 0)
+		return range;
+	if (range.end.len == 0)
+		range.end = zero;
+	prefix_add_to_range(prefix, &range.start, &range.end);
+	return (KeysRange) {cut_bound(range.start), cut_bound(range.end)};
+}
+
+/* On a member: turn the ranges or the list into keys of the store */
 void
 keys_add_prefix(KeysScan *scan)
 {
-	Etcdserverpb__RangeRequest *request = &scan->request;
+	KeysSought *sought = &scan->sought;
 
-	for (int i = 0; i < scan->nkeys; i++)
-		scan->keys[i] = prefix_add(scan->prefix, scan->keys[i]);
-	prefix_add_to_range(scan->prefix, &request->key, &request->range_end);
-	request->key = cut_bound(request->key);
-	request->range_end = cut_bound(request->range_end);
-}
-
-/*
- * On a member: let the request be the next part of the whole range that the
- * role may read.  Returns false if there is none.
- */
-bool
-keys_next_part(KeysScan *scan)
-{
-	const IntervalSet *readable = &scan->permissions->allowed[STORE_READ];
-	Etcdserverpb__RangeRequest *part = &scan->request;
-
-	while (scan->next_part < readable->n)
-	{
-		int			i = scan->next_part++;
-		const KeyInterval *interval =
-			&readable->intervals[scan->descending ? readable->n - 1 - i : i];
-
-		*part = scan->whole;
-		if (bytes_same(part->range_end, bytes_of("", 1)))
-			part->range_end.len = 0;
-		raise_start(part, bytes_of(interval->start, interval->start_len));
-		if (!interval->open)
-			lower_end(part, bytes_of(interval->end, interval->end_len));
-		if (keys_complete_range(part))
-			return true;
-	}
-	return false;
+	for (int i = 0; i < sought->nkeys; i++)
+		sought->keys[i] = prefix_add(scan->prefix, sought->keys[i]);
+	for (int i = 0; i < sought->ranges.count; i++)
+		sought->ranges.items[i] = keys_prefixed_range(scan->prefix,
+													  sought->ranges.items[i]);
 }

@@ -18,6 +18,7 @@
 #include "util/bytes.h"
 #include "sql/keys/keys_scan.h"
 #include "sql/commit/pending.h"
+#include "store/auth/permission.h"
 #include "store/read/stretch.h"
 #include "util/reason.h"
 
@@ -54,9 +55,9 @@ read_key(KeysScan *scan, Relation store, ProtobufCBinaryData key,
 static StoreError
 read_keys(KeysScan *scan, Relation store, StoreRangeInfo *info)
 {
-	while (scan->next_key < scan->nkeys && keys_have_room(scan))
+	while (scan->next_key < scan->sought.nkeys && keys_have_room(scan))
 	{
-		ProtobufCBinaryData key = scan->keys[scan->next_key++];
+		ProtobufCBinaryData key = scan->sought.keys[scan->next_key++];
 		MemoryContext old;
 		StoreError	error;
 
@@ -69,7 +70,7 @@ read_keys(KeysScan *scan, Relation store, StoreRangeInfo *info)
 			return error;
 		keys_snapshot_fix(scan->snapshot, info->revision);
 	}
-	scan->finished = scan->next_key == scan->nkeys;
+	scan->finished = scan->next_key == scan->sought.nkeys;
 	return STORE_OK;
 }
 
@@ -188,11 +189,11 @@ list_last_stretch(KeysScan *scan, Relation store, StoreRangeInfo *info)
 								 list_key, &keys, info);
 	else
 		error = store_range(store, NULL, &stretch, false, list_key, &keys, info);
-	scan->nkeys = list_length(keys);
+	scan->sought.nkeys = list_length(keys);
 	scan->next_key = 0;
-	scan->keys = palloc((scan->nkeys + 1) * sizeof(ProtobufCBinaryData));
-	for (int i = 0; i < scan->nkeys; i++)
-		scan->keys[scan->nkeys - 1 - i] = *(ProtobufCBinaryData *) list_nth(keys, i);
+	scan->sought.keys = palloc((scan->sought.nkeys + 1) * sizeof(ProtobufCBinaryData));
+	for (int i = 0; i < scan->sought.nkeys; i++)
+		scan->sought.keys[scan->sought.nkeys - 1 - i] = *(ProtobufCBinaryData *) list_nth(keys, i);
 	MemoryContextSwitchTo(old);
 	if (previous != NULL)
 		MemoryContextDelete(previous);
@@ -210,14 +211,14 @@ begin_descending(KeysScan *scan)
 {
 	scan->list_context = NULL;
 	scan->unlisted = scan->request;
-	if (scan->keys != NULL)
+	if (scan->sought.keys != NULL)
 		scan->unlisted.key.len = 0;
-	for (int i = 0, j = scan->nkeys - 1; scan->keys != NULL && i < j; i++, j--)
+	for (int i = 0, j = scan->sought.nkeys - 1; scan->sought.keys != NULL && i < j; i++, j--)
 	{
-		ProtobufCBinaryData key = scan->keys[i];
+		ProtobufCBinaryData key = scan->sought.keys[i];
 
-		scan->keys[i] = scan->keys[j];
-		scan->keys[j] = key;
+		scan->sought.keys[i] = scan->sought.keys[j];
+		scan->sought.keys[j] = key;
 	}
 }
 
@@ -226,8 +227,7 @@ read_descending(KeysScan *scan, Relation store, StoreRangeInfo *info)
 {
 	StoreError	error = STORE_OK;
 
-	CHECK_FOR_INTERRUPTS();
-	if (scan->next_key == scan->nkeys && scan->unlisted.key.len > 0)
+	if (scan->next_key == scan->sought.nkeys && scan->unlisted.key.len > 0)
 		error = list_last_stretch(scan, store, info);
 	if (error == STORE_OK)
 		error = read_keys(scan, store, info);
@@ -236,13 +236,52 @@ read_descending(KeysScan *scan, Relation store, StoreRangeInfo *info)
 	return error;
 }
 
+/* The parts of the ranges that the role may read */
+static KeysRanges
+readable_parts(const KeysScan *scan)
+{
+	const IntervalSet *readable;
+	KeysRanges	allowed = {0};
+
+	if (scan->permissions == NULL)
+		return scan->sought.ranges;
+	readable = &scan->permissions->allowed[STORE_READ];
+	for (int i = 0; i < readable->n; i++)
+	{
+		const KeyInterval *interval = &readable->intervals[i];
+		KeysRange	range = {.start = bytes_of(interval->start,
+			interval->start_len)};
+
+		if (!interval->open)
+			range.end = bytes_of(interval->end, interval->end_len);
+		keys_add_range(&allowed, range);
+	}
+	return keys_intersect(scan->sought.ranges, allowed);
+}
+
+/* Let the request be the next part.  Returns false if there is none. */
+static bool
+next_part(KeysScan *scan)
+{
+	while (scan->next_part < scan->parts.count)
+	{
+		int			i = scan->next_part++;
+
+		if (scan->descending)
+			i = scan->parts.count - 1 - i;
+		if (keys_request_range(scan->parts.items[i], &scan->request))
+			return true;
+	}
+	return false;
+}
+
 static void
 begin_part(KeysScan *scan)
 {
 	if (scan->read != NULL)
 		store_range_end(scan->read);
 	scan->read = NULL;
-	scan->finished = !keys_next_part(scan);
+	scan->finished = !next_part(scan);
 	scan->unlisted = scan->request;
 }
 
@@ -250,13 +289,16 @@ static void
 begin_reading(KeysScan *scan)
 {
 	scan->began = clock_now();
+	etcdserverpb__range_request__init(&scan->request);
+	scan->request.keys_only = scan->keys_only;
+	scan->next_key = scan->next_part = 0;
 	if (scan->descending)
 		begin_descending(scan);
-	scan->in_parts = scan->permissions != NULL && scan->keys == NULL;
-	scan->whole = scan->request;
-	scan->next_part = 0;
-	if (scan->in_parts)
-		begin_part(scan);
+	scan->in_parts = scan->sought.keys == NULL;
+	if (!scan->in_parts)
+		return;
+	scan->parts = readable_parts(scan);
+	begin_part(scan);
 }
 
 /* Read the next batch.  It can be empty before the end. */
@@ -268,6 +310,7 @@ keys_read_batch(KeysScan *scan)
 	StoreRangeInfo info = {0};
 	StoreError	error = STORE_OK;
 
+	CHECK_FOR_INTERRUPTS();
 	keys_forget_rows(scan);
 	if (scan->began == 0)
 	{
@@ -280,7 +323,7 @@ keys_read_batch(KeysScan *scan)
 	{
 		if (scan->descending)
 			error = read_descending(scan, store, &info);
-		else if (scan->keys != NULL)
+		else if (scan->sought.keys != NULL)
 			error = read_keys(scan, store, &info);
 		else if (scan->snapshot->writes > 0)
 			error = read_pending_range(scan, store, &info);

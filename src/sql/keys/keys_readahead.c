@@ -1,18 +1,18 @@
 /*-------------------------------------------------------------------------
  *
  * keys_readahead.c
- *	  A proxy's join with quorum.keys: reading the other side ahead.
+ *	  A proxy's lookups in quorum.keys: reading the other side ahead.
  *
- * A nested loop scans quorum.keys once for each row of its outer side.  On a
- * proxy, each of these scans would be a round trip.  So a node is put between
- * the loop and its outer side.  It reads a batch of rows ahead, and leaves
- * their keys in a parameter of the executor.  The scan of quorum.keys fetches
- * them together (keys_prefetch.c).
+ * A nested loop or a subquery scans quorum.keys once for each row of another
+ * node.  On a proxy, each of these scans would be a round trip.  So a node is
+ * put above that other one (keys_readahead_plan.c).  It reads a batch of rows
+ * ahead, and shows them to the scan in a parameter of the executor.  The scan
+ * fetches their keys together (keys_prefetch.c).
  *
- * The node returns the rows unchanged and in their order, and the scan fetches
- * any key that was not announced.  So the join is still PostgreSQL's own,
- * whatever its type.  Like a hash join, it can compute rows and keys that a
- * query with LIMIT does not need.
+ * The node returns the rows in their order, and the scan fetches any key that
+ * was not announced.  So the join or subquery is still PostgreSQL's own,
+ * whatever its type.  Like a hash join, it can compute rows that a query with
+ * LIMIT does not need.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -23,22 +23,14 @@
  */
 #include "postgres.h"
 
-#include "access/detoast.h"
-#include "catalog/pg_proc.h"
-#include "catalog/pg_type.h"
+#include "access/xact.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
-#include "nodes/extensible.h"
-#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "utils/array.h"
-#include "utils/fmgroids.h"
-#include "utils/lsyscache.h"
-#include "utils/tuplestore.h"
+#include "utils/memutils.h"
 
-#include "sql/sql.h"
-#include "sql/keys/keys.h"
-#include "sql/planner/read_once.h"
+#include "sql/keys/keys_scan.h"
+#include "util/subxact.h"
 
 #include "util/compat.h"
 
@@ -52,101 +44,157 @@
 typedef struct ReadAhead
 {
 	CustomScanState node;
-	ExprState  *key;			/* of a row of the outer side */
-	ParamExecData *upcoming;	/* an array of the batch's keys, or null */
-	Tuplestorestate *rows;
-	TupleTableSlot *row;
+	List	   *scans;			/* KeysUpcoming */
+	TupleTableSlot *deformed;
+	ExprContext *later;			/* has a row that is not the current one */
+	bool		finished;		/* the node below has no more rows */
 	int			batch_rows;		/* of the next batch */
-	bool		finished;		/* the outer side has no more rows */
+
+	MemoryContext batch_context;
+	List	   *rows;			/* MinimalTuple */
+	int			next_row;
+	int64		earlier_rows;	/* of all batches before this one */
 } ReadAhead;
 
+struct KeysUpcoming
+{
+	ReadAhead  *source;
+	ParamExecData *param;
+	KeysOperands operands;
+	List	   *expressions;	/* of these operands */
+	bool		is_direct;		/* see KEYS_AHEAD_DIRECT */
+	bool		has_failed;
+};
+
 /* ----------------------------------------------------------------
- *	Execution
+ *	The node
  * ----------------------------------------------------------------
  */
+
+static KeysUpcoming *
+create_upcoming(ReadAhead *state, const List *private, List *expressions)
+{
+	KeysUpcoming *upcoming = palloc0(sizeof(KeysUpcoming));
+	PlanState  *node = &state->node.ss.ps;
+	int			param = intVal(list_nth(private, KEYS_AHEAD_PARAM));
+
+	upcoming->source = state;
+	upcoming->param = &node->state->es_param_exec_vals[param];
+	upcoming->param->isnull = true;
+	upcoming->operands.conditions = list_nth(private, KEYS_AHEAD_CONDITIONS);
+	upcoming->operands.values = ExecInitExprList(expressions, node);
+	upcoming->operands.econtext = state->later;
+	upcoming->expressions = expressions;
+	upcoming->is_direct = intVal(list_nth(private, KEYS_AHEAD_DIRECT)) != 0;
+	return upcoming;
+}
 
 static void
 read_ahead_begin(CustomScanState *node, EState *estate, int eflags)
 {
 	ReadAhead  *state = (ReadAhead *) node;
 	CustomScan *plan = (CustomScan *) node->ss.ps.plan;
-	PlanState  *outer = ExecInitNode(outerPlan(plan), estate, eflags);
-	int			param = linitial_int(plan->custom_private);
+	TupleDesc	desc = node->ss.ss_ScanTupleSlot->tts_tupleDescriptor;
 
-	outerPlanState(node) = outer;
-	state->key = ExecInitExpr(linitial(plan->custom_exprs), &node->ss.ps);
-	state->upcoming = &estate->es_param_exec_vals[param];
-	state->upcoming->isnull = true;
-	state->rows = tuplestore_begin_heap(false, false, work_mem);
-	state->row = ExecInitExtraTupleSlot(estate, ExecGetResultType(outer),
-										&TTSOpsMinimalTuple);
+	outerPlanState(node) = ExecInitNode(outerPlan(plan), estate, eflags);
+	state->deformed = ExecInitExtraTupleSlot(estate, desc, &TTSOpsMinimalTuple);
+	state->later = CreateExprContext(estate);
+	state->later->ecxt_scantuple = ExecInitExtraTupleSlot(estate, desc,
+														  &TTSOpsVirtual);
 	state->batch_rows = FIRST_ROWS;
+	state->batch_context = AllocSetContextCreate(CurrentMemoryContext,
+												 "quorum.keys read-ahead",
+												 ALLOCSET_DEFAULT_SIZES);
+	for (int i = 0; i < list_length(plan->custom_private); i++)
+		state->scans = lappend(state->scans,
+							   create_upcoming(state,
+											   list_nth(plan->custom_private, i),
+											   list_nth(plan->custom_exprs, i)));
+}
+
+static void
+show_to_scans(const ReadAhead *state)
+{
+	for (int i = 0; i < list_length(state->scans); i++)
+	{
+		KeysUpcoming *upcoming = list_nth(state->scans, i);
+
+		upcoming->param->value = PointerGetDatum(upcoming);
+		upcoming->param->isnull = state->rows == NIL;
+	}
 }
 
 static void
 forget_batch(ReadAhead *state)
 {
-	ExecClearTuple(state->row);
-	tuplestore_clear(state->rows);
-	state->upcoming->isnull = true;
-	ResetExprContext(state->node.ss.ps.ps_ExprContext);
+	state->earlier_rows += list_length(state->rows);
+	state->rows = NIL;
+	state->next_row = 0;
+	MemoryContextReset(state->batch_context);
+	show_to_scans(state);
 }
 
-/* Add the key of a row to the array, unless no such key can exist */
-static void
-add_key(ReadAhead *state, TupleTableSlot *row, ArrayBuildState *keys)
-{
-	ExprContext *econtext = state->node.ss.ps.ps_ExprContext;
-	bool		isnull;
-	Datum		key;
-
-	econtext->ecxt_outertuple = row;
-	key = ExecEvalExprSwitchContext(state->key, econtext, &isnull);
-	if (!isnull && toast_raw_datum_size(key) <= VARHDRSZ + STORE_MAX_KEY_BYTES)
-		(void) accumArrayResult(keys, key, false, keys->element_type,
-								keys->mcontext);
-	ResetExprContext(econtext);
-}
-
-/* The array of keys lives in the memory of the ExprContext */
 static void
 read_batch(ReadAhead *state)
 {
-	ExprContext *econtext = state->node.ss.ps.ps_ExprContext;
-	Oid			type = keys_is_bytes(state->key->expr) ? BYTEAOID : TEXTOID;
-	ArrayBuildState *keys = initArrayResult(type, CurrentMemoryContext, true);
-	int			i;
+	Size		bytes = 0;
 
 	forget_batch(state);
-	for (i = 0; i < state->batch_rows; i++)
+	while (list_length(state->rows) < state->batch_rows &&
+		   bytes < (Size) work_mem * 1024)
 	{
 		TupleTableSlot *row = ExecProcNode(outerPlanState(state));
+		MemoryContext old;
 
 		state->finished = TupIsNull(row);
 		if (state->finished)
 			break;
-		tuplestore_puttupleslot(state->rows, row);
-		add_key(state, row, keys);
+		old = MemoryContextSwitchTo(state->batch_context);
+		state->rows = lappend(state->rows, ExecCopySlotMinimalTuple(row));
+		MemoryContextSwitchTo(old);
+		bytes += ((MinimalTuple) llast(state->rows))->t_len;
 	}
-	state->upcoming->value = makeArrayResult(keys,
-											 econtext->ecxt_per_tuple_memory);
-	state->upcoming->isnull = false;
 	state->batch_rows = Min(state->batch_rows * GROWTH, MAX_ROWS);
+	show_to_scans(state);
 }
 
+/* Let a virtual slot point into a row of the batch */
+static TupleTableSlot *
+store_row(ReadAhead *state, int row, TupleTableSlot *slot)
+{
+	TupleTableSlot *from = ExecStoreMinimalTuple(list_nth(state->rows, row),
+												 state->deformed, false);
+	int			columns = slot->tts_tupleDescriptor->natts;
+
+	slot_getallattrs(from);
+	ExecClearTuple(slot);
+	memcpy(slot->tts_values, from->tts_values, columns * sizeof(Datum));
+	memcpy(slot->tts_isnull, from->tts_isnull, columns * sizeof(bool));
+	return ExecStoreVirtualTuple(slot);
+}
+
+/* Not ExecScan(), which would take a recheck of a row for one of this node */
 static TupleTableSlot *
 read_ahead_next(CustomScanState *node)
 {
 	ReadAhead  *state = (ReadAhead *) node;
+	PlanState  *ps = &node->ss.ps;
 	TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
 
-	while (!tuplestore_gettupleslot(state->rows, true, false, state->row))
+	for (;;)
 	{
-		if (state->finished)
-			return ExecClearTuple(slot);
-		read_batch(state);
+		CHECK_FOR_INTERRUPTS();
+		ResetExprContext(ps->ps_ExprContext);
+		if (state->next_row == list_length(state->rows) && !state->finished)
+			read_batch(state);
+		if (state->next_row == list_length(state->rows))
+			return NULL;
+		ps->ps_ExprContext->ecxt_scantuple = store_row(state, state->next_row++,
+													   slot);
+		if (ExecQual(ps->qual, ps->ps_ExprContext))
+			return ps->ps_ProjInfo != NULL ? ExecProject(ps->ps_ProjInfo) : slot;
+		InstrCountFiltered1(node, 1);
 	}
-	return ExecCopySlot(slot, state->row);
 }
 
 static void
@@ -165,7 +213,6 @@ read_ahead_rescan(CustomScanState *node)
 static void
 read_ahead_end(CustomScanState *node)
 {
-	tuplestore_end(((ReadAhead *) node)->rows);
 	ExecEndNode(outerPlanState(node));
 }
 
@@ -188,217 +235,89 @@ read_ahead_create(CustomScan *plan)
 }
 
 /* Not registered, since no parallel worker scans quorum.keys */
-static const CustomScanMethods plan_methods = {
+const CustomScanMethods keys_read_ahead_methods = {
 	.CustomName = NODE_NAME,
 	.CreateCustomScanState = read_ahead_create
 };
 
 /* ----------------------------------------------------------------
- *	Planning
+ *	What a scan sees of it
  * ----------------------------------------------------------------
  */
 
-/* check_function_callback; a gap in a sequence does no harm */
-static bool
-function_has_effect(Oid function, void *arg)
+typedef struct Visit
 {
-	return function != F_NEXTVAL &&
-		func_volatile(function) == PROVOLATILE_VOLATILE;
-}
+	KeysUpcoming *upcoming;
+	KeysUpcomingVisit visit;
+	void	   *arg;
+	int			next_row;
+} Visit;
 
-/*
- * Does it matter when, or how often, this is evaluated?  The row locks of the
- * outermost query do not count, since it takes them after all joins.
- */
-static bool
-has_effect(Node *node, void *outermost)
+static void
+visit_rows(void *arg)
 {
-	if (node == NULL || is_fixed_read(node))
-		return false;
-	if (IsA(node, Query))
-		return (node != outermost && ((Query *) node)->rowMarks != NIL) ||
-			query_tree_walker((Query *) node, pgq_walker(has_effect),
-							  outermost, 0);
-	return check_functions_in_node(node, function_has_effect, NULL) ||
-		expression_tree_walker(node, pgq_walker(has_effect), outermost);
-}
+	Visit	   *visit = arg;
+	ReadAhead  *state = visit->upcoming->source;
+	bool		goes_on = true;
 
-/*
- * keys_may_read_ahead() -- see keys.h.
- */
-bool
-keys_may_read_ahead(Query *query)
-{
-	return !has_effect((Node *) query, query);
-}
-
-/* The scan of quorum.keys that is the inner side of this loop, or NULL */
-static ForeignScan *
-inner_keys_scan(NestLoop *loop)
-{
-	Plan	   *inner = innerPlan(loop);
-	ForeignScan *scan;
-
-	if (IsA(inner, Memoize))
-		inner = outerPlan(inner);
-	if (!IsA(inner, ForeignScan))
-		return NULL;
-	scan = (ForeignScan *) inner;
-	return GetFdwRoutineByServerId(scan->fs_server)->GetForeignPlan ==
-		keys_get_plan ? scan : NULL;
-}
-
-/* Replace the parameters that a loop sets with columns of its outer side */
-static Node *
-use_outer_columns(Node *node, void *loop)
-{
-	ListCell   *cell;
-
-	if (node == NULL)
-		return NULL;
-	if (IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXEC)
+	while (goes_on && visit->next_row < list_length(state->rows))
 	{
-		foreach(cell, ((NestLoop *) loop)->nestParams)
-		{
-			NestLoopParam *param = lfirst(cell);
+		MemoryContext old;
 
-			if (param->paramno == ((Param *) node)->paramid)
-				return (Node *) copyObject(param->paramval);
-		}
+		CHECK_FOR_INTERRUPTS();
+		ResetExprContext(state->later);
+		(void) store_row(state, visit->next_row++, state->later->ecxt_scantuple);
+		old = MemoryContextSwitchTo(state->later->ecxt_per_tuple_memory);
+		goes_on = visit->visit(&visit->upcoming->operands, visit->arg);
+		MemoryContextSwitchTo(old);
 	}
-	return expression_tree_mutator(node, pgq_mutator(use_outer_columns), loop);
 }
 
-/*
- * Does the expression use a parameter that is not valid throughout the loop?
- * An InitPlan of the inner side must not run before the loop has set its input.
- */
+/* An InitPlan that ran in a subtransaction would lose its buffers with it */
 static bool
-uses_inner_param(Node *node, void *loop)
+needs_init_plan(Node *node, void *estate)
 {
 	if (node == NULL)
 		return false;
 	if (IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXEC)
-		return !bms_is_member(((Param *) node)->paramid,
-							  ((Plan *) loop)->allParam);
-	return expression_tree_walker(node, pgq_walker(uses_inner_param), loop);
+		return ((EState *) estate)->es_param_exec_vals[((Param *) node)->paramid].execPlan != NULL;
+	return expression_tree_walker(node, pgq_walker(needs_init_plan), estate);
 }
 
-/* The key that the scan looks up, computed from an outer row; or NULL */
-static Node *
-key_of_outer_row(NestLoop *loop, ForeignScan *scan)
+/* A row's own errors come again if it is needed.  These would not. */
+static bool
+is_error_of_row(const ErrorData *error)
 {
-	ListCell   *condition;
-	ListCell   *value;
+	int			category = ERRCODE_TO_CATEGORY(error->sqlerrcode);
 
-	forboth(condition, list_nth(scan->fdw_private, KEYS_PRIVATE_CONDITIONS),
-			value, scan->fdw_exprs)
-	{
-		Node	   *key = use_outer_columns(lfirst(value), loop);
-
-		if (lfirst_int(condition) == KEYS_EQUAL && !equal(key, lfirst(value)) &&
-			!uses_inner_param(key, loop))
-			return key;
-	}
-	return NULL;
+	return category != ERRCODE_OPERATOR_INTERVENTION &&
+		category != ERRCODE_TRANSACTION_ROLLBACK &&
+		error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE;
 }
 
-/* A target list that passes on all columns of a plan */
-static List *
-same_columns(const Plan *plan, int varno)
+int64
+keys_upcoming_row(const KeysUpcoming *upcoming)
 {
-	List	   *columns = NIL;
-	ListCell   *cell;
-
-	foreach(cell, plan->targetlist)
-	{
-		TargetEntry *column = flatCopyTargetEntry(lfirst(cell));
-
-		column->expr = (Expr *) makeVarFromTargetEntry(varno, column);
-		columns = lappend(columns, column);
-	}
-	return columns;
-}
-
-static Plan *
-make_read_ahead(Plan *outer, Node *key, int param)
-{
-	CustomScan *node = makeNode(CustomScan);
-	Plan	   *plan = &node->scan.plan;
-
-	plan->startup_cost = outer->startup_cost;
-	plan->total_cost = outer->total_cost;
-	plan->plan_rows = outer->plan_rows;
-	plan->plan_width = outer->plan_width;
-	plan->plan_node_id = outer->plan_node_id;
-	plan->extParam = bms_copy(outer->extParam);
-	plan->allParam = bms_copy(outer->extParam);
-	plan->targetlist = same_columns(outer, INDEX_VAR);
-	outerPlan(plan) = outer;
-	node->custom_scan_tlist = same_columns(outer, OUTER_VAR);
-	node->custom_exprs = list_make1(key);
-	node->custom_private = list_make1_int(param);
-	node->methods = &plan_methods;
-	return plan;
-}
-
-static void
-add_to_loop(NestLoop *loop, PlannedStmt *statement)
-{
-	ForeignScan *scan = inner_keys_scan(loop);
-	Node	   *key = scan == NULL ? NULL : key_of_outer_row(loop, scan);
-	int			param = list_length(statement->paramExecTypes);
-
-	if (key == NULL)
-		return;
-	statement->paramExecTypes = lappend_oid(statement->paramExecTypes,
-											InvalidOid);
-	intVal(list_nth(scan->fdw_private, KEYS_PRIVATE_UPCOMING)) = param;
-	outerPlan(loop) = make_read_ahead(outerPlan(loop), key, param);
-}
-
-/* The children of a plan besides the outer and the inner one */
-static List *
-other_children(Plan *plan)
-{
-	switch (nodeTag(plan))
-	{
-		case T_Append:
-			return ((Append *) plan)->appendplans;
-		case T_MergeAppend:
-			return ((MergeAppend *) plan)->mergeplans;
-		case T_SubqueryScan:
-			return list_make1(((SubqueryScan *) plan)->subplan);
-		default:
-			return NIL;
-	}
-}
-
-static void
-add_to_plan(Plan *plan, PlannedStmt *statement)
-{
-	ListCell   *cell;
-
-	if (plan == NULL)
-		return;
-	check_stack_depth();
-	add_to_plan(outerPlan(plan), statement);
-	add_to_plan(innerPlan(plan), statement);
-	foreach(cell, other_children(plan))
-		add_to_plan(lfirst(cell), statement);
-	if (IsA(plan, NestLoop))
-		add_to_loop((NestLoop *) plan, statement);
+	return upcoming->source->earlier_rows + upcoming->source->next_row - 1;
 }
 
 /*
- * keys_add_read_ahead() -- see keys.h.
+ * CASE or a condition may keep the query from the operands of a row, so their
+ * errors must not count.  In parallel mode there is no subtransaction for that.
  */
-void
-keys_add_read_ahead(PlannedStmt *statement)
+int64
+keys_visit_upcoming(KeysUpcoming *upcoming, KeysUpcomingVisit visit, void *arg)
 {
-	ListCell   *cell;
+	ReadAhead  *state = upcoming->source;
+	Visit		rows = {upcoming, visit, arg, Max(state->next_row - 1, 0)};
 
-	add_to_plan(statement->planTree, statement);
-	foreach(cell, statement->subplans)
-		add_to_plan(lfirst(cell), statement);
+	if (upcoming->has_failed ||
+		needs_init_plan((Node *) upcoming->expressions, state->node.ss.ps.state))
+		return state->earlier_rows + state->next_row;
+	if (upcoming->is_direct)
+		visit_rows(&rows);
+	else if (!IsInParallelMode())
+		upcoming->has_failed =
+			subxact_try(visit_rows, &rows, is_error_of_row) != NULL;
+	return state->earlier_rows + Max(rows.next_row, state->next_row);
 }

@@ -3,7 +3,7 @@
  * keys_scan.c
  *	  Scans of quorum.keys.
  *
- * A scan turns its conditions into one range of keys, or a list of keys, and
+ * A scan turns its conditions into ranges of keys, or a list of keys, and
  * reads them in batches: from the store, or on a proxy from its member.  All
  * batches belong to the snapshot of the query, also if a join scans the table
  * again and again.  A compaction can remove what a later batch needs.  So a
@@ -117,8 +117,10 @@ keys_begin(ForeignScanState *node, int eflags)
 	if (upcoming >= 0)
 		scan->prefetch =
 			keys_prefetch_create(&estate->es_param_exec_vals[upcoming]);
-	scan->conditions = list_nth(plan->fdw_private, KEYS_PRIVATE_CONDITIONS);
-	scan->values = ExecInitExprList(plan->fdw_exprs, (PlanState *) node);
+	scan->operands.conditions = list_nth(plan->fdw_private,
+										 KEYS_PRIVATE_CONDITIONS);
+	scan->operands.values = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
+	scan->operands.econtext = node->ss.ps.ps_ExprContext;
 	scan->byte_order = intVal(list_nth(plan->fdw_private,
 									   KEYS_PRIVATE_BYTE_ORDER)) != 0;
 	scan->descending = intVal(list_nth(plan->fdw_private,
@@ -249,7 +251,9 @@ keys_iterate(ForeignScanState *node)
 		else
 			keys_snapshot_adopt(scan->snapshot, &node->ss);
 		keys_snapshot_repeat(scan->snapshot);
-		keys_set_range(node, scan);
+		scan->sought = keys_sought(scan, &scan->operands);
+		scan->finished = scan->sought.keys == NULL &&
+			scan->sought.ranges.count == 0;
 		keys_note_unwritten(scan);
 		start_scan(scan);
 		MemoryContextSwitchTo(old);
@@ -319,9 +323,8 @@ keys_look_up(KeysSnapshot *snapshot, TupleDesc desc, ProtobufCBinaryData *keys,
 
 	memset(scan->needed, true, sizeof(scan->needed));
 	scan->byte_order = scan->is_target = true;
-	etcdserverpb__range_request__init(&scan->request);
-	scan->keys = keys;
-	scan->nkeys = nkeys;
+	scan->sought.keys = keys;
+	scan->sought.nkeys = nkeys;
 	if (proxy_is_on())
 		keys_set_encoding(scan);
 	start_scan(scan);

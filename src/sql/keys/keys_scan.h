@@ -34,13 +34,37 @@ typedef struct KeysRow
 	bool		isnull[KEYS_COLUMNS];
 } KeysRow;
 
+/* Ranges that are not empty.  Usually they are in order, and apart. */
+typedef struct KeysRanges
+{
+	KeysRange  *items;
+	int			count;
+	int			room;
+} KeysRanges;
+
+/* What the conditions of a scan allow: a list of keys, or else ranges */
+typedef struct KeysSought
+{
+	ProtobufCBinaryData *keys;
+	int			nkeys;
+	KeysRanges	ranges;
+} KeysSought;
+
+/* Conditions as in KEYS_PRIVATE_CONDITIONS, and how to compute their values */
+typedef struct KeysOperands
+{
+	List	   *conditions;
+	List	   *values;			/* ExprState */
+	ExprContext *econtext;
+} KeysOperands;
+
 typedef struct KeysPrefetch KeysPrefetch;
+typedef struct KeysUpcoming KeysUpcoming;
 
 typedef struct KeysScan
 {
 	/* the plan */
-	List	   *conditions;		/* KeysCondition */
-	List	   *values;			/* ExprState */
+	KeysOperands operands;
 	bool		byte_order;
 	bool		descending;
 	bool		needed[KEYS_COLUMNS + 1];
@@ -58,8 +82,8 @@ typedef struct KeysScan
 
 	/* for keys_guard.c */
 	ScanState  *node;
-	Quorum__Span *sought;		/* one range, or single keys */
-	int			nsought;
+	Quorum__Span *spans;		/* what is sought, with the prefix */
+	int			nspans;
 	bool		is_target;		/* of an UPDATE or DELETE */
 	bool		skips_locked;
 	bool		noted;
@@ -78,16 +102,15 @@ typedef struct KeysScan
 	/* what the conditions allow, for this scan */
 	bool		started;		/* the range is known */
 	MemoryContext context;		/* of all that follows, but the batch */
-	Etcdserverpb__RangeRequest request;
-	ProtobufCBinaryData *keys;	/* a list of keys instead of the range */
-	int			nkeys;
+	KeysSought	sought;
 	int			next_key;
 	StorePermissions *permissions;
 
-	/* on a member, a role with limited permissions reads a range in parts */
+	/* on a member, the parts of the ranges that the role may read */
 	bool		in_parts;
-	Etcdserverpb__RangeRequest whole;
+	KeysRanges	parts;
 	int			next_part;
+	Etcdserverpb__RangeRequest request; /* the present one */
 
 	/* on a member, a descending range becomes one list after the other */
 	Etcdserverpb__RangeRequest unlisted;	/* the rest; no key: none */
@@ -130,20 +153,35 @@ extern void keys_forget_rows(KeysScan *scan);
 /*
  * keys_range.c
  *
- * keys_of_array() sets *keys to the distinct elements of an array of text or
- * bytea, in the order of keys_compare(), and returns their number.  They can
- * point into the array.  keys_create_hash() makes a table whose entries begin
- * with a key, whose bytes it does not copy.
+ * keys_create_hash() makes a table whose entries begin with a key, whose bytes
+ * it does not copy.  The keys of keys_sought() are distinct, in the order of
+ * keys_compare(), and can point into the operands.
  */
 extern int	keys_compare(const void *a, const void *b);
 extern HTAB *keys_create_hash(const char *name, Size entry_size,
 							  MemoryContext context);
-extern int	keys_of_array(KeysScan *scan, ArrayType *array,
-						  ProtobufCBinaryData **keys);
 extern ProtobufCBinaryData keys_after(ProtobufCBinaryData key);
-extern void keys_set_range(ForeignScanState *node, KeysScan *scan);
+extern KeysSought keys_sought(const KeysScan *scan,
+							  const KeysOperands *operands);
+extern KeysRange keys_prefixed_range(ProtobufCBinaryData prefix,
+									 KeysRange range);
 extern void keys_add_prefix(KeysScan *scan);
-extern bool keys_next_part(KeysScan *scan);
+
+/*
+ * keys_ranges.c
+ *
+ * keys_add_range() appends a range unless it is empty.  keys_merge_ranges()
+ * puts them in order and apart, as the last two functions need them.
+ * keys_ranges_behind() leaves what a scan reads after a key.
+ */
+extern int	keys_compare_ranges(const void *a, const void *b);
+extern bool keys_range_is_empty(KeysRange range);
+extern void keys_add_range(KeysRanges *set, KeysRange range);
+extern void keys_merge_ranges(KeysRanges *set);
+extern Quorum__Span keys_span(KeysRange range);
+extern KeysRanges keys_intersect(KeysRanges a, KeysRanges b);
+extern KeysRanges keys_ranges_behind(KeysRanges set, ProtobufCBinaryData key,
+									 bool descending);
 
 /*
  * keys_guard.c, in this order: when the node is made; when its range is known,
@@ -166,23 +204,57 @@ extern void keys_raise_changed(void);
 extern void keys_read_batch(KeysScan *scan);
 extern void keys_read_rest(KeysScan *scan);
 
+typedef struct KeysFetch KeysFetch;
+
 /* Takes a key that a member has sent.  NULL: forget those that came before. */
-typedef void (*KeysFetchVisit) (KeysScan *scan, const Mvccpb__KeyValue *kv);
+typedef void (*KeysFetchVisit) (const KeysFetch *fetch,
+								const Mvccpb__KeyValue *kv);
+
+/* One statement for the member, and who gets its rows */
+struct KeysFetch
+{
+	KeysScan   *scan;
+	KeysFetchVisit visit;
+	const ProtobufCBinaryData *keys;	/* NULL: the ranges */
+	int			nkeys;
+	KeysRanges	ranges;
+	int64		limit;			/* of their rows; 0: none */
+	bool		limits_each;	/* range by itself */
+	int64	   *counts;			/* if set, gets the size of each range instead */
+
+	int64		nrows;			/* that have come */
+	int			range;			/* of the row that is visited */
+};
+
+/* keys_statement.c: execute it, in the state that the query reads */
+extern void keys_run_fetch(KeysFetch *fetch);
 
 /* keys_fetch.c */
 extern void keys_set_encoding(KeysScan *scan);
 extern void keys_fetch(KeysScan *scan, bool rest);
-extern void keys_fetch_list(KeysScan *scan, const ProtobufCBinaryData *keys,
-							int nkeys, KeysFetchVisit visit);
 
 /*
  * keys_prefetch.c
  *
  * keys_prefetch_create() allocates in the current memory context.
- * keys_prefetched() finishes the scan of a single key with what was fetched for
- * many.  It returns false if the scan must fetch its rows itself.
+ * keys_prefetched() gives a scan its first rows from what was fetched for many.
+ * It returns false if the scan must fetch its rows itself.
  */
 extern KeysPrefetch *keys_prefetch_create(ParamExecData *upcoming);
 extern bool keys_prefetched(KeysScan *scan);
+
+/* Takes what a scan will have for one row.  Returns false to stop. */
+typedef bool (*KeysUpcomingVisit) (const KeysOperands *operands, void *arg);
+
+/*
+ * keys_readahead.c
+ *
+ * The rows for which a scan is repeated have growing numbers, and
+ * keys_upcoming_row() is that of the current one.  keys_visit_upcoming() visits
+ * some from there on, and returns the number of the next.
+ */
+extern int64 keys_upcoming_row(const KeysUpcoming *upcoming);
+extern int64 keys_visit_upcoming(KeysUpcoming *upcoming,
+								 KeysUpcomingVisit visit, void *arg);
 
 #endif							/* PGQ_SQL_KEYS_SCAN_H */

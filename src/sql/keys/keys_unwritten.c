@@ -102,19 +102,15 @@ void
 keys_note_unwritten(const KeysScan *scan)
 {
 	Snapshot	snapshot = scan->node->ps.state->es_snapshot;
+	const KeysSought *sought = &scan->sought;
 
 	if (dlist_is_empty(&running) || scan->finished)
 		return;
-	if (scan->keys == NULL)
-	{
+	for (int i = 0; i < sought->ranges.count; i++)
+		check_read(scan->prefix, keys_span(sought->ranges.items[i]), snapshot);
+	for (int i = 0; i < sought->nkeys; i++)
 		check_read(scan->prefix,
-				   span_of_range(scan->request.key, scan->request.range_end),
-				   snapshot);
-		return;
-	}
-	for (int i = 0; i < scan->nkeys; i++)
-		check_read(scan->prefix, span_of_range(scan->keys[i], bytes_of("", 0)),
-				   snapshot);
+				   span_of_range(sought->keys[i], bytes_of("", 0)), snapshot);
 }
 
 /* The same for get() and its like, whose span has the session's prefix */
