@@ -36,13 +36,7 @@ my $leader = $cluster->leader;
 my $leader_port = $cluster->port($leader);
 
 # The proxy and the pooler lead to the leader, as the direct calls do.
-my $proxy = Bench::Quorum->new(
-	dir     => folder('proxy'),
-	port    => $option{port} + 5,
-	bin     => $option{bin},
-	members => 1,
-	options => ["pg_quorum.proxy_for = 'host=127.0.0.1 port=$leader_port user=postgres dbname=postgres sslmode=disable'"]);
-$proxy->start;
+my $proxy = $cluster->start_proxy(folder('proxy'), $option{port} + 5, $leader);
 
 my $pooler_port = $option{port} + 6;
 my ($pgbouncer) = grep { -x } qw(/usr/sbin/pgbouncer /usr/bin/pgbouncer);

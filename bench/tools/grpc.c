@@ -234,7 +234,7 @@ start_call(Connection *connection, CallKind kind, const char *method,
 {
 	Call	   *c = allocate(1, sizeof(Call));
 	nghttp2_data_provider body = {.source.ptr = c, .read_callback = on_read};
-	nghttp2_nv	headers[7] = {
+	nghttp2_nv	headers[8] = {
 		header(":method", "POST"), header(":scheme", "http"),
 		header(":path", method), header(":authority", "127.0.0.1"),
 		header("content-type", "application/grpc"), header("te", "trailers")
@@ -243,6 +243,8 @@ start_call(Connection *connection, CallKind kind, const char *method,
 
 	if (options.timeout != NULL)
 		headers[nheaders++] = header("grpc-timeout", options.timeout);
+	if (options.token != NULL)
+		headers[nheaders++] = header("token", options.token);
 	end_message();
 	*c = (Call) {.connection = connection, .kind = kind, .method = method,
 		.out = request, .take = take, .arg = arg};

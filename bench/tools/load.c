@@ -19,6 +19,8 @@
  *	--batch N		most puts in a transaction of "fill" (100)
  *	--rate N		watched puts a second (5000)
  *	--seconds S		duration, after a warm-up (5)
+ *	--token T		that gRPC's calls send
+ *	--user NAME		of SQL's sessions (postgres)
  *	--method M		for "repeat": the gRPC method,
  *	--body FILE		its request message,
  *	--timeout T		and its grpc-timeout
@@ -55,7 +57,7 @@
 #define STAMP			"sent "
 
 Options		options = {.clients = 1, .keys = 1000000, .size = 256,
-.batch = SERVICES, .rate = 5000, .seconds = 5};
+.batch = SERVICES, .rate = 5000, .seconds = 5, .user = "postgres"};
 
 static uint64_t random_state;
 static int64_t started;
@@ -305,6 +307,12 @@ set_option(int letter, const char *name)
 		case 't':
 			options.timeout = optarg;
 			break;
+		case 'T':
+			options.token = optarg;
+			break;
+		case 'u':
+			options.user = optarg;
+			break;
 		default:
 			exit(2);
 	}
@@ -330,6 +338,8 @@ main(int argc, char **argv)
 		{"method", required_argument, NULL, 'm'},
 		{"body", required_argument, NULL, 'b'},
 		{"timeout", required_argument, NULL, 't'},
+		{"token", required_argument, NULL, 'T'},
+		{"user", required_argument, NULL, 'u'},
 		{NULL, 0, NULL, 0}
 	};
 	struct rlimit files;

@@ -50,6 +50,8 @@ typedef struct Options
 	const char *method;
 	const char *body;
 	const char *timeout;
+	const char *token;
+	const char *user;
 } Options;
 
 extern Options options;

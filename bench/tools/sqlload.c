@@ -106,12 +106,12 @@ PGconn *
 connect_session(int port, int epoll, void *tag)
 {
 	struct epoll_event event = {.events = EPOLLIN, .data.ptr = tag};
-	char		conninfo[128];
+	char		conninfo[256];
 	PGconn	   *conn;
 
 	snprintf(conninfo, sizeof(conninfo),
-			 "host=127.0.0.1 port=%d user=postgres dbname=postgres "
-			 "sslmode=disable gssencmode=disable", port);
+			 "host=127.0.0.1 port=%d user=%.63s dbname=postgres "
+			 "sslmode=disable gssencmode=disable", port, options.user);
 	conn = PQconnectdb(conninfo);
 	if (PQstatus(conn) != CONNECTION_OK)
 		fail("could not connect", PQerrorMessage(conn));

@@ -34,6 +34,8 @@ sub new
 		bin     => $args{bin},
 		# first port of the gateways; not set: no gateways
 		grpc_port  => $args{grpc_port},
+		# etcd's API refuses clients without a name
+		is_closed => $args{is_closed},
 		members => $args{members} // 3,
 		options => $args{options} // [],
 		running => {} }, $class;
@@ -84,6 +86,7 @@ sub make_member
 	local $ENV{PG_QUORUM_HOME} = "$self->{dir}/home";
 	delete local $ENV{PGSSLMODE};
 	$self->{running}{$i} = 1;
+	push @arguments, '--anonymous' if $self->{grpc_port} && !$self->{is_closed};
 	my $output = capture("$FindBin::RealBin/../cli/pg_quorum", $action, '--name', "m$i",
 		'--address', '127.0.0.1', '--port', $self->port($i), '--bin', $self->{bin},
 		($self->{grpc_port} ? ('--client-url', 'http://127.0.0.1:' . $self->client_port($i)) : ()), @arguments);
@@ -100,6 +103,25 @@ sub make_cluster
 	$self->make_member($_, 'join', '127.0.0.1:' . $self->port(1)) for 2 .. $self->{members};
 	$self->{settings} = '';
 	return;
+}
+
+# Start a plain instance as a proxy for one member; returns it as a cluster of one.
+sub start_proxy
+{
+	my ($self, $dir, $port, $member) = @_;
+	my $proxy = Bench::Quorum->new(dir => $dir, port => $port, bin => $self->{bin}, members => 1);
+	my $config = $proxy->data(1) . '/postgresql.conf';
+	make_path($proxy->data(1));
+	capture("$self->{bin}/initdb", qw(-A trust -U postgres -E UTF8 --no-locale --no-sync), $proxy->data(1));
+	write_file($config, file_content($config), <<"CONF");
+port = $port
+unix_socket_directories = ''
+shared_preload_libraries = 'pg_quorum'
+pg_quorum.proxy_for = 'host=127.0.0.1 port=${\$self->port($member)} user=postgres dbname=postgres sslmode=disable'
+CONF
+	$proxy->start_member(1);
+	$proxy->sql(1, 'CREATE EXTENSION pg_quorum');
+	return $proxy;
 }
 
 sub spare { my ($self) = @_; return "$FindBin::RealBin/../../spares/" . join(q{-}, basename($self->{dir}), @$self{qw(port members)}) }
@@ -145,10 +167,10 @@ sub configure
 
 sub start_member
 {
-	my ($self, $i) = @_;
+	my ($self, $i, @options) = @_;
 	delete local $ENV{PGSSLMODE};
 	system("$self->{bin}/pg_ctl", '-D', $self->data($i), '-l', $self->log_file($i),
-		'-w', '-t', 120, '-s', 'start') == 0
+		'-w', '-t', 120, '-s', @options, 'start') == 0
 	  or die "member $i did not start:\n", (split(/^/, file_content($self->log_file($i))))[ -3 .. -1 ];
 	$self->{running}{$i} = 1;
 	return;
