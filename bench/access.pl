@@ -9,7 +9,8 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(capture file_content in_turn median run_all tool wait_until write_file KEY_BASE VALUE);
+use Bench::Common
+  qw(capture file_content in_turn median run_all tool wait_until write_file KEY_BASE VALUE);
 use Bench::Quorum;
 use Bench::Usage;
 use Getopt::Long;

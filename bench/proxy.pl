@@ -61,7 +61,8 @@ sub execute
 sub for_each_item
 {
 	my ($statement) = @_;
-	return "BEGIN; DO \$\$ DECLARE k text; BEGIN FOR k IN TABLE items LOOP $statement; END LOOP; END \$\$; COMMIT;";
+	return
+	  "BEGIN; DO \$\$ DECLARE k text; BEGIN FOR k IN TABLE items LOOP $statement; END LOOP; END \$\$; COMMIT;";
 }
 
 # A prefix that lacks two digits has 100 keys.
@@ -75,14 +76,15 @@ my @rows = (
 		100, "SELECT key, value FROM KEYS WHERE key LIKE '$one%' OR key LIKE '$other%';"
 	],
 	[
-		'3,000 single-row updates',
-		1, for_each_item("UPDATE KEYS SET value = reverse(value) WHERE key = k")
+		'3,000 single-row updates', 1,
+		for_each_item("UPDATE KEYS SET value = reverse(value) WHERE key = k")
 	],
 	[ '3,000 single-row locks', 1, for_each_item('PERFORM FROM KEYS WHERE key = k FOR UPDATE') ],
 	[ 'lateral lookup of a key for 3,000 rows', 5, "$lateral k.key = i.key LIMIT 1) k;" ],
 	[
 		'lateral lookup of a prefix for 3,000 rows',
-		5, "$lateral k.key >= left(i.key, -1) AND k.key < left(i.key, -1) || ':' ORDER BY k.key LIMIT 1) k;"
+		5,
+		"$lateral k.key >= left(i.key, -1) AND k.key < left(i.key, -1) || ':' ORDER BY k.key LIMIT 1) k;"
 	],
 	[
 		'subquery for 3,000 rows',

@@ -79,7 +79,8 @@ for my $query (
 	"SELECT (SELECT value FROM KEYS WHERE key = 'k/' || o.value || '/1') FROM KEYS o",
 	"SELECT (SELECT value FROM KEYS WHERE key = dir || (SELECT min(id) + 4 FROM items)) FROM items",
 	"SELECT (SELECT count(*) FROM KEYS WHERE key_bytes >= (dir || 2)::bytea AND key_bytes < (dir || 3)::bytea) FROM items",
-	"SELECT (SELECT max(($first)) FROM items WHERE id < n AND id > (SELECT n - 30)) FROM unnest('{20,300}'::int[]) n")
+	"SELECT (SELECT max(($first)) FROM items WHERE id < n AND id > (SELECT n - 30)) FROM unnest('{20,300}'::int[]) n"
+  )
 {
 	is(px(digest(on_keys($query))), px(digest(on_copy($query))), "the rows of $query");
 	my @trips = px('EXPLAIN ANALYZE ' . on_keys($query)) =~ /Round Trips: (\d+)/g;
@@ -98,7 +99,8 @@ for my $sql (
 	. "DELETE FROM items WHERE CURRENT OF c RETURNING id; ROLLBACK",
 	"SET enable_hashjoin = off; SET enable_nestloop = off; SET enable_material = off; "
 	. digest(
-		"SELECT b.id FROM (SELECT id / 2 AS id FROM items) a JOIN items b USING (id) WHERE ($first) < '5'"),
+		"SELECT b.id FROM (SELECT id / 2 AS id FROM items) a JOIN items b USING (id) WHERE ($first) < '5'"
+	),
 	"BEGIN; UPDATE KEYS o SET value = (SELECT max(value) FROM KEYS WHERE key ^@ left(o.key, -1)) WHERE key ^@ 'k/1'; "
 	. digest("SELECT ($first) FROM items")
 	. 'ROLLBACK')
@@ -112,7 +114,8 @@ like(
 
 # The update evaluates the subquery again for a row that another transaction has changed.
 my ($other, $update) = map { $cluster->session_on($proxy) } 1, 2;
-$cluster->send_to($other, "BEGIN; UPDATE items SET dir = 'k/6/' WHERE id IN (1, 100); SELECT 'changed';");
+$cluster->send_to($other,
+	"BEGIN; UPDATE items SET dir = 'k/6/' WHERE id IN (1, 100); SELECT 'changed';");
 $cluster->hear($other, qr/changed/) or die 'no answer';
 $cluster->send_to($update, on_keys("UPDATE items SET note = ($first); SELECT 'updated';"));
 $cluster->wait_until('the update waits',
@@ -129,14 +132,21 @@ sub condition
 	my $operand = sub {
 		pick(@columns, @columns, "'k/" . int(rand(60)) . "'") . pick('', '', " || '2'", " || '/'");
 	};
-	return '(' . join(pick(' OR ', ' OR ', ' AND '), map { condition($depth - 1, @columns) } 0 .. 1 + rand(2)) . ')'
+	return '('
+	  . join(pick(' OR ', ' OR ', ' AND '),
+		map { condition($depth - 1, @columns) } 0 .. 1 + rand(2))
+	  . ')'
 	  if $depth > 0 && rand() < 0.8;
 	my ($one, $two) = ($operand->(), $operand->());
 	return pick(
-		"key ^@ ($one)", "key LIKE ($one || '%')",
-		"key = $one || '1'", "key IN ($one || '1', $two || '/1')",
-		"key BETWEEN $one AND $one || '4'", "key_bytes > ($one)::bytea",
-		"key <= $one", "key ^@ ANY (ARRAY[$one, $two])",
+		"key ^@ ($one)",
+		"key LIKE ($one || '%')",
+		"key = $one || '1'",
+		"key IN ($one || '1', $two || '/1')",
+		"key BETWEEN $one AND $one || '4'",
+		"key_bytes > ($one)::bytea",
+		"key <= $one",
+		"key ^@ ANY (ARRAY[$one, $two])",
 		"value LIKE '%2'");
 }
 
@@ -145,11 +155,15 @@ sub random_query
 	my $order = pick('key, key_bytes', 'key DESC NULLS LAST', 'key_bytes', 'key_bytes DESC');
 	my $limit = pick(1, 3, 30, 'ALL');
 	my @columns = pick(0, 1) ? 'dir' : ();
-	my $rows = 'SELECT key_bytes, value FROM KEYS WHERE ' . condition(2, @columns) . " ORDER BY $order LIMIT $limit";
+	my $rows =
+		'SELECT key_bytes, value FROM KEYS WHERE '
+	  . condition(2, @columns)
+	  . " ORDER BY $order LIMIT $limit";
 	my $list = "ARRAY(SELECT r::text FROM ($rows) r)";
 	return "SELECT md5(${list}::text);" if !@columns;
 	my $items = '(SELECT * FROM items WHERE id BETWEEN 40 AND 52) i';
-	return digest(pick("SELECT id, $list FROM $items", "SELECT id, k FROM $items, LATERAL ($rows) k"));
+	return digest(
+		pick("SELECT id, $list FROM $items", "SELECT id, k FROM $items, LATERAL ($rows) k"));
 }
 
 srand(fault_seed());
@@ -167,14 +181,18 @@ for my $node ($member, $proxy)
 	{
 		my ($key, $expected) = @$_;
 		my $session = $cluster->session_on($node);
-		$cluster->send_to($session,
+		$cluster->send_to(
+			$session,
 			"BEGIN ISOLATION LEVEL REPEATABLE READ;
 			 SELECT 'read', count(*) FROM quorum.keys WHERE key ^@ 'k/10/' OR key > 'k/99';");
 		$cluster->hear($session, qr/read\|\d/) or die 'no answer';
 		$cluster->sql(1, "SELECT quorum.put('$key', '')");
-		$cluster->send_to($session, "SELECT quorum.put('a', ''); COMMIT;\n\\echo state :LAST_ERROR_SQLSTATE .");
+		$cluster->send_to($session,
+			"SELECT quorum.put('a', ''); COMMIT;\n\\echo state :LAST_ERROR_SQLSTATE .");
 		$cluster->hear($session, qr/state \w+ \./) or die 'no answer';
-		like($session->{out}, $expected eq 'fails' ? qr/state 40001/ : qr/state 00000/,
+		like(
+			$session->{out},
+			$expected eq 'fails' ? qr/state 40001/ : qr/state 00000/,
 			$node->name . ": after a write of $key, it $expected");
 		$cluster->close_session($session);
 	}
@@ -193,7 +211,8 @@ sub work_of
 		my $offset = -s $member->logfile;
 		my $session = $cluster->session_on($proxy);
 		$cluster->send_to($session,
-			"BEGIN; DO \$\$ BEGIN FOR i IN 1 .. $rows LOOP $statement; END LOOP; END \$\$; ROLLBACK; SELECT 'done';");
+			"BEGIN; DO \$\$ BEGIN FOR i IN 1 .. $rows LOOP $statement; END LOOP; END \$\$; ROLLBACK; SELECT 'done';"
+		);
 		$cluster->hear($session, qr/done/) or die 'no answer';
 		$cluster->close_session($session);
 		my $log = slurp_file($member->logfile, $offset);

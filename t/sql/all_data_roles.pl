@@ -59,7 +59,8 @@ ALTER VIEW by_reader OWNER TO reader;
 ALTER VIEW by_everything OWNER TO everything;
 CREATE TABLE keys AS SELECT 'ordinary' AS value;
 SQL
-	my $relations = $node->safe_psql('postgres',
+	my $relations = $node->safe_psql(
+		'postgres',
 		"SELECT oid::regclass FROM pg_class WHERE relnamespace = 'quorum'::regnamespace
 		 AND relkind IN ('r', 'f', 'v') AND relname <> 'named_watch' ORDER BY relname");
 	like($relations, qr/keys.*locks.*mvcc.*raft_log/s, "$name: the extension's relations");
@@ -100,8 +101,10 @@ like(
 	dump_as($node{member}, 'everything'),
 	qr/permission denied to dump the store/,
 	'but not the store of a cluster of one');
-like(dump_as($node{member}, 'everything', '--exclude-table-data=information_schema.pg_quorum_store'),
-	$complete, 'which it can leave out');
+like(
+	dump_as($node{member}, 'everything', '--exclude-table-data=information_schema.pg_quorum_store'),
+	$complete,
+	'which it can leave out');
 like(dump_as($node{member}, 'reader'), $complete, 'or dump with a grant');
 
 $node{proxy}->stop;

@@ -307,8 +307,8 @@ take_rows(const PGresult *result, void *arg)
 	{
 		int64		range = bigint_in(result, row, COLUMN_RANGE);
 
-	fetch->range = range > 0 && range <= fetch->ranges.count ?
-		range_at(fetch, (int) range - 1) : 0;
+		fetch->range = range > 0 && range <= fetch->ranges.count ?
+			range_at(fetch, (int) range - 1) : 0;
 		if (PQgetisnull(result, row, COLUMN_KEY))
 			take_other_row(fetch, result, row);
 		else

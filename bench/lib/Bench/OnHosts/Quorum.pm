@@ -19,7 +19,8 @@ use constant PEER_PORT => 5440;
 sub start
 {
 	my ($class, $bed) = @_;
-	my @hosts = $bed->cluster(3, '--client-url', 'http://' . Bench::OnHosts::ENDPOINT, '--anonymous');
+	my @hosts =
+	  $bed->cluster(3, '--client-url', 'http://' . Bench::OnHosts::ENDPOINT, '--anonymous');
 	return bless { name => 'pg_quorum', hosts => \@hosts }, $class;
 }
 
