@@ -10,7 +10,7 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
 use Bench::Common
-  qw(capture file_content in_turn median run_all tool wait_until write_file KEY_BASE VALUE);
+  qw(capture file_content in_turn median tool wait_until write_file KEY_BASE VALUE);
 use Bench::Quorum;
 use Bench::Usage;
 use Getopt::Long;
@@ -54,12 +54,14 @@ $member->sql(1,
 my $rules = $member->data(1) . '/pg_hba.conf';
 write_file($rules, "host all shop 127.0.0.1/32 trust\n", file_content($rules));
 
+# A process writes its count when it ends, and when it reloads the settings.
 my $counts = "$option{dir}/callgrind";
 $member->stop('fast');
 write_file("$option{dir}/postgres", <<"SH");
 #!/bin/sh
 [ "\$1" != -V ] || exec "$option{bin}/postgres" -V
-exec valgrind -q --tool=callgrind --callgrind-out-file="$counts.%p" "$option{bin}/postgres" "\$@"
+exec valgrind -q --vgdb=no --tool=callgrind --dump-before=ProcessConfigFile \\
+  --callgrind-out-file="$counts.%p" "$option{bin}/postgres" "\$@"
 SH
 chmod(0755, "$option{dir}/postgres");
 $member->start_member(1, '-p', "$option{dir}/postgres");
@@ -67,7 +69,7 @@ wait_until(300, 'the member', sub { $member->leader });
 
 my $postmaster = { $member->pids }->{1};
 my @workers = split(' ',
-	$member->sql(1, "SELECT pid FROM pg_stat_activity WHERE backend_type LIKE 'pg_quorum%'"));
+	$member->sql(1, "SELECT pid FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum (raft|gateway)'"));
 
 # valgrind hides the titles of processes, so a session is what was not there at the start.
 sleep(3);
@@ -78,15 +80,27 @@ sub sessions
 	return scalar grep { !$is_lasting{$_} } Bench::Usage::children($postmaster);
 }
 
-# Waits for the sessions to end, which then write their counts.  Returns the instructions of these
-# and of the member's workers since the last call.
+# The instructions in the files that match
+sub counts_in
+{
+	my ($pattern) = @_;
+	return map { file_content($_) =~ /^totals: (\d+)\n/m } glob($pattern);
+}
+
+# Waits for the sessions to end.  Returns the instructions of these and of the two workers
+# since the last call.
 sub take_instructions
 {
 	wait_until(120, 'the end of the sessions', sub { !sessions() });
-	run_all(120, map { [ "$option{dir}/vgdb$_.log", 'vgdb', "--pid=$_", 'dump' ] } @workers);
-	my @files = glob("$counts.*");
-	my $total = sum0(map { file_content($_) =~ /^totals: (\d+)/m } @files);
-	unlink(@files);
+	unlink(glob("$counts.*.*"));
+	my $total = sum0(counts_in("$counts.*"));
+	kill('HUP', @workers);
+	for my $worker (@workers)
+	{
+		wait_until(120, 'the count of a worker', sub { counts_in("$counts.$worker.*") });
+		$total += sum0(counts_in("$counts.$worker.*"));
+	}
+	unlink(glob("$counts.*"));
 	return $total;
 }
 

@@ -65,16 +65,20 @@ sub for_each_item
 	  "BEGIN; DO \$\$ DECLARE k text; BEGIN FOR k IN TABLE items LOOP $statement; END LOOP; END \$\$; COMMIT;";
 }
 
-# A prefix that lacks two digits has 100 keys.
-my ($one, $other) = map { substr(KEY_BASE + $_, 0, -2) } 1000, $option{keys} - 1000;
+# A prefix that lacks this many digits has 10 to that power of keys.
+sub two_prefixes
+{
+	my ($digits) = @_;
+	my ($one, $other) = map { substr(KEY_BASE + $_, 0, -$digits) } 1000, $option{keys} - 1000;
+	return "SELECT key, value FROM KEYS WHERE key LIKE '$one%' OR key LIKE '$other%';";
+}
+
 my $lateral = 'SELECT count(value) FROM items i, LATERAL (SELECT value FROM KEYS k WHERE';
 
 # Title, executions in a round, statement
 my @rows = (
-	[
-		'OR of two prefixes with 100 keys each',
-		100, "SELECT key, value FROM KEYS WHERE key LIKE '$one%' OR key LIKE '$other%';"
-	],
+	[ 'OR of two prefixes with 10 keys each', 200, two_prefixes(1) ],
+	[ 'OR of two prefixes with 100 keys each', 100, two_prefixes(2) ],
 	[
 		'3,000 single-row updates', 1,
 		for_each_item("UPDATE KEYS SET value = reverse(value) WHERE key = k")
@@ -102,7 +106,7 @@ sub measure
 	my $relation = $side eq 'table' ? 'plain' : 'quorum.keys';
 	my $usage = Bench::Usage->new(map { $_ => 'server' } values %pids);
 	my $from = $usage->sample_now;
-	execute($session{$side}, ($statement =~ s/KEYS/$relation/r) x $times);
+	execute($session{$side}, join("\n", ($statement =~ s/KEYS/$relation/r) x $times));
 	return 1000 * $usage->between($from, $usage->sample_now) / $times;
 }
 
@@ -119,7 +123,7 @@ for my $row (grep { index($_->[0], $option{only}) >= 0 } @rows)
 		push @{ $ms{$_} }, measure($_, @work) for in_turn($round, @sides);
 	}
 	my @ratios = map { $ms{proxy}[$_] / $ms{member}[$_] } 0 .. $option{rounds} - 1;
-	printf "| %s | %.3g | %.3g | %.3g | %.2f | %.2f to %.2f |\n", $title,
+	printf "| %s | %.2f | %.2f | %.2f | %.2f | %.2f to %.2f |\n", $title,
 	  (map { median(@{ $ms{$_} }) } @sides), median(@ratios), min(@ratios), max(@ratios);
 }
 for my $session (values %session)

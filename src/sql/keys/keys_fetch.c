@@ -34,6 +34,7 @@
 static void
 forget_fetched(KeysScan *scan)
 {
+	keys_forget_rows(scan);
 	tuplestore_clear(scan->spool);
 	if (scan->not_text != NULL)
 		tuplestore_clear(scan->not_text);
@@ -49,8 +50,18 @@ was_fetched(const KeysScan *scan, const ProtobufCBinaryData *key)
 	return scan->fetched.len > 0 && (scan->descending ? order >= 0 : order <= 0);
 }
 
+static void
+move_rows_to_spool(KeysScan *scan)
+{
+	for (int i = 0; i < scan->nrows; i++)
+		tuplestore_putvalues(scan->spool, scan->desc, scan->rows[i].values,
+							 scan->rows[i].isnull);
+	keys_forget_rows(scan);
+}
+
 /*
- * KeysFetchVisit: add a row of the member to the tuplestore.
+ * KeysFetchVisit: add a row of the member to the batch, and a full batch to the
+ * tuplestore.
  *
  * If the first statement of a scan is repeated, it can read another revision.
  * A later one returns the same rows again, which are skipped.
@@ -69,10 +80,8 @@ spool_row(const KeysFetch *fetch, const Mvccpb__KeyValue *kv)
 	scan->fetched.len = kv->key.len;
 
 	(void) keys_add_row(kv, scan);
-	if (scan->nrows > 0)
-		tuplestore_putvalues(scan->spool, scan->desc, scan->rows[0].values,
-							 scan->rows[0].isnull);
-	keys_forget_rows(scan);
+	if (scan->nread >= BATCH || scan->bytes >= BATCH_BYTES)
+		move_rows_to_spool(scan);
 	if (scan->converts && !scan->byte_order && scan->needed[KEYS_KEY] &&
 		scan->sought.nkeys != 1 &&
 		recode_ascii_length(kv->key.data, kv->key.len) < kv->key.len)
@@ -112,7 +121,7 @@ keys_set_encoding(KeysScan *scan)
 		scan->member_encoding != PG_SQL_ASCII && own != PG_SQL_ASCII;
 }
 
-/* Add the next rows to scan->spool: limit of them, or with 0 all */
+/* Fetch the next rows: limit of them, or with 0 all */
 static void
 fetch_batch(KeysScan *scan, int64 limit)
 {
@@ -140,19 +149,19 @@ fetch_batch(KeysScan *scan, int64 limit)
 	scan->finished = sought->ranges.count == 0;
 }
 
-/* Replace the rows in scan->spool with the next batch, or with all the rest */
+/* Replace the scan's rows with the next ones, or with all the rest */
 void
 keys_fetch(KeysScan *scan, bool rest)
 {
 	MemoryContext old = MemoryContextSwitchTo(scan->context);
 
+	keys_forget_rows(scan);
 	if (scan->spool == NULL)
 	{
 		scan->spool = tuplestore_begin_heap(false, false, work_mem);
 		scan->fetched.data = palloc(STORE_MAX_KEY_BYTES);
 		scan->fetched.len = 0;
 		scan->unsorted = false;
-		keys_forget_rows(scan);
 		fetch_batch(scan, scan->sought.keys != NULL ? 0 : scan->first_fetch);
 	}
 	else
@@ -163,11 +172,13 @@ keys_fetch(KeysScan *scan, bool rest)
 	}
 
 	/* in this database's encoding, a later key may come before these */
+	if (scan->unsorted && !scan->finished)
+		fetch_batch(scan, 0);
+
+	/* the batch would be returned before the tuplestore */
+	if (scan->unsorted || tuplestore_tuple_count(scan->spool) > 0)
+		move_rows_to_spool(scan);
 	if (scan->unsorted)
-	{
-		if (!scan->finished)
-			fetch_batch(scan, 0);
 		sort_spool(scan);
-	}
 	MemoryContextSwitchTo(old);
 }

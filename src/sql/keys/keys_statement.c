@@ -99,6 +99,15 @@ append_limit(Statement *statement, int64 limit)
 						 add_value(statement, psprintf(INT64_FORMAT, limit)));
 }
 
+/* Does the query use the revisions, the version or the lease? */
+static bool
+needs_numbers(const KeysScan *scan)
+{
+	return scan->needs_ctid || scan->needed[KEYS_CREATE_REVISION] ||
+		scan->needed[KEYS_MOD_REVISION] || scan->needed[KEYS_VERSION] ||
+		scan->needed[KEYS_LEASE];
+}
+
 static void
 append_columns(Statement *statement, const KeysFetch *fetch)
 {
@@ -107,8 +116,11 @@ append_columns(Statement *statement, const KeysFetch *fetch)
 							   "SELECT NULL::bytea, NULL::bytea, count(*), NULL::int8, NULL::int8, NULL::int8");
 	else
 		appendStringInfo(&statement->sql,
-						 "SELECT key_bytes, %s, create_revision, mod_revision, version, lease",
-						 fetch->scan->keys_only ? "''::bytea" : "value_bytes");
+						 "SELECT key_bytes, %s, %s",
+						 fetch->scan->keys_only ? "''::bytea" : "value_bytes",
+						 needs_numbers(fetch->scan) ?
+						 "create_revision, mod_revision, version, lease" :
+						 "NULL::int8, NULL::int8, NULL::int8, NULL::int8");
 }
 
 static void
