@@ -20,11 +20,11 @@ use constant { KEYS => 10_000, PASSWORD => 'only-for-this-benchmark' };
 
 my %option = (
 	rounds => 3,
-	seconds => 3,
+	calls => 3000,
 	only => 'put,ten_puts,txn,get,sql_put,sql_get',
 	limit => 3,
 	port => 5681);
-GetOptions(\%option, qw(rounds=i seconds=f only=s limit=f port=i dir=s bin=s)) or exit 2;
+GetOptions(\%option, qw(rounds=i calls=i only=s limit=f port=i dir=s bin=s)) or exit 2;
 my @rows = split(/,/, $option{only});
 STDOUT->autoflush(1);
 
@@ -107,14 +107,14 @@ sub take_instructions
 # Returns the instructions and the calls of one run.
 sub run
 {
-	my ($row, $seconds, @token) = @_;
+	my ($row, $wanted, @token) = @_;
 	my ($by_sql, $workload) = $row =~ /^(sql_)?(.*)/;
 	my @generator =
 	  $by_sql
-	  ? (tool('sqlload'), '--port', $member->port(1), qw(--user shop --clients 2))
+	  ? (tool('sqlload'), '--port', $member->port(1), qw(--user shop --clients 1))
 	  : (tool('grpcload'), '--port', $member->client_port(1), qw(--name shop --clients 64), @token);
 	my ($calls) =
-	  capture(@generator, '--workload', $workload, '--keys', KEYS, '--seconds', $seconds) =~
+	  capture(@generator, '--workload', $workload, '--keys', KEYS, '--calls', $wanted) =~
 	  / all (\d+)/;
 	return (take_instructions(), $calls);
 }
@@ -130,7 +130,7 @@ sub measure
 		@token = ('--token', $login->{token});
 	}
 	take_instructions();
-	my ($few, $long) = map { [ run($row, $_, @token) ] } 0.1, $option{seconds};
+	my ($few, $long) = map { [ run($row, $_, @token) ] } 200, 200 + $option{calls};
 	return ($long->[0] - $few->[0]) / ($long->[1] - $few->[1]);
 }
 

@@ -19,6 +19,7 @@
  *	--batch N		most puts in a transaction of "fill" (100)
  *	--rate N		watched puts a second (5000)
  *	--seconds S		duration, after a warm-up (5)
+ *	--calls N		end after about so many operations instead
  *	--token T		that gRPC's calls send
  *	--user NAME		of SQL's sessions (postgres)
  *	--method M		for "repeat": the gRPC method,
@@ -174,7 +175,8 @@ start_measuring(int64_t warm_up)
 bool
 time_is_up(void)
 {
-	return now_us() >= measure_to;
+	return options.calls > 0 ? all_operations >= options.calls :
+		now_us() >= measure_to;
 }
 
 void
@@ -307,6 +309,9 @@ set_option(int letter, const char *name)
 		case 't':
 			options.timeout = optarg;
 			break;
+		case 'C':
+			options.calls = (int64_t) number_between(name, 1, 1e15);
+			break;
 		case 'T':
 			options.token = optarg;
 			break;
@@ -338,6 +343,7 @@ main(int argc, char **argv)
 		{"method", required_argument, NULL, 'm'},
 		{"body", required_argument, NULL, 'b'},
 		{"timeout", required_argument, NULL, 't'},
+		{"calls", required_argument, NULL, 'C'},
 		{"token", required_argument, NULL, 'T'},
 		{"user", required_argument, NULL, 'u'},
 		{NULL, 0, NULL, 0}

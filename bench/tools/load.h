@@ -47,6 +47,7 @@ typedef struct Options
 	int			batch;
 	int			rate;
 	double		seconds;
+	int64_t		calls;
 	const char *method;
 	const char *body;
 	const char *timeout;
