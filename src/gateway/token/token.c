@@ -36,6 +36,7 @@
 #include "utils/timestamp.h"
 
 #include "gateway/token/jwt.h"
+#include "gateway/token/recent.h"
 #include "gateway/token/simple.h"
 #include "gateway/token/token.h"
 #include "gateway/transport/file_stamp.h"
@@ -336,9 +337,10 @@ token_key_is_missing(Relation store)
 bool
 token_is_ahead(Relation store, const char *token)
 {
+	const RecentToken *known = recent_token(token, strlen(token));
 	uint64		auth_revision;
 
-	if (setting.method != NULL)
+	if (setting.method != NULL || (known != NULL && known->is_reached))
 		return false;
 	(void) store_auth_enabled(store, &auth_revision);
 	return simple_claimed_revision(token) > auth_revision;
@@ -350,18 +352,28 @@ token_check(Relation store, const char *token, uint64 auth_revision,
 {
 	TimestampTz now = GetCurrentTimestamp();
 	size_t		len = strnlen(token, AUTH_TOKEN_MAX_BYTES + 1);
-	uint8		digest[DIGEST_BYTES];
+	const RecentToken *known = recent_token(token, len);
+	RecentToken computed;
+	const uint8 *digest = known != NULL ? known->digest : computed.digest;
 	Accepted   *entry;
+	bool		is_valid;
 
 	if (setting.none || len == 0 || len > AUTH_TOKEN_MAX_BYTES ||
-		!is_canonical(token))
+		(known == NULL && !is_canonical(token)))
 		return false;
-	digest_of(token, len, digest);
+	if (known == NULL)
+		digest_of(token, len, computed.digest);
 	entry = find_accepted(digest, now);
-	if (setting.method != NULL)
-		return accept_jwt(token, digest, entry, now, bearer);
-	return accept_simple(store, token, len, digest, entry, auth_revision, now,
-						 bearer);
+	is_valid = setting.method != NULL ?
+		accept_jwt(token, digest, entry, now, bearer) :
+		accept_simple(store, token, len, digest, entry, auth_revision, now,
+					  bearer);
+	if (is_valid && known == NULL)
+	{
+		computed.is_reached = simple_claimed_revision(token) <= auth_revision;
+		recent_token_add(token, len, &computed);
+	}
+	return is_valid;
 }
 
 char *
