@@ -14,7 +14,7 @@ use Bench::Common
 use Bench::Quorum;
 use Bench::Usage;
 use Getopt::Long;
-use List::Util qw(max min sum0);
+use List::Util qw(any max min sum0);
 
 use constant { KEYS => 10_000, PASSWORD => 'only-for-this-benchmark' };
 
@@ -60,7 +60,7 @@ $member->stop('fast');
 write_file("$option{dir}/postgres", <<"SH");
 #!/bin/sh
 [ "\$1" != -V ] || exec "$option{bin}/postgres" -V
-exec valgrind -q --vgdb=no --tool=callgrind --dump-before=ProcessConfigFile \\
+exec valgrind -q --vgdb=no --compress-strings=no --tool=callgrind --dump-before=ProcessConfigFile \\
   --callgrind-out-file="$counts.%p" "$option{bin}/postgres" "\$@"
 SH
 chmod(0755, "$option{dir}/postgres");
@@ -80,28 +80,48 @@ sub sessions
 	return scalar grep { !$is_lasting{$_} } Bench::Usage::children($postmaster);
 }
 
-# The instructions in the files that match
+# The functions through which a call comes to the checks
+my %is_check = map { $_ => 1 } qw(access_check auth_permit auth_permit_trial caller_copy
+  caller_is_awaited caller_name_command caller_of_call sql_caller sql_name_caller
+  store_check_access store_check_user store_permissions);
+
+sub is_complete { my ($file) = @_; return file_content($file) =~ /^totals: \d+\n/m }
+
+# All instructions in these files of callgrind, and those of the checks with what they call
 sub counts_in
 {
-	my ($pattern) = @_;
-	return map { file_content($_) =~ /^totals: (\d+)\n/m } glob($pattern);
+	my (@files) = @_;
+	my %count = (all => 0, checks => 0);
+	for my $text (map { file_content($_) } @files)
+	{
+		$count{all} += sum0($text =~ /^totals: (\d+)/m);
+		for my $function (grep { !$is_check{ (/\A(\w*)/)[0] } } split(/^fn=/m, $text))
+		{
+			while ($function =~ /^cfn=(\w+).*\ncalls=.*\n\S+ (\d+)/mg)
+			{
+				$count{checks} += $2 if $is_check{$1};
+			}
+		}
+	}
+	return \%count;
 }
 
-# Waits for the sessions to end.  Returns the instructions of these and of the two workers
-# since the last call.
+# Waits for the sessions to end.  Returns the counts of these and of the two workers since the
+# last call.
 sub take_instructions
 {
 	wait_until(120, 'the end of the sessions', sub { !sessions() });
 	unlink(glob("$counts.*.*"));
-	my $total = sum0(counts_in("$counts.*"));
 	kill('HUP', @workers);
 	for my $worker (@workers)
 	{
-		wait_until(120, 'the count of a worker', sub { counts_in("$counts.$worker.*") });
-		$total += sum0(counts_in("$counts.$worker.*"));
+		wait_until(120, 'the count of a worker',
+			sub { any { is_complete($_) } glob("$counts.$worker.*") });
 	}
-	unlink(glob("$counts.*"));
-	return $total;
+	my @files = glob("$counts.*");
+	my $count = counts_in(@files);
+	unlink(@files);
+	return $count;
 }
 
 # Returns the instructions and the calls of one run.
@@ -131,7 +151,8 @@ sub measure
 	}
 	take_instructions();
 	my ($few, $long) = map { [ run($row, $_, @token) ] } 200, 200 + $option{calls};
-	return ($long->[0] - $few->[0]) / ($long->[1] - $few->[1]);
+	my $calls = $long->[1] - $few->[1];
+	return { map { $_ => ($long->[0]{$_} - $few->[0]{$_}) / $calls } qw(all checks) };
 }
 
 my %counted;
@@ -145,20 +166,22 @@ for my $round (1 .. $option{rounds})
 		for my $row (@rows)
 		{
 			push @{ $counted{$row}[$is_closed] }, measure($row, $is_closed);
-			printf STDERR "%s, %s: %.0f\n", $row, $is_closed ? 'closed' : 'open',
-			  $counted{$row}[$is_closed][-1];
+			printf STDERR "%s, %s: %.0f, checks %.0f\n", $row, $is_closed ? 'closed' : 'open',
+			  @{ $counted{$row}[$is_closed][-1] }{qw(all checks)};
 		}
 	}
 }
 
 my $highest = 0;
-print "| call | auth off | closed | more, % | lowest and highest |\n|---|---|---|---|---|\n";
+print "| call | with auth off | added by the checks | % | lowest and highest |\n";
+print "|---|---|---|---|---|\n";
 for my $row (@rows)
 {
 	my ($open, $closed) = @{ $counted{$row} };
-	my @percent = map { 100 * ($closed->[$_] / $open->[$_] - 1) } 0 .. $#$open;
-	printf "| %s | %.0f | %.0f | %.1f | %.1f to %.1f |\n", $row, median(@$open), median(@$closed),
-	  median(@percent), min(@percent), max(@percent);
+	my @added = map { $closed->[$_]{checks} - $open->[$_]{checks} } 0 .. $#$open;
+	my @percent = map { 100 * $added[$_] / $open->[$_]{all} } 0 .. $#$open;
+	printf "| %s | %.0f | %.0f | %.1f | %.1f to %.1f |\n", $row, median(map { $_->{all} } @$open),
+	  median(@added), median(@percent), min(@percent), max(@percent);
 	$highest = max($highest, median(@percent));
 }
 exit($highest > $option{limit} ? 1 : 0);
