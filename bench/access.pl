@@ -9,8 +9,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common
-  qw(capture file_content in_turn median tool wait_until write_file KEY_BASE VALUE);
+use Bench::Common qw(capture file_content in_turn median tool wait_until write_file KEY_BASE VALUE);
 use Bench::Quorum;
 use Bench::Usage;
 use Getopt::Long;
@@ -68,8 +67,10 @@ $member->start_member(1, '-p', "$option{dir}/postgres");
 wait_until(300, 'the member', sub { $member->leader });
 
 my $postmaster = { $member->pids }->{1};
-my @workers = split(' ',
-	$member->sql(1, "SELECT pid FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum (raft|gateway)'"));
+my @workers = split(
+	' ',
+	$member->sql(
+		1, "SELECT pid FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum (raft|gateway)'"));
 
 # valgrind hides the titles of processes, so a session is what was not there at the start.
 sleep(3);
@@ -115,8 +116,12 @@ sub take_instructions
 	kill('HUP', @workers);
 	for my $worker (@workers)
 	{
-		wait_until(120, 'the count of a worker',
-			sub { any { is_complete($_) } glob("$counts.$worker.*") });
+		wait_until(
+			120,
+			'the count of a worker',
+			sub {
+				any { is_complete($_) } glob("$counts.$worker.*");
+			});
 	}
 	my @files = glob("$counts.*");
 	my $count = counts_in(@files);
