@@ -257,7 +257,9 @@ add_user(Save *save, const StoreAuthItem *item, const StoreAuthItem *map,
 	len += quorum__user_extras__pack(&extras, value + len);
 	pfree(extras.mapped_roles);
 	add_small(save, IN_USERS, item->key.data, item->key.len, value, len);
-	return hash_len == 0 && user->password.len > 0;
+	/* without authentication, an application needs no password in etcd */
+	return hash_len == 0 && user->password.len > 0 &&
+		(user->application == NULL || save->meta->auth_enabled);
 }
 
 /*

@@ -17,8 +17,19 @@
  */
 #include "postgres.h"
 
+#include "settings/settings.h"
 #include "sql/change_login.h"
 #include "sql/sql.h"
+
+Quorum__UserForLogin *
+sql_user_for_login(void)
+{
+	Quorum__UserForLogin *user = palloc(sizeof(*user));
+
+	quorum__user_for_login__init(user);
+	user->database = setting_database;
+	return user;
+}
 
 bool
 sql_change_login(Quorum__Login *login, Quorum__UserForLogin *user,

@@ -15,6 +15,9 @@
 
 #include "store/policy.h"
 
+/* What gives a login its user, and changes nothing else; palloc'd */
+extern Quorum__UserForLogin *sql_user_for_login(void);
+
 /*
  * Replicate a login that was derived from those read after this meta.  False if
  * one has changed since; the caller reads them again.  user may be NULL, and is

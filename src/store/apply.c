@@ -662,15 +662,14 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return apply_leased_batch(store, command->leased_batch);
 		case QUORUM__COMMAND__OP_IMPORT:
 			return apply_import(store, command->import);
+		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
+		case QUORUM__COMMAND__OP_REVOCATION:
 			error = policy_apply(store, command);
 			if (error == STORE_OK)
 				application_follow(store, command);
 			return error;
-		case QUORUM__COMMAND__OP_RETENTION:
-		case QUORUM__COMMAND__OP_REVOCATION:
-			return policy_apply(store, command);
 		case QUORUM__COMMAND__OP_WATCH_CHANGE:
 			return apply_watch_change(store, command->watch_change);
 		case QUORUM__COMMAND__OP_ALARM:

@@ -197,7 +197,16 @@ my @with_token = (
 	'{"key": "c2hvcC9h"}',
 	"$plain/v3/kv/range");
 like(output_of(\@with_token), qr/"value"/, 'a token works');
+my $events = '';
+my $watch = IPC::Run::start(
+	[ 'etcdctl', "--endpoints=$plain", '--user=shop:password-of-shop', qw(watch --rev 1 --prefix shop/) ],
+	'<', \undef, '>&', \$events, IPC::Run::timeout(120));
+$watch->pump until $events =~ /of-shop/;
 must(qw(revoke shop --yes));
+root_sql(q{SELECT quorum.put('shop/later', 'after-the-leak')});
+$watch->pump while $watch->pumpable && $events !~ /after-the-leak|cancel/;
+$watch->kill_kill;
+unlike($events, qr/after-the-leak/, 'a watch ends with its credentials');
 like(sql_as('shop', 'SELECT 1'), qr/authentication failed/, '"revoke" ends the password in SQL');
 like(etcdctl_as(qw(shop get shop/a)), qr/authentication failed/, "and in etcd's API");
 like(output_of(\@with_token), qr/invalid auth token/, 'and the token');

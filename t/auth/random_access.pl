@@ -281,10 +281,9 @@ sub role
 	my ($name, $level, $way) = @_;
 	my $output = change('role', $name, '--privileges', $level, $way);
 	my $password = password_in($output);
-	like($output, qr/open sessions .* go on/, 'it says what a new password leaves')
-	  if $password && $roles{$name};
-	like($output, qr/hold in SQL only/, 'it says what else a reader can do')
-	  if !$password && $level eq 'reader';
+	like($output, qr/open sessions go on/, 'it says what a new password leaves')
+	  if $password && $roles{$name} && $roles{$name}{password};
+	withdraw($name) if $password && $roles{$name} && !$roles{$name}{password};
 	give_out(name => $name, password => $password) if $password;
 	set_role($name, { level => $level, password => $password });
 	delete $is_dropped{$name};
@@ -296,6 +295,12 @@ sub certificate
 	my ($name) = @_;
 	on($dice->one_of(running()), 'client-certificate', $name, '--out', "$folder/$count");
 	give_out(name => $name, path => "$folder/$count/$name");
+	if (!$roles{$name} && !$has_authentication)
+	{
+		await_followers();
+		set_role($name, { level => 'writer' });
+		delete $is_dropped{$name};
+	}
 	return check($name);
 }
 
@@ -304,6 +309,8 @@ sub revoke
 	my ($name) = @_;
 	change('revoke', $name, '--yes');
 	withdraw($name);
+	set_role($name, { %{ $roles{$name} }, password => 'unknown', is_imported => 0 })
+	  if $roles{$name} && $roles{$name}{password};
 	return check($name);
 }
 
@@ -335,9 +342,7 @@ sub restore
 {
 	my ($backup) = @_;
 	my $output = change(qw(restore --replace --everything --yes), $backup->{file});
-	is( scalar($output =~ /has switched authentication off/),
-		!!($has_authentication && !$backup->{has_authentication}),
-		'what it says of authentication');
+	unlike($output, qr/has switched authentication off/, 'a restore leaves the cluster closed');
 	$has_authentication = $backup->{has_authentication};
 	$_->{must_end} = 1 for grep { !$_->{is_sql} } @connections;
 	for my $name (grep { $roles{$_} ? $roles{$_}{is_imported} : !$is_dropped{$_} } qw(ann bob cy))
@@ -404,10 +409,10 @@ sub place
 on('other', 'create', place('other'), '--anonymous');
 give_out(name => 'cy', password => password_in(on(qw(other role cy --privileges admin))));
 backup('other', cy => { level => 'admin', password => $keys[0]{password} });
-sql('other', q{CREATE TABLE t (); ALTER TABLE t OWNER TO cy; SELECT quorum.user_add('cy')});
+sql('other', q{CREATE TABLE t (); ALTER TABLE t OWNER TO cy});
 like(
 	output_of('', $program, qw(role cy --drop --yes --name other)),
-	qr/"cy" cannot log in, but stays on member "other".*neither a certificate nor a password on other.*user "cy" too/s,
+	qr/"cy" cannot log in, but stays on member "other".*neither a certificate nor a password on other/s,
 	'a drop names what it has not ended');
 is(level_in_sql($keys[0], 'other'), '', 'a role that owns a table is out');
 like(

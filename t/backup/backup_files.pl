@@ -77,7 +77,7 @@ my %forms = (
 	'text with blank lines' => $export{text} =~ s/\n(?=.)/ \n\n/gr,
 	'text without its last newline' => $export{text} =~ s/\n\z//r,
 	map { ($_ => output_of($snapshot, $_, '-cq')) } qw(gzip zstd pzstd xz bzip2));
-my $contents = "cluster $id, revision 5, 2 keys, 1 user, authentication off";
+my $contents = "cluster $id, revision 5, 2 keys, 1 user";
 for my $form (sort keys %forms)
 {
 	like(

@@ -35,7 +35,7 @@ my ($port, $endpoint) = (
 	'127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port());
 my @create = (
 	$program, qw(create --name n1 --address 127.0.0.1 --port),
-	$port, '--client-url', "http://$endpoint",
+	$port, '--client-url', "http://$endpoint", '--anonymous',
 	'--bin', (run_command([ 'pg_config', '--bindir' ]))[0]);
 
 sub sql { my ($sql) = @_; return output_of($program, qw(psql -XAtc), $sql) }

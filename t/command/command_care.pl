@@ -123,7 +123,7 @@ sql('n1',
 	q{ALTER ROLE gone SET quorum.prefix = 'a=b/'; ALTER ROLE gone IN DATABASE postgres SET quorum.prefix = ''}
 );
 my $prefixes =
-  qr{^The prefix of "gone" is "a=b/"\.\s+The prefix of "gone" in database "postgres" is ""\.}m;
+  qr{^Role "gone" [^\n]* below "a=b/".*^The prefix of "gone" in database "postgres" is ""\.}ms;
 unlike(on(qw(n1 role gone)), qr/prefix/, 'a script gets no lines about prefixes');
 like(outcome('', 'script', '-qec', "$program $_", '/dev/null'),
 	$prefixes, "$_ shows them on a terminal")
@@ -320,7 +320,7 @@ like(
 eventually('and its roles', sub { as_role('n1', "user=app password=$password") eq "0: app\n" });
 my $users =
   q{SELECT name, ARRAY(SELECT unnest(mapped_roles) ORDER BY 1) FROM quorum.users ORDER BY 1};
-my $mapped = "alice|{one,two}\nbob|{three}\nroot|{}";
+my $mapped = "alice|{one,two}\napp|{}\nbob|{three}\ngone|{}\nroot|{}";
 is(sql('n1', $users), $mapped, 'and the user map');
 is( sql('n1',
 		"SELECT quorum.auth_enable(); SELECT quorum.user_check_password('alice', 'wonder'), quorum.user_check_password('bob', '$password'); SELECT quorum.auth_disable()"

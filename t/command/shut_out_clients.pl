@@ -78,7 +78,7 @@ my $session =
   );
 ok($session->hear(qr/1/), 'app has a session on n3');
 my @watches = (watch($n2, 'shop'), watch($n2, 'brief'), watch($n3, 'brief'));
-$n2->must(q(curl -sSf --noproxy '*' -d '{"key": "YQ=="}' http://127.0.0.1:2380/v3/kv/range));
+$n2->must(q(curl -sS --noproxy '*' -d '{"key": "YQ=="}' http://127.0.0.1:2380/v3/kv/range));
 my $app = [ "\"app\" at $from", 'to n3' ];
 my $brief = [ "\"brief\" at $from", 'to n2, n3' ];
 my $shop = [ "\"shop\" at $from", 'to n2' ];
@@ -110,12 +110,7 @@ names('pg_quorum client shop --prefix shop/ --new-password', 1, $shop);
 names('pg_quorum client shop --prefix shop/ --new-password --yes', 0, $shop);
 
 like(on($n1, 'pg_quorum auth on'), qr/^1: .*no terminal/s, 'auth on needs a yes');
-like(
-	names(
-		'pg_quorum auth on --yes',
-		0, $brief, [ 'a client without a certificate at 127.0.0.1', 'to n2' ]),
-	qr/refused: "app"\..*Authentication is on/s,
-	'a role without a user is named first too');
+names('pg_quorum auth on --yes', 0, [ 'a client without a certificate at 127.0.0.1', 'to n2' ]);
 names('pg_quorum auth off', 0);
 
 names('pg_quorum renew --authority --keep-clients', 0);

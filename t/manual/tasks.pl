@@ -94,8 +94,8 @@ follow('docs/operate/backup.md', 'Restore into a new cluster');
 # This cluster has one member, so no command can warn of another that is behind.
 $hosts[0]->must('useradd shop');
 follow('docs/operate/security.md', $_)
-  for 'Roles for applications', "Clients of etcd's API", 'Enabling authentication',
-  'Set up a client', 'Client certificates', 'Withdraw a certificate';
+  for 'Roles for applications', 'Lock a role after a leak', "Clients of etcd's API",
+  'Set up a client', 'Client certificates', 'Enabling authentication';
 
 # Only a soak of clients/random_patroni.pl types these drills.  Their commands have run above too.
 for my $drill (

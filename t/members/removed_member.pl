@@ -18,7 +18,7 @@ use Test::More;
 my $bed = Hosts->new;
 my ($n1, $n2) = map { $bed->add("n$_") } 1, 2;
 my $url = 'http://127.0.0.1:2379';
-$n1->create('--client-url', $url);
+$n1->create('--client-url', $url, '--anonymous');
 $n2->join_cluster($n1);
 $n1->must('pg_quorum role app --password', stdin => 'secret');
 $n1->sql(q{CREATE ROLE own LOGIN PASSWORD 'secret' IN ROLE quorum_reader});

@@ -206,7 +206,7 @@ sub in_words
 		"revision $self->{revision}",
 		count_in_words($self->{keys}, 'key'),
 		count_in_words($user_count, 'user'),
-		$self->{auth} ? 'authentication on' : 'authentication off');
+		$self->{auth} ? 'authentication on' : ());
 	push(@parts, 'and the last writes of its WAL') if $self->{has_wal};
 	return join(', ', @parts);
 }

@@ -93,13 +93,13 @@ sub admits_anybody
 	return !PgQuorum::Backup::Contents->of_member($member)->{auth};
 }
 
-# After a restore.  A backup with etcd's authentication has the users that its roles were meant
+# After "create --restore".  A backup with etcd's authentication has the users that its roles were meant
 # to have.
 sub confine_restored_roles
 {
 	my ($member) = @_;
 	my $outcome = 'the restored roles have not got their users';
-	return if !is_enabled($member, $outcome) || is_strict($member);
+	return if is_strict($member);
 	PgQuorum::Cluster::Majority::change($member, $outcome, USERS_FOR_LOGINS_SQL);
 	return;
 }

@@ -32,7 +32,6 @@ use PgQuorum::Base::Common;
 use PgQuorum::Base::Error;
 use PgQuorum::Cluster::Access;
 use PgQuorum::Cluster::Majority;
-use PgQuorum::Command::Auth;
 use PgQuorum::Command::Actions;
 use PgQuorum::Command::Backup;
 use PgQuorum::Command::Choose;
@@ -300,7 +299,6 @@ sub restore
 	# The announcement goes to the standard error.
 	keep_stdout_for_data($announce);
 	load($member, $option, $file);
-	PgQuorum::Command::Auth::confine_restored_roles($member) if brings_everything($option, $store);
 	PgQuorum::Cluster::Access::verify_restore($member);
 	return;
 }

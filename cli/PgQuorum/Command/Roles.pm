@@ -143,15 +143,26 @@ sub logins
 	return %logins;
 }
 
+# The prefix that a role has in all databases, or ''
+sub general_prefix
+{
+	my ($member, $name) = @_;
+	my $role = PgQuorum::Member::quote($name);
+	return $member->answer('the prefixes are not known', <<"SQL");
+SELECT option_value FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole, pg_options_to_table(setconfig)
+WHERE rolname = $role AND setdatabase = 0 AND lower(option_name) = 'quorum.prefix'
+SQL
+}
+
 sub describe_login
 {
 	my ($name, $login, $prefix) = @_;
 	my $actions = $ALLOWED_ACTIONS{ $login->{privileges} };
-	my $keys = defined $prefix ? "the keys below \"$prefix\"" : 'the store';
+	my $keys = length($prefix) ? "the keys below \"$prefix\"" : 'the store';
 	return "Role \"$name\" may $actions $keys, and logs in with a $login->{method}.";
 }
 
-# Print a line for each setting of quorum.prefix that these roles have on this member.  Only a
+# Print a line for each prefix that these roles have in single databases of this member.  Only a
 # terminal gets them, because a script would not expect them.
 sub show_prefixes
 {
@@ -159,13 +170,13 @@ sub show_prefixes
 	return if !isatty(STDOUT_FILENO);
 	my $names = join(', ', map { PgQuorum::Member::quote($_) } @names);
 	my $lines = $member->answer('the prefixes are not known', <<"SQL");
-SELECT format('The prefix of "%s"%s is "%s".', rolname, ' in database "' || datname || '"', option_value)
+SELECT format('The prefix of "%s" in database "%s" is "%s".', rolname, datname, option_value)
 FROM pg_db_role_setting
 	JOIN pg_roles r ON r.oid = setrole
-	LEFT JOIN pg_database d ON d.oid = setdatabase,
+	JOIN pg_database d ON d.oid = setdatabase,
 	pg_options_to_table(setconfig)
 WHERE rolname IN ($names) AND lower(option_name) = 'quorum.prefix'
-ORDER BY rolname, datname NULLS FIRST
+ORDER BY rolname, datname
 SQL
 	say_line($lines) if $lines ne '';
 	return;
@@ -351,7 +362,7 @@ sub show_connection_string
 sub report_login
 {
 	my ($member, $option, $name, $login, $has_new_password) = @_;
-	say_line(describe_login($name, $login, prefix_of($option)));
+	say_line(describe_login($name, $login, general_prefix($member, $name)));
 	if ($login->{method} eq 'certificate')
 	{
 		say_line("\"pg_quorum client-certificate $name\" makes one.");
@@ -360,7 +371,7 @@ sub report_login
 	{
 		say_line('It keeps its password; --new-password makes another one.');
 	}
-	show_prefixes($member, $name) if !defined prefix_of($option);
+	show_prefixes($member, $name);
 	show_connection_string($member, $name, $login->{method}, $option->{driver});
 	return;
 }
@@ -424,13 +435,15 @@ sub create_or_change_role
 		plan('Its sessions will end, because it loses privileges.');
 	}
 
+	plan('Its certificates and their sessions will end.')
+	  if $old && $old->{method} eq 'certificate' && defined $password;
 	announce_prefix($member, $option, $name) if $old && defined prefix_of($option);
 
 	# Show the password as soon as the cluster has it, because the later steps can fail.
 	store_login($member, $option, $name, $password);
 	say_line("Its password is shown only now:\n  $password") if $is_random;
 	say_line("Its open sessions go on; \"pg_quorum revoke $name\" ends them.")
-	  if $old && defined $password;
+	  if $old && $old->{method} eq 'password' && defined $password;
 	apply_logins($member, $name);
 
 	my %logins_after = logins($member);
@@ -468,7 +481,7 @@ sub list_roles
 		say_line('The cluster has no roles for applications. "pg_quorum role NAME" makes one.');
 		return;
 	}
-	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
+	say_line(describe_login($_, $logins{$_}, general_prefix($member, $_))) for sort keys %logins;
 	show_prefixes($member, keys %logins);
 	PgQuorum::Cluster::Access::warn_of_own_changes($member);
 	return;

@@ -234,16 +234,6 @@ edit_login(Quorum__Login *login, Quorum__UserForLogin *user,
 	return is_new;
 }
 
-static Quorum__UserForLogin *
-user_for_login(void)
-{
-	Quorum__UserForLogin *user = palloc(sizeof(*user));
-
-	quorum__user_for_login__init(user);
-	user->database = setting_database;
-	return user;
-}
-
 /*
  * login_set(name, privileges, verifier, certificate [, prefix]): NULL changes
  * nothing
@@ -261,7 +251,7 @@ login_set(PG_FUNCTION_ARGS)
 
 		stored = begin_login(fcinfo, "login_set");
 		had_certificate = stored.login->verifier[0] == '\0';
-		user = user_for_login();
+		user = sql_user_for_login();
 		is_new = edit_login(stored.login, user, fcinfo);
 		if (is_new && strcmp(stored.login->name, STORE_ROOT) == 0)
 			ereport(ERROR,
@@ -305,7 +295,7 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 		login->prefixes[i]->origin = PREFIX_RESET;
 	command = sql_command(&login->base);
 	if (stored.meta->format >= APPLICATION_CLUSTER_VERSION)
-		command->user_for_login = user_for_login();
+		command->user_for_login = sql_user_for_login();
 	(void) sql_execute(command);
 	/* at once, or the next login_set() would adopt them from the old role */
 	if (login->n_prefixes > 0)

@@ -185,6 +185,7 @@ try_login(const Quorum__Login *wanted)
 	ClusterLogins cluster = read_logins();
 	Quorum__Login *known = policy_find_login(cluster.logins, wanted->name);
 	Quorum__Login none = QUORUM__LOGIN__INIT;
+	Quorum__UserForLogin *user = NULL;
 	Quorum__Command *command;
 
 	if (known != NULL && are_alike(known, wanted))
@@ -197,7 +198,11 @@ try_login(const Quorum__Login *wanted)
 	}
 	command = replacement(wanted, known != NULL ? known : &none);
 	command->login->imported = true;
-	if (!sql_change_login(command->login, NULL, cluster.meta))
+	/* with etcd's authentication, the backup has the users that were meant */
+	if (cluster.meta->is_closed && !cluster.meta->auth_enabled &&
+		wanted->privileges != LOGIN_DROPPED)
+		user = sql_user_for_login();
+	if (!sql_change_login(command->login, user, cluster.meta))
 		return false;
 	if (wanted->privileges == LOGIN_DROPPED)
 		ereport(NOTICE,
@@ -272,6 +277,14 @@ has_user(const ImportUsers *users, const char *name)
 	return false;
 }
 
+/* Such a user gets in only with its login, which has a notice of its own */
+static bool
+follows_login(const StoreAuthItem *item)
+{
+	return ((Authpb__User *) auth_unpack(&authpb__user__descriptor, item->value,
+										 item->value_len))->application != NULL;
+}
+
 /* The name of a user can have any bytes */
 static char *
 printable(const char *name)
@@ -291,8 +304,8 @@ import_report_users(const ImportUsers *before)
 {
 	const ImportUsers *after;
 
-	/* until now, nobody was kept out */
-	if (!store_checks_callers(before->meta))
+	/* until now, nobody was kept out, or nobody was served */
+	if (!store_checks_callers(before->meta) || before->meta->awaits_contents)
 		return;
 	after = import_read_users();
 	if (!store_checks_callers(after->meta))
@@ -306,7 +319,8 @@ import_report_users(const ImportUsers *before)
 	{
 		const TreeKey *key = &after->items[i].key;
 
-		if (key->space == SPACE_USER && !has_user(before, key->data))
+		if (key->space == SPACE_USER && !has_user(before, key->data) &&
+			!follows_login(&after->items[i]))
 			ereport(NOTICE,
 					(errmsg("user \"%s\" of the backup can now log in",
 							printable(key->data))));

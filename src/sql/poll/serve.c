@@ -23,6 +23,8 @@
 #include "sql/poll/serve.h"
 #include "sql/poll/watch_items.h"
 #include "sql/role_prefix.h"
+#include "sql/sql.h"
+#include "store/auth/access.h"
 
 /* Has a poll of this session passed check_role_prefix()? */
 static bool role_prefix_checked = false;
@@ -103,20 +105,37 @@ close_source(Poll *poll)
 	sql_end_read(poll->source.tree);
 }
 
+/* Do this member's permissions let the session use all keys that it can name? */
+static bool
+may_use_all_keys(Poll *poll)
+{
+	Relation	store = poll->source.tree;
+	ProtobufCBinaryData key = bytes_of("", 1);
+	ProtobufCBinaryData end = bytes_of("", 1);
+
+	prefix_add_to_range(prefix_current(), &key, &end);
+	for (int access = STORE_READ; access <= STORE_WRITE; access++)
+	{
+		if (store_check_access(store, sql_caller(store), access,
+							   (char *) key.data, key.len,
+							   (char *) end.data, end.len) != STORE_OK)
+			return false;
+	}
+	return true;
+}
+
 /* Fill poll->polled.  Returns false if the leader is needed, and silent. */
 static bool
 prepare_key_items(Poll *poll)
 {
 	List	   *items = poll_select(poll, key_item_matches);
-	bool		auth_enabled;
 
 	if (items == NIL)
 		return true;
 	open_source(poll);
 
 	/* outdated permissions could fail an item, which the client never retries */
-	auth_enabled = poll->source.rights != 0;
-	if (auth_enabled)
+	if (poll->source.rights != 0 && !may_use_all_keys(poll))
 	{
 		close_source(poll);
 		if (!ensure_up_to_date(poll))

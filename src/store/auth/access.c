@@ -366,6 +366,15 @@ store_is_application(Relation tree, const StoreCaller *caller)
 		permissions != NULL && permissions->follows_login;
 }
 
+uint64
+store_admission(Relation tree, const StoreCaller *caller)
+{
+	const StorePermissions *permissions;
+
+	(void) current_permissions(tree, caller, &permissions);
+	return permissions != NULL ? permissions->admitted_at : 0;
+}
+
 StoreError
 store_check_admin(Relation tree, const StoreCaller *caller)
 {

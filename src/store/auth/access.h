@@ -41,6 +41,9 @@ extern StoreError store_check_admin(Relation tree, const StoreCaller *caller);
 /* reader: is the caller admitted, as a user that follows a login? */
 extern bool store_is_application(Relation tree, const StoreCaller *caller);
 
+/* reader: a number that changes when the caller's credentials are revoked */
+extern uint64 store_admission(Relation tree, const StoreCaller *caller);
+
 /*
  * reader: store_check_access() for all keys that are attached to a lease.  STORE_OK if
  * there are none, or no such lease.  The time that this takes does not depend

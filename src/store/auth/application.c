@@ -50,7 +50,7 @@ is_live(const Authpb__User *user)
 }
 
 static bool
-follows_prefix(const Authpb__User *user, const char *name)
+has_derived_role(const Authpb__User *user, const char *name)
 {
 	return auth_find_role_of(user, role_of(name)) >= 0;
 }
@@ -186,7 +186,7 @@ write_role(Store *store, const char *name, Authpb__Application *application)
 static void
 save(Store *store, const char *name, Authpb__User *user)
 {
-	if (follows_prefix(user, name))
+	if (has_derived_role(user, name))
 		write_role(store, name, user->application);
 	else
 	{
@@ -249,8 +249,9 @@ static Authpb__User *
 adopt(Store *store, const Quorum__Login *login)
 {
 	Authpb__User *user = auth_get_user(store, login->name);
+	bool		is_new = user == NULL;
 
-	if (user == NULL)
+	if (is_new)
 	{
 		auth_end_mapping_to(store, login->name);
 		user = palloc(sizeof(*user));
@@ -260,6 +261,8 @@ adopt(Store *store, const Quorum__Login *login)
 	}
 	user->application = palloc(sizeof(Authpb__Application));
 	authpb__application__init(user->application);
+	if (is_new)
+		user->application->admitted_at = store->meta->applied_index;
 	if (user->password.len > 0)
 		user->application->verifier = login->verifier;
 	return user;
@@ -302,33 +305,52 @@ follow_login(Store *store, const Quorum__Login *login,
 		take_roles(store, login->name, user);
 		set_role(user, role_of(login->name), true);
 	}
-	if (is_admin && follows_prefix(user, login->name))
+	if (is_admin && has_derived_role(user, login->name))
 		set_role(user, STORE_ROOT, true);
 	else if (!is_admin &&
 			 user->application->privileges == QUORUM__LOGIN__PRIVILEGES__ADMIN)
 		set_role(user, STORE_ROOT, false);
 	user->application->privileges = login->privileges;
+	if (login->revocation != 0)
+		user->application->admitted_at = store->meta->applied_index;
 	follow_password(user, login, wanted != NULL ? wanted->password : "");
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		note_prefix(user->application, login->prefixes[i]);
 	save(store, login->name, user);
 }
 
+static void
+follow_prefix(Store *store, const Quorum__RolePrefix *prefix)
+{
+	Authpb__User *user = auth_get_user(store, prefix->role);
+
+	if (!is_live(user))
+		return;
+	note_prefix(user->application, prefix);
+	save(store, prefix->role, user);
+}
+
+/* A watch outlasts its token, so the gateway ends it by this mark */
+static void
+follow_revocation(Store *store, const char *name)
+{
+	Authpb__User *user = auth_get_user(store, name);
+
+	if (!is_live(user))
+		return;
+	user->application->admitted_at = store->meta->applied_index;
+	save(store, name, user);
+}
+
 void
 application_follow(Store *store, const Quorum__Command *command)
 {
-	Authpb__User *user;
-
 	if (command->op_case == QUORUM__COMMAND__OP_LOGIN)
-	{
 		follow_login(store, command->login, command->user_for_login);
-		return;
-	}
-	user = find_application(store, command->role_prefix->role);
-	if (!is_live(user))
-		return;
-	note_prefix(user->application, command->role_prefix);
-	save(store, command->role_prefix->role, user);
+	else if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
+		follow_prefix(store, command->role_prefix);
+	else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
+		follow_revocation(store, command->revocation->name);
 }
 
 bool
@@ -412,7 +434,7 @@ application_apply_auth(Store *store, const Quorum__Command *command)
 		const char *name = command->auth_user_add->name;
 		Authpb__User *user = auth_get_user(store, name);
 
-		if (is_live(user) && follows_prefix(user, name))
+		if (is_live(user) && has_derived_role(user, name))
 			return start_by_hand(store, user, command->auth_user_add);
 	}
 	return parts_from_login(store, command) ? STORE_FOLLOWS_LOGIN :
@@ -458,7 +480,7 @@ application_suspend(Store *store, AuthItem *item)
 	if (user == NULL)
 		return;
 	if (user->application->privileges == QUORUM__LOGIN__PRIVILEGES__ADMIN &&
-		follows_prefix(user, item->name))
+		has_derived_role(user, item->name))
 		set_role(user, STORE_ROOT, false);
 	user->application->privileges = LOGIN_DROPPED;
 	auth_put(store, AUTH_USERS, item->name, &user->base);

@@ -18,7 +18,7 @@
 /* Is Command.user_for_login absent or valid?  Any process may call this. */
 extern bool application_command_is_valid(const Quorum__Command *command);
 
-/* After a Login or a RolePrefix was applied: make its user follow */
+/* After a command of store/policy.c was applied: make its user follow */
 extern void application_follow(Store *store, const Quorum__Command *command);
 
 /*

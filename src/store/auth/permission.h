@@ -37,8 +37,9 @@ struct StorePermissions
 {
 	bool		everything;		/* the user has the role root */
 	bool		follows_login;
+	uint64		admitted_at;	/* see Application in authpb.proto */
 	bool		only_reads;		/* not even a lease without keys is its own */
-	bool		is_for_sql;		/* see Application in authpb.proto */
+	bool		is_for_sql;		/* likewise */
 	bool		is_suspended;	/* it waits for its login */
 	IntervalSet allowed[2];		/* indexed by StoreAccess */
 };

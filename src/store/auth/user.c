@@ -43,6 +43,7 @@ user_permissions(const Authpb__User *user, Authpb__Role *const *roles,
 	if (application->privileges == QUORUM__LOGIN__PRIVILEGES__READER)
 		confine_to_reading(permissions);
 	permissions->follows_login = true;
+	permissions->admitted_at = application->admitted_at;
 	permissions->is_for_sql = application->is_for_sql;
 	permissions->is_suspended =
 		application->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED;

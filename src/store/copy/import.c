@@ -761,7 +761,10 @@ apply_requests(Store *store)
 												  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old_context = MemoryContextSwitchTo(context);
 	uint64		auth_revision = store->meta->auth_revision;
+	bool		is_closed = store->meta->is_closed;
 
+	/* only etcd's own authentication has decided on these requests */
+	store->meta->is_closed = false;
 	for (uint64 number = 1; number < store->meta->import->next; number++)
 	{
 		const Quorum__CopyChunk *chunk = read_portion(store, number);
@@ -775,6 +778,7 @@ apply_requests(Store *store)
 		}
 		MemoryContextReset(context);
 	}
+	store->meta->is_closed = is_closed;
 	MemoryContextSwitchTo(old_context);
 	MemoryContextDelete(context);
 	FAULT_POINT("import_requests");

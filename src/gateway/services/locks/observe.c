@@ -41,7 +41,7 @@ typedef struct Observer
 	 */
 	HubWatch   *watch;
 	bool		has_leader;
-	const char *user;			/* NULL if not known yet */
+	WatchUser	user;
 } Observer;
 
 static void look(Call *call, void *arg);

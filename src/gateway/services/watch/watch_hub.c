@@ -212,7 +212,7 @@ watch_hub_compacted(void)
 }
 
 StoreError
-watch_check_access(Call *call, const char **user, bool by_token,
+watch_check_access(Call *call, WatchUser *user, bool by_token,
 				   const WatchRange *range)
 {
 	StoreCaller caller = {0};
@@ -221,19 +221,26 @@ watch_check_access(Call *call, const char **user, bool by_token,
 
 	if (!store_auth_enabled(call_store(), &auth_revision))
 		return STORE_OK;
-	if (by_token || *user == NULL)
+	if (by_token || user->name == NULL)
 		error = caller_of_call(call, &caller);
 	else
-		caller.user = *user;
+		caller.user = user->name;
 	if (error == STORE_OK)
 		error = store_check_access(call_store(), &caller, STORE_READ,
 								   range->key, range->key_len, range->end,
 								   range->end_len);
 
+	if (error != STORE_OK)
+		return error;
+
 	/* not earlier: only that check refuses a JWT of an old auth revision */
-	if (error == STORE_OK && *user == NULL && caller.user != NULL)
-		*user = MemoryContextStrdup(call->context, caller.user);
-	return error;
+	if (user->name == NULL)
+	{
+		user->name = MemoryContextStrdup(call->context, caller.user);
+		user->admission = store_admission(call_store(), &caller);
+	}
+	return user->admission == store_admission(call_store(), &caller) ?
+		STORE_OK : STORE_INVALID_AUTH_TOKEN;
 }
 
 /* ----------------------------------------------------------------

@@ -36,12 +36,19 @@ extern int64 watch_hub_revision(void);
 /* The revision from which a client may watch again; at least 1 */
 extern int64 watch_hub_compacted(void);
 
+/* For whom a stream watches */
+typedef struct WatchUser
+{
+	const char *name;			/* NULL until authentication has been on */
+	uint64		admission;		/* store_admission() when it got the name */
+} WatchUser;
+
 /*
  * May the client of a call read this range?  The first success sets *user.
  * Later checks use that name unless by_token is set: as in etcd, a watch does
  * not end because its token has expired or is older than the permissions.
  */
-extern StoreError watch_check_access(Call *call, const char **user,
+extern StoreError watch_check_access(Call *call, WatchUser *user,
 									 bool by_token, const WatchRange *range);
 
 /*

@@ -62,8 +62,7 @@ typedef struct WatchStream
 	int64		progress_asked;
 	dlist_node	progress_link;	/* among the streams with such a request */
 
-	/* The user; NULL if not known because authentication was off */
-	const char *user;
+	WatchUser	user;
 } WatchStream;
 
 typedef struct ClientWatch
