@@ -178,6 +178,20 @@ BEGIN
 END
 $$;
 
+-- A database knows that it is a proxy.
+CREATE TABLE quorum.proxy (since timestamptz NOT NULL);
+COMMENT ON TABLE quorum.proxy IS 'has a row if this database is a proxy, so that it never founds a cluster';
+COMMENT ON COLUMN quorum.proxy.since IS 'when the row was made';
+ALTER TABLE quorum.proxy ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY FULL;
+REVOKE ALL ON quorum.proxy FROM PUBLIC;
+
+CREATE TRIGGER skip_replicated_row BEFORE INSERT OR UPDATE OR DELETE ON quorum.proxy
+	FOR EACH ROW EXECUTE FUNCTION quorum.skip_replicated_row();
+ALTER TABLE quorum.proxy ENABLE REPLICA TRIGGER skip_replicated_row;
+
+INSERT INTO quorum.proxy
+SELECT now() WHERE current_setting('pg_quorum.proxy_for') <> '';
+
 -- The store in a dump
 CREATE TABLE information_schema.pg_quorum_store (
 	chunk bytea,

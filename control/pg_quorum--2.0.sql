@@ -3314,6 +3314,19 @@ CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_st
 	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
 ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;
 
+-- See src/member/process/proxy_mark.c.  No policy lets pg_write_all_data in.
+CREATE TABLE quorum.proxy (since timestamptz NOT NULL);
+COMMENT ON TABLE quorum.proxy IS 'has a row if this database is a proxy, so that it never founds a cluster';
+COMMENT ON COLUMN quorum.proxy.since IS 'when the row was made';
+ALTER TABLE quorum.proxy ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY FULL;
+
+CREATE TRIGGER skip_replicated_row BEFORE INSERT OR UPDATE OR DELETE ON quorum.proxy
+	FOR EACH ROW EXECUTE FUNCTION quorum.skip_replicated_row();
+ALTER TABLE quorum.proxy ENABLE REPLICA TRIGGER skip_replicated_row;
+
+INSERT INTO quorum.proxy
+SELECT now() WHERE current_setting('pg_quorum.proxy_for') <> '';
+
 CREATE FUNCTION quorum.import_from_etcd(
 	endpoint text,
 	username text DEFAULT NULL,

@@ -127,6 +127,7 @@ _PG_init(void)
 	{
 		generation_install();
 		session_report_install();
+		proxy_client_install();
 	}
 	xact_end_init();
 	session_locks_init();
@@ -141,6 +142,7 @@ _PG_init(void)
 		proxy_register_keeper();
 		notify_register_worker();
 		watchdog_register();
+		proxy_register_scout();
 		return;
 	}
 	authority_renew();			/* before PostgreSQL loads the files */

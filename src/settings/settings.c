@@ -109,6 +109,7 @@ char	   *setting_keys_snapshot = "";
 char	   *setting_read_set = "";
 bool		setting_read_set_is_new = false;
 char	   *setting_proxy_for = "";
+bool		setting_is_proxy = false;
 
 static void
 assign_read_set(const char *value, void *extra)
@@ -867,9 +868,9 @@ settings_define(void)
 							PGC_USERSET, GUC_UNIT_MS, NULL, NULL, NULL);
 	DefineCustomStringVariable("pg_quorum.proxy_for",
 							   "Makes this instance a proxy for the cluster with these members.",
-							   "Connection strings, separated by semicolons.  Empty if this instance is a member.",
+							   "Connection strings, separated by semicolons.  Empty if this instance is a member.  A change between the two needs a restart.",
 							   &setting_proxy_for, "",
-							   fixed, GUC_SUPERUSER_ONLY,
+							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   check_proxy_for, NULL, NULL);
 	DefineCustomEnumVariable("pg_quorum.commit_mode",
 							 "Sets whether writes are sent at once or when the transaction commits.",
@@ -918,5 +919,7 @@ settings_define(void)
 	set_command_define();
 
 	MarkGUCPrefixReserved("pg_quorum");
+	setting_is_proxy = process_shared_preload_libraries_in_progress &&
+		setting_proxy_for[0] != '\0';
 	audit_start();
 }

@@ -173,6 +173,9 @@ extern char *setting_read_set;	/* see transaction/exchange.c */
 extern bool setting_read_set_is_new;
 extern char *setting_proxy_for;
 
+/* Had the server pg_quorum.proxy_for at its start?  No reload changes this. */
+extern bool setting_is_proxy;
+
 typedef enum InitialClusterState
 {
 	CLUSTER_NEW,				/* this instance is one of the first members */

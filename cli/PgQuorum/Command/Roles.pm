@@ -32,6 +32,7 @@ use PgQuorum::Cluster::Majority;
 use PgQuorum::Cluster::Trust;
 use PgQuorum::Command::Auth;
 use PgQuorum::Command::Drivers;
+use PgQuorum::Command::ProxyScript;
 use PgQuorum::Member;
 use PgQuorum::Migration;
 
@@ -120,6 +121,9 @@ sub read_password
 
 # The input can be read only once.
 my $given_password;
+
+# The one that this command has given to the role, if any
+my $stored_password;
 
 sub given_password
 {
@@ -327,10 +331,17 @@ sub servers
 	return @servers;
 }
 
+sub is_proxy { my ($driver) = @_; return ($driver // '') eq 'proxy' }
+
 # Scripts take the string from the last line.  $driver may be undef.
 sub show_connection_string
 {
 	my ($member, $name, $method, $driver) = @_;
+	if (is_proxy($driver))
+	{
+		my %login = (name => $name, method => $method, password => $stored_password);
+		return PgQuorum::Command::ProxyScript::show($member, { %login, servers => [ servers($member) ] });
+	}
 	my @notes =
 	  defined $driver
 	  ? PgQuorum::Command::Drivers::notes($driver)
@@ -428,6 +439,7 @@ sub create_or_change_role
 
 	# Show the password as soon as the cluster has it, because the later steps can fail.
 	store_login($member, $option, $name, $password);
+	$stored_password = $password;
 	say_line("Its password is shown only now:\n  $password") if $is_random;
 	say_line("Its open sessions go on; \"pg_quorum revoke $name\" ends them.")
 	  if $old && defined $password;
@@ -538,6 +550,7 @@ sub command
 	my ($member, $option, $name) = @_;
 	check_options($option, $name);
 	check_name($name) if defined $name;
+	keep_stdout_for_data() if is_proxy($option->{driver});
 	$member->must_run;
 	return list_roles($member) if !defined $name;
 	return drop_role($member, $option, $name) if $option->{drop};

@@ -106,8 +106,8 @@ our %OPTIONS = (
 	  { help => 'log in with a certificate of "client-certificate" in place of a password' },
 	driver => {
 		value => 'DRIVER',
-		choices => [qw(libpq jdbc pgx asyncpg node-postgres)],
-		help => 'print the connection string for this driver'
+		choices => [qw(libpq jdbc pgx asyncpg node-postgres proxy)],
+		help => 'print the connection string for this driver, or the script that sets up a proxy'
 	},
 	drop => { help => 'drop the role, end its sessions, and revoke its certificates' },
 
