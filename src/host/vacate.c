@@ -193,7 +193,7 @@ vacate_for(Node *stmt, bool top_level)
 	LOCKMODE	lock;
 	const char *name = database_needed(stmt, &lock);
 	bool		rename = IsA(stmt, RenameStmt);
-	bool		ours = name != NULL && setting_proxy_for[0] == '\0' &&
+	bool		ours = name != NULL && !setting_is_proxy &&
 		strcmp(name, setting_database) == 0;
 
 	/* PostgreSQL refuses the others in a transaction block */

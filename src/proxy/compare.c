@@ -188,10 +188,13 @@ suspect_deadline(void)
 static void
 condemn_suspect(void)
 {
+	List	   *addresses = proxy_addresses_of(list_nth(proxy_members(),
+														comparison->suspect));
+
 	proxy_note_silent(comparison->suspect);
 	ereport(LOG_SERVER_ONLY,
-			(errmsg("member %d of \"pg_quorum.proxy_for\" does not answer while another does",
-					comparison->suspect + 1),
+			(errmsg("a member does not answer while another does: %s",
+					addresses != NIL ? (char *) linitial(addresses) : "its address is not in the setting"),
 			 errdetail("Sessions use the other members.")));
 }
 

@@ -8,7 +8,7 @@
  * same lifetime on the member.  Only its lease and its locks can outlast the
  * connection (lease.c).
  *
- * If the connection fails, the next member in pg_quorum.proxy_for takes over.
+ * If the connection fails, the next member of the roster takes over.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -21,12 +21,10 @@
 
 #include <poll.h>
 
-#include "catalog/pg_authid.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/shmem.h"
-#include "utils/backend_status.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -49,9 +47,6 @@
 /* A member whose login has failed only after so many ms is avoided */
 #define SLOW_FAILURE_MS			2000
 
-/* With this name a proxy's session calls a member */
-#define APPLICATION_NAME		"pg_quorum proxy"
-
 ProxyConnection proxy_connection;
 
 static uint64 connections = 0;	/* made by this session */
@@ -67,7 +62,8 @@ static ProxyShared *shared;
 Size
 proxy_shmem_size(void)
 {
-	return proxy_probes_size() + proxy_members_size() + sizeof(*shared);
+	return proxy_probes_size() + proxy_members_size() + proxy_roster_size() +
+		proxy_session_size() + sizeof(*shared);
 }
 
 void
@@ -77,6 +73,8 @@ proxy_shmem_init(void)
 
 	proxy_probes_init();
 	proxy_members_init();
+	proxy_roster_init();
+	proxy_session_init();
 	shared = ShmemInitStruct("pg_quorum proxy", sizeof(*shared), &found);
 	if (found)
 		return;
@@ -142,27 +140,6 @@ proxy_discard_all(void)
  * ----------------------------------------------------------------
  */
 
-/* The setting changes only with a restart */
-List *
-proxy_members(void)
-{
-	static List *known = NIL;
-	List	   *conninfos = NIL;
-	MemoryContext old;
-	char	   *text;
-
-	if (known != NIL)
-		return known;
-	text = proxy_loopback ? proxy_loopback_conninfo() : NULL;
-	old = MemoryContextSwitchTo(TopMemoryContext);
-	if (text != NULL)
-		conninfos = list_make1(pstrdup(text));
-	conninfos = list_concat(conninfos, conninfo_list(setting_proxy_for));
-	MemoryContextSwitchTo(old);
-	known = conninfos;
-	return known;
-}
-
 /*
  * Values travel as text, so both sides must write and read them alike.  The
  * member looks for its client too, because this session may end at any time.
@@ -218,11 +195,15 @@ greeting(void)
 					" set_config('pg_quorum.keys_consistency', 'linearizable', false) ||"
 					" set_config('" GENERATION_SETTING "', '%s', false) ||"
 					" set_config('" PROXY_LOCK_TIMEOUT_SETTING "', '0', false) END,"
+					" current_database(),"
+					" has_parameter_privilege('" PREFIX_SETTING "', 'SET'),"
+					" CASE WHEN current_setting('" PROXY_CALLER_SETTING "', true) IS NOT NULL THEN"
+					" %s END,"
 					" CASE WHEN current_setting('" PROXY_LEASE_SETTING "', true) IS NOT NULL THEN"
 					" set_config('" PROXY_LEASE_SETTING "', '%s', false) END"
 					" FROM pg_extension, (%s) AS member (unsupported)"
 					" WHERE extname = 'pg_quorum'",
-					generation_name(),
+					generation_name(), proxy_session_introduction(),
 					proxy_loopback ? PROXY_LEASE_REPORTED : PROXY_LEASE_KEPT,
 					proxy_unsupported_query);
 }
@@ -259,13 +240,20 @@ set_up_session(Search *search)
 	}
 	else
 	{
+		ProxyLogin	login = {
+			.prefix = PQgetvalue(result, 0, 2),
+			.database = PQgetvalue(result, 0, 4),
+			.may_set_prefix = strcmp(PQgetvalue(result, 0, 5), "t") == 0,
+			.knows_proxies = !PQgetisnull(result, 0, 6)
+		};
+
 		usable = true;
 		proxy_connection.own_timeout =
 			(int) strtol(PQgetvalue(result, 0, 1), NULL, 10);
 		proxy_connection.reports =
 			!PQgetisnull(result, 0, PQnfields(result) - 1);
 		shared->last_encoding = proxy_known_encoding();
-		proxy_session_begins(PQgetvalue(result, 0, 2));
+		proxy_session_begins(&login);
 	}
 	PQclear(result);
 	return usable;
@@ -279,7 +267,7 @@ connect_to(const char *conninfo, Search *search)
 		"keepalives_count", "tcp_user_timeout", "dbname", "client_encoding",
 		"application_name", NULL};
 	const char *values[] = {"5", "2", "3", "10000", conninfo,
-		GetDatabaseEncodingName(), APPLICATION_NAME, NULL};
+		GetDatabaseEncodingName(), PROXY_APPLICATION, NULL};
 	Dial	   *dial = dial_start(keywords, values, true, CONNECT_MS);
 
 	proxy_connection.conn = proxy_await_connection(dial, &search->problem);
@@ -439,6 +427,13 @@ connect_to_any(void)
 	char	   *problem;
 	bool		part;
 
+	proxy_update_members();
+	if (proxy_members() == NIL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("misconfigured"),
+				 errmsg("\"pg_quorum.proxy_for\" names no member"),
+				 errhint("Set it again, and reload the configuration.")));
 	if (search_members(&search))
 		return;
 	if (search.reached >= 0)
@@ -473,32 +468,16 @@ proxy_connect(void)
 				 errmsg("\"pg_quorum.proxy_for\" leads to a proxy"),
 				 errhint("Name members of the cluster there.")));
 	settings_require_right();
-	if (proxy_connection.conn == NULL)
-		connect_to_any();
+	if (proxy_connection.conn != NULL)
+		return;
+	connect_to_any();
+	proxy_ensure_mark();
 }
 
 /* ----------------------------------------------------------------
  *	What is known about the connection
  * ----------------------------------------------------------------
  */
-
-/*
- * proxy_is_client() -- see proxy.h.
- */
-bool
-proxy_is_client(void)
-{
-	return application_name != NULL &&
-		strcmp(application_name, APPLICATION_NAME) == 0;
-}
-
-bool
-proxy_is_loopback_client(const PgBackendStatus *session)
-{
-	return session->st_userid == BOOTSTRAP_SUPERUSERID &&
-		session->st_clientaddr.addr.ss_family == AF_UNIX &&
-		strcmp(session->st_appname, APPLICATION_NAME) == 0;
-}
 
 bool
 proxy_is_open(void)
@@ -530,7 +509,7 @@ proxy_connection_number(void)
 int
 proxy_member_encoding(void)
 {
-	proxy_require_prefix();
+	proxy_require_database();
 	proxy_connect();
 	return proxy_known_encoding();
 }

@@ -134,7 +134,7 @@ extern void proxy_transaction_lost(void);
 typedef struct ProxyConnection
 {
 	PGconn	   *conn;			/* NULL: there is none */
-	int			member;			/* in the list of pg_quorum.proxy_for */
+	int			member;			/* in proxy_members() */
 	ClockTime	dialed_at;		/* when the attempt to connect began */
 	int			own_timeout;	/* the member's pg_quorum.request_timeout */
 	int			timeout;		/* the one that was set there; -1: unknown */
@@ -145,9 +145,6 @@ typedef struct ProxyConnection
 } ProxyConnection;
 
 extern ProxyConnection proxy_connection;
-
-/* The conninfos in pg_quorum.proxy_for */
-extern List *proxy_members(void);
 
 /* Make sure that there is a connection, or raise ERROR 57P03 or 55000 */
 extern void proxy_connect(void);
@@ -167,7 +164,35 @@ extern bool proxy_can_move(void);
 /* Has a session found its member silent, while another may answer? */
 extern bool proxy_member_is_given_up(void);
 
+/* ---------- roster.c ---------- */
+
+/* The conninfos of the members.  Valid until proxy_update_members(). */
+extern List *proxy_members(void);
+
+/* The proxy_find_place() of one of them */
+extern int	proxy_member_place(int member);
+
+/* Between statements: take a new setting, and what the scout has learned */
+extern void proxy_update_members(void);
+
+/* The "host=H port=P" of each server that a conninfo names */
+extern List *proxy_addresses_of(const char *conninfo);
+extern char *proxy_address(const char *host, const char *port);
+
+/* For the scout: the cluster has members with these addresses now */
+extern void proxy_remember_members(List *addresses);
+
+/* Their part of proxy_shmem_size() and proxy_shmem_init() */
+extern Size proxy_roster_size(void);
+extern void proxy_roster_init(void);
+
 /* ---------- members.c; a member is an index into proxy_members() ---------- */
+
+/* So many members have a place of their own in shared memory */
+#define PROXY_PLACES			64
+
+/* The number of the place for this conninfo, the same in all processes */
+extern int	proxy_find_place(const char *conninfo);
 
 /* It has held up a login in vain.  New connections avoid the member. */
 extern void proxy_note_unreachable(int member);
@@ -254,8 +279,27 @@ extern void proxy_report_unsupported(int level, const char *peer);
 
 /* ---------- session.c ---------- */
 
-/* A new connection has this prefix */
-extern void proxy_session_begins(const char *prefix);
+/* What the greeting tells of the login on a member */
+typedef struct ProxyLogin
+{
+	const char *prefix;			/* can have placeholders */
+	const char *database;
+	bool		may_set_prefix;
+	bool		knows_proxies;	/* the member has the settings of client.c */
+} ProxyLogin;
+
+/* For the greeting: an expression that tells the member who calls */
+extern char *proxy_session_introduction(void);
+
+/* The greeting with that expression has succeeded */
+extern void proxy_session_begins(const ProxyLogin *login);
+
+/* For prefix_hook.  Connects if the session has not done so yet. */
+extern ProtobufCBinaryData proxy_whole_prefix(ProtobufCBinaryData own);
+
+/* Their part of proxy_shmem_size() and proxy_shmem_init() */
+extern Size proxy_session_size(void);
+extern void proxy_session_init(void);
 
 /*
  * The statements that the member must execute before a call; NULL if there are
@@ -271,8 +315,25 @@ extern void proxy_session_changed(void);
 extern char *proxy_session_reset(void);
 extern void proxy_session_was_reset(void);
 
-/* ERROR 55000 in a member's other database, unless the session has a prefix */
-extern void proxy_require_prefix(void);
+/* ---------- database.c ---------- */
+
+/* ERROR 55000 unless this database may use the keys of the session's prefix */
+extern void proxy_require_database(void);
+
+/* A member was reached, so the setting is no mistake; see proxy_mark.c */
+extern void proxy_ensure_mark(void);
+
+/* ---------- client.c ---------- */
+
+/* With this name a proxy's session logs in; a space and the caller may follow */
+#define PROXY_APPLICATION		"pg_quorum proxy"
+
+/* Who calls on the proxy, and the prefix of that session */
+#define PROXY_CALLER_SETTING	"pg_quorum.proxy_caller"
+#define PROXY_PREFIX_SETTING	"pg_quorum.proxy_prefix"
+
+/* Called at each login on a member */
+extern void proxy_client_note_login(void);
 
 /* ---------- lease.c ---------- */
 

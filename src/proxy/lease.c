@@ -246,7 +246,9 @@ proxy_lease_needs_sweep(void)
  */
 static const char *const without_prefix =
 "SELECT set_config(name, reset_val, true) FROM pg_settings"
-" WHERE name = '" PREFIX_SETTING "' AND setting <> reset_val; ";
+" WHERE name = '" PREFIX_SETTING "' AND setting <> reset_val; "
+"SELECT set_config('" PROXY_PREFIX_SETTING "', '', true)"
+" WHERE current_setting('" PROXY_PREFIX_SETTING "', true) <> ''; ";
 
 char *
 proxy_lease_adoption(void)

@@ -38,8 +38,10 @@ bool		proxy_loopback = false;
 void
 proxy_note_database(const char *database)
 {
-	proxy_loopback = setting_proxy_for[0] == '\0' &&
-		strcmp(database, setting_database) != 0;
+	if (setting_is_proxy)
+		return;
+	proxy_client_note_login();
+	proxy_loopback = strcmp(database, setting_database) != 0;
 
 	/* now, so that libraries which the session loads commit before the keys */
 	if (proxy_loopback)

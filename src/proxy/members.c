@@ -19,6 +19,7 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
@@ -26,9 +27,6 @@
 
 /* After so many ms, one session tries an avoided member again */
 #define AVOID_MS				30000
-
-/* Members beyond so many share their places, which only affects the order */
-#define PLACES					32
 
 /* The weight of a new time in the moving average is one in so many */
 #define AVERAGE_OVER			8
@@ -44,12 +42,21 @@ typedef struct MemberPlace
 	ClockTime	compare_at;		/* no comparison with it begins earlier */
 } MemberPlace;
 
-static MemberPlace *places;
+/* Lists of members change, so a place belongs to a conninfo */
+typedef struct Places
+{
+	slock_t		mutex;			/* for the next two */
+	uint64		given;			/* how often a place was given out */
+	uint64		owners[PROXY_PLACES];	/* hashes of the conninfos */
+	MemberPlace places[PROXY_PLACES];
+} Places;
+
+static Places *shared;
 
 Size
 proxy_members_size(void)
 {
-	return PLACES * sizeof(MemberPlace);
+	return sizeof(Places);
 }
 
 void
@@ -57,19 +64,39 @@ proxy_members_init(void)
 {
 	bool		found;
 
-	places = ShmemInitStruct("pg_quorum proxy members", proxy_members_size(),
-							 &found);
+	shared = ShmemInitStruct("pg_quorum proxy members", sizeof(Places), &found);
 	if (found)
 		return;
-	memset(places, 0, proxy_members_size());
-	for (int i = 0; i < PLACES; i++)
-		SpinLockInit(&places[i].mutex);
+	memset(shared, 0, sizeof(Places));
+	SpinLockInit(&shared->mutex);
+	for (int i = 0; i < PROXY_PLACES; i++)
+		SpinLockInit(&shared->places[i].mutex);
+}
+
+/* The oldest place is given out again, which only affects the order */
+int
+proxy_find_place(const char *conninfo)
+{
+	uint64		owner = hash_bytes_extended((const unsigned char *) conninfo,
+											(int) strlen(conninfo), 0);
+	int			number = 0;
+
+	SpinLockAcquire(&shared->mutex);
+	while (number < PROXY_PLACES && shared->owners[number] != owner)
+		number++;
+	if (number == PROXY_PLACES)
+	{
+		number = (int) (shared->given++ % PROXY_PLACES);
+		shared->owners[number] = owner;
+	}
+	SpinLockRelease(&shared->mutex);
+	return number;
 }
 
 static MemberPlace *
 lock_place(int member)
 {
-	MemberPlace *place = &places[member % PLACES];
+	MemberPlace *place = &shared->places[proxy_member_place(member)];
 
 	SpinLockAcquire(&place->mutex);
 	return place;

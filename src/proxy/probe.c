@@ -31,9 +31,6 @@
 /* Time for the member to answer a probe, in ms */
 #define PROBE_MS				5000
 
-/* Members that share a place cause more probes, but no wrong result */
-#define PLACES					32
-
 typedef struct Probes
 {
 	slock_t		mutex;
@@ -47,7 +44,7 @@ static Probes *places;
 Size
 proxy_probes_size(void)
 {
-	return PLACES * sizeof(Probes);
+	return PROXY_PLACES * sizeof(Probes);
 }
 
 void
@@ -60,7 +57,7 @@ proxy_probes_init(void)
 	if (found)
 		return;
 	memset(places, 0, proxy_probes_size());
-	for (i = 0; i < PLACES; i++)
+	for (i = 0; i < PROXY_PLACES; i++)
 		SpinLockInit(&places[i].mutex);
 }
 
@@ -104,7 +101,7 @@ bool
 proxy_member_hangs(ClockTime silent_since)
 {
 	const PGconn *conn = proxy_connection.conn;
-	Probes	   *probes = &places[proxy_connection.member % PLACES];
+	Probes	   *probes = &places[proxy_member_place(proxy_connection.member)];
 	ClockTime	now = clock_now();
 	uint64		server;
 	bool		hangs;

@@ -17,6 +17,7 @@
 
 #include "member/process/session.h"
 #include "settings/settings.h"
+#include "util/bytes.h"
 
 /* See loopback.c */
 extern bool proxy_loopback;
@@ -34,7 +35,7 @@ extern void proxy_refuse_database(void);
 static inline bool
 proxy_is_on(void)
 {
-	return setting_proxy_for[0] != '\0' || proxy_loopback;
+	return setting_is_proxy || proxy_loopback;
 }
 
 /*
@@ -64,6 +65,9 @@ extern void proxy_refuse(void);
 /* Raise the latter error, for a request that only such a proxy sends */
 extern void proxy_refuse_client(void);
 
+/* Only in _PG_init() of a member: define what proxies set; see client.c */
+extern void proxy_client_install(void);
+
 /* Has a proxy opened this session? */
 extern bool proxy_is_client(void);
 
@@ -71,11 +75,18 @@ extern bool proxy_is_client(void);
 struct PgBackendStatus;
 extern bool proxy_is_loopback_client(const struct PgBackendStatus *session);
 
+/*
+ * The whole prefix of a session with this prefix_own().  Unlike
+ * prefix_current(), it asks no member if any session has reached one before.
+ */
+extern ProtobufCBinaryData proxy_known_prefix(ProtobufCBinaryData own);
+
 /* Called once: when the library is loaded, or by proxy_note_database() */
 extern void proxy_init(void);
 
 /* Only in _PG_init() of a proxy */
 extern void proxy_register_keeper(void);
+extern void proxy_register_scout(void);
 
 /* Called after DISCARD ALL */
 extern void proxy_discard_all(void);

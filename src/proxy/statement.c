@@ -565,14 +565,16 @@ try_request(const ProxyRequest *request, bool last_try)
 void
 proxy_run(const ProxyRequest *request)
 {
-	int			tries = list_length(proxy_members()) + 1;
+	int			tries;
 	bool		about_locks = request->kind >= PROXY_SESSION;
 
 	session_refuse_parallel_worker();
 	if (!request->of_watches)
-		proxy_require_prefix();
+		proxy_require_database();
 	proxy_begin_waits(request->awaited);
 	note_refusal(NULL);
+	proxy_update_members();
+	tries = list_length(proxy_members()) + 1;
 	while (tries-- > 0)
 	{
 		Outcome		outcome;

@@ -34,6 +34,7 @@
 #include "transaction/open_commits.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "transaction/reads.h"
 #include "util/reason.h"
 
@@ -258,6 +259,8 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 void
 proxy_init(void)
 {
+	if (setting_is_proxy)
+		prefix_hook = proxy_whole_prefix;
 	RegisterXactCallback(on_transaction, NULL);
 	RegisterSubXactCallback(on_subtransaction, NULL);
 }

@@ -302,6 +302,10 @@ why_obstacle(const Entry *start, List *entries, bool complete)
 
 	if (start->source != PGC_S_FILE)
 		return start->cause;
+	/* the server has started as a member, and would found a cluster now */
+	if (pg_strcasecmp(start->name, "pg_quorum.proxy_for") == 0 &&
+		setting_proxy_for[0] != '\0')
+		return "The corrected setting \"pg_quorum.proxy_for\" needs a restart.";
 	if (setting != NULL && setting->reset_source != PGC_S_DEFAULT)
 		return NULL;
 	if (entry != NULL)

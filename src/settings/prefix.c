@@ -29,6 +29,10 @@
 
 char	   *setting_prefix = "";
 char	   *prefix_of_role = NULL;
+ProtobufCBinaryData (*prefix_hook) (ProtobufCBinaryData own) = NULL;
+
+/* What ALTER DATABASE or ALTER ROLE IN DATABASE gave this session, or NULL */
+static char *prefix_of_database = NULL;
 
 static bool
 is_placeholder(const char *text)
@@ -92,12 +96,18 @@ check_prefix(char **newval, void **extra, GucSource source)
 	const char *problem = problem_of(*newval);
 
 	if (problem != NULL)
+	{
 		GUC_check_errdetail("%s", problem);
+		return false;
+	}
 	/* only this hook is told the source; the one that counts comes first */
-	else if (prefix_of_role == NULL &&
-			 (source == PGC_S_DATABASE_USER || source == PGC_S_USER))
+	if (prefix_of_role == NULL &&
+		(source == PGC_S_DATABASE_USER || source == PGC_S_USER))
 		prefix_of_role = MemoryContextStrdup(TopMemoryContext, *newval);
-	return problem == NULL;
+	if (prefix_of_database == NULL &&
+		(source == PGC_S_DATABASE_USER || source == PGC_S_DATABASE))
+		prefix_of_database = MemoryContextStrdup(TopMemoryContext, *newval);
+	return true;
 }
 
 void
@@ -111,45 +121,88 @@ prefix_define(void)
 }
 
 /*
- * The name of the database, percent-encoded so that it contains no separator.
- * A database cannot be renamed while it has sessions.
+ * A role's prefix takes precedence over the database's, and is the same in all
+ * databases.  But one that may have all keys may have any prefix.
  */
-static const char *
-database_name(void)
+bool
+prefix_is_of_database(void)
 {
-	static char encoded[MAX_DATABASE_BYTES + 1];
-	char	   *to = encoded;
-
-	if (encoded[0] != '\0')
-		return encoded;
-	for (const char *p = get_database_name(MyDatabaseId); *p != '\0'; p++)
-	{
-		if ((*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') ||
-			strchr("0123456789_-.", *p) != NULL)
-			*to++ = *p;
-		else
-			to += snprintf(to, 4, "%%%02X", (unsigned char) *p);
-	}
-	return encoded;
+	return strstr(setting_prefix, PREFIX_PLACEHOLDER) != NULL ||
+		(prefix_of_database != NULL &&
+		 (prefix_of_database[0] == '\0' ||
+		  strcmp(prefix_of_database, setting_prefix) == 0));
 }
 
 ProtobufCBinaryData
-prefix_expand(void)
+prefix_in_database(const char *value, const char *database)
 {
-	char		prefix[MAX_PREFIX_BYTES + 1];
-	size_t		len = 0;
+	StringInfoData prefix;
+	const char *placeholder;
 
-	for (const char *p = setting_prefix; *p != '\0';)
+	initStringInfo(&prefix);
+	while ((placeholder = strstr(value, PREFIX_PLACEHOLDER)) != NULL)
 	{
-		if (*p == '{')
-		{
-			len += strlcpy(prefix + len, database_name(), sizeof(prefix) - len);
-			p += strlen(PREFIX_PLACEHOLDER);
-		}
-		else
-			prefix[len++] = *p++;
+		appendBinaryStringInfo(&prefix, value, (int) (placeholder - value));
+		prefix_append_name(&prefix, database);
+		value = placeholder + strlen(PREFIX_PLACEHOLDER);
 	}
-	return bytes_copy(prefix, len);
+	appendStringInfoString(&prefix, value);
+	return bytes_of(prefix.data, prefix.len);
+}
+
+void
+prefix_append_name(StringInfo text, const char *name)
+{
+	for (const char *p = name; *p != '\0'; p++)
+	{
+		if ((*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') ||
+			strchr("0123456789_-.", *p) != NULL)
+			appendStringInfoChar(text, *p);
+		else
+			appendStringInfo(text, "%%%02X", (unsigned char) *p);
+	}
+}
+
+ProtobufCBinaryData
+prefix_own(void)
+{
+	/* a database cannot be renamed while it has sessions */
+	static char database[NAMEDATALEN];
+
+	if (strchr(setting_prefix, '{') == NULL)
+		return bytes_copy(setting_prefix, strlen(setting_prefix));
+	if (database[0] == '\0')
+		strlcpy(database, get_database_name(MyDatabaseId), sizeof(database));
+	return prefix_in_database(setting_prefix, database);
+}
+
+ProtobufCBinaryData
+prefix_join(ProtobufCBinaryData outer, ProtobufCBinaryData inner)
+{
+	ProtobufCBinaryData both;
+
+	if (outer.len + inner.len > MAX_PREFIX_BYTES)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errreason("key_too_large"),
+				 errmsg("the prefixes of the proxy's login and of its session have more than %d bytes together",
+						MAX_PREFIX_BYTES)));
+	both = bytes_concat(outer, inner.data, inner.len + 1);
+	both.len--;					/* the zero byte */
+	return both;
+}
+
+bool
+prefix_covers_range(ProtobufCBinaryData prefix, ProtobufCBinaryData key,
+					ProtobufCBinaryData range_end)
+{
+	ProtobufCBinaryData first = bytes_of("", 1);
+	ProtobufCBinaryData last = first;
+
+	prefix_add_to_range(prefix, &first, &last);
+	return prefix_covers(prefix, key) &&
+		(range_end.len == 0 || prefix_covers(prefix, range_end) ||
+		 bytes_same(range_end, last));
 }
 
 void

@@ -13,6 +13,8 @@
 #ifndef PGQ_SETTINGS_PREFIX_H
 #define PGQ_SETTINGS_PREFIX_H
 
+#include "lib/stringinfo.h"
+
 #include "util/bytes.h"
 
 #define PREFIX_SETTING			"quorum.prefix"
@@ -36,17 +38,39 @@ extern bool prefix_is_valid(const char *prefix);
 /* The same, with an ERROR that names the cause */
 extern void prefix_require_valid(const char *prefix);
 
+/*
+ * With a proxy, the prefix has two parts: that of its login on the members, and
+ * below it that of its session.  Each side has one in the setting, and this
+ * returns both.  NULL if there is no other part.
+ */
+extern ProtobufCBinaryData (*prefix_hook) (ProtobufCBinaryData own);
+
+/* If not, prefix_current() is empty */
 static inline bool
 prefix_is_set(void)
 {
-	return unlikely(setting_prefix[0] != '\0');
+	return unlikely(setting_prefix[0] != '\0' || prefix_hook != NULL);
 }
 
+/* Has somebody chosen the setting's present value for this very database? */
+extern bool prefix_is_of_database(void);
+
+/* A palloc'd copy of a value, with this name for each placeholder */
+extern ProtobufCBinaryData prefix_in_database(const char *value,
+											  const char *database);
+
+/* The same for the setting and this database */
+extern ProtobufCBinaryData prefix_own(void);
+
+/* Append a name as it stands for a placeholder: in ASCII, without separators */
+extern void prefix_append_name(StringInfo text, const char *name);
+
 /*
- * A palloc'd copy of the setting, with the database's name for each
- * placeholder
+ * One prefix below another; palloc'd.  A zero byte must follow the inner one.
+ * ERROR 54000 if they are too long.
  */
-extern ProtobufCBinaryData prefix_expand(void);
+extern ProtobufCBinaryData prefix_join(ProtobufCBinaryData outer,
+									   ProtobufCBinaryData inner);
 
 /*
  * The prefix of this session, palloc'd unless it is empty.  A zero byte follows
@@ -56,7 +80,9 @@ extern ProtobufCBinaryData prefix_expand(void);
 static inline ProtobufCBinaryData
 prefix_current(void)
 {
-	return prefix_is_set() ? prefix_expand() : bytes_of("", 0);
+	if (!prefix_is_set())
+		return bytes_of("", 0);
+	return prefix_hook != NULL ? prefix_hook(prefix_own()) : prefix_own();
 }
 
 /* A session's key as it is in the store.  An empty one stays invalid. */
@@ -81,7 +107,12 @@ prefix_covers(ProtobufCBinaryData prefix, ProtobufCBinaryData key)
 		 memcmp(key.data, prefix.data, prefix.len) == 0);
 }
 
-/* That name, which points into the key; the whole key if there is none */
+/* The same for all keys of a range as in etcd */
+extern bool prefix_covers_range(ProtobufCBinaryData prefix,
+								ProtobufCBinaryData key,
+								ProtobufCBinaryData range_end);
+
+/* A key's name, which points into the key; the whole key if there is none */
 static inline ProtobufCBinaryData
 prefix_remove(ProtobufCBinaryData prefix, ProtobufCBinaryData key)
 {

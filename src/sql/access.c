@@ -23,6 +23,7 @@
 
 #include "member/leases/session_locks.h"
 #include "member/member.h"
+#include "member/process/proxy_mark.h"
 #include "member/process/session.h"
 #include "proxy/proxy.h"
 #include "transaction/reads.h"
@@ -58,8 +59,11 @@ sql_require_database(void)
 	if (likely(checked))
 		return;
 
-	member_require_preload();
 	session_refuse_parallel_worker();
+	/* first, since the hints of the other errors lead to a cluster of one */
+	if (!setting_is_proxy)
+		proxy_mark_refuse();
+	member_require_preload();
 	name = get_database_name(MyDatabaseId);
 	if (name == NULL || strcmp(name, setting_database) != 0)
 		proxy_refuse_database();
@@ -73,7 +77,8 @@ sql_require_database(void)
 void
 sql_require_member(void)
 {
-	sql_require_database();
+	if (!setting_is_proxy)
+		sql_require_database();
 	proxy_refuse();
 }
 

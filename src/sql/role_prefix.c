@@ -212,7 +212,7 @@ static bool
 is_member(void)
 {
 	return IsUnderPostmaster && !IsBinaryUpgrade && !RecoveryInProgress() &&
-		setting_proxy_for[0] == '\0';
+		!setting_is_proxy;
 }
 
 static void

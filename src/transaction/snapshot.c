@@ -263,7 +263,7 @@ note_first_statement(void)
 	static MemoryContextCallback at_end = {.func = forget_state};
 
 	state.since = clock_now();
-	state.reached = setting_proxy_for[0] != '\0' ?
+	state.reached = setting_is_proxy ?
 		open_commits_last_revision() : member_published_revision();
 	MemoryContextRegisterResetCallback(TopTransactionContext, &at_end);
 }

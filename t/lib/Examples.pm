@@ -58,7 +58,7 @@ sub start_servers
 	my (@rows) = @_;
 	my $conf = "pg_quorum.request_timeout = '60s'\nmax_connections = 200";
 	$cluster = QuorumCluster->new('examples', proxies => 1, conf => $conf)->start;
-	$proxy = $cluster->start_proxy($conf);
+	$proxy = $cluster->start_proxy("$conf\npg_quorum.database = " . DATABASE_OF_TABLES);
 	$proxy->safe_psql('postgres', 'CREATE DATABASE ' . DATABASE_OF_TABLES);
 
 	my $roles = join(

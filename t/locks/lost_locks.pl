@@ -168,7 +168,7 @@ my $holder = holder($places[1],
 	"SELECT quorum.session_lease('1 day'), quorum.lock('hangs'); SET pg_quorum.request_timeout = '120s'; SELECT quorum.put('a', 'f')"
 );
 my $backend = $cluster->sql(1,
-	"SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND query ~ 'put'"
+	"SELECT pid FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy' AND query ~ 'put'"
 );
 $cluster->stop_asleep(1, $backend);
 $holder->{out} = '';

@@ -26,7 +26,7 @@ be_patient(@members);
 my ($proxy, $client) = map { $bed->add($_) } qw(proxy client);
 $proxy->make_proxy(@members);
 my ($first, $other) = @members;    # sessions of the proxy begin with the first one
-my $of_proxy = "application_name = 'pg_quorum proxy'";
+my $of_proxy = "application_name ~ '^pg_quorum proxy'";
 
 # A session that has written v0, so that it has its connection and its prepared statement
 sub writer

@@ -244,8 +244,8 @@ sub new_server
 }
 
 {
-	my $page = open_page('docs/use/proxy.md');
-	my (undef, undef, $settings, $sql) = indented($page);
+	my $page = section(open_page('docs/reference/proxy.md'), 'The settings');
+	my $settings = "shared_preload_libraries = 'pg_quorum'\n" . (indented($page))[0];
 	my ($role) = grep { /^CREATE ROLE/ } quoted($page);
 	$cluster->sql($_, $role) for $cluster->members;
 	$settings =~ s/host=\S*(\d) port=\d+/'host=127.0.0.1 port=' . $cluster->port($1 + 1)/ge;
@@ -254,7 +254,7 @@ sub new_server
 	$session =
 	  new_server('proxy', $settings =~ s{/etc/postgresql}{PostgreSQL::Test::Utils::tempdir()}ger,
 		'app');
-	type("CREATE ROLE shop;\n$sql");
+	type("CREATE EXTENSION pg_quorum; SELECT quorum.put('app/color', 'green');");
 	is($cluster->sql(3, "SELECT quorum.get('app/color')"),
 		'green', 'the write of the proxy reaches the members');
 }

@@ -245,9 +245,12 @@ like(
 	proxy_says(),
 	qr/"pg_quorum.proxy_for" is wrong.*semicolon or comma/,
 	'a wrong list does not make a proxy a cluster of its own');
+$proxy->append_conf('postgresql.conf', "pg_quorum.proxy_for = '" . $cluster->conninfo(2) . "'");
+$proxy->reload;
+ok($cluster->wait_until('the reload', sub { proxy_says() =~ /proxy_for" needs a restart/ }),
+	'nor does its correction at a reload');
 
-$proxy->append_conf('postgresql.conf',
-	"pg_quorum.proxy_for = '" . $cluster->conninfo(2) . "'\npg_quorum.commit_mode = oncommit");
+$proxy->append_conf('postgresql.conf', 'pg_quorum.commit_mode = oncommit');
 $proxy->restart;
 like(
 	proxy_says(),

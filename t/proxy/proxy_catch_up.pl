@@ -45,6 +45,7 @@ for my $node ($member, $proxy)
 	$node->safe_psql('postgres', 'CREATE ROLE stranger; CREATE DATABASE other');
 	$node->safe_psql('other', 'CREATE EXTENSION pg_quorum');
 }
+$proxy->safe_psql('postgres', "ALTER DATABASE other SET quorum.prefix = ''");
 my @places = (
 	{ name => 'proxy', node => $proxy, database => 'postgres' },
 	{ name => "proxy's other database", node => $proxy, database => 'other' },
@@ -245,7 +246,7 @@ $cluster->agreed;
 
 commit_and_stop_halfway($_, $_->{cut}) for @places;
 $cluster->sql($_,
-	"SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'"
+	"SELECT pg_terminate_backend(pid, 120000) FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy'"
 ) for $cluster->members;
 for my $place (@places)
 {

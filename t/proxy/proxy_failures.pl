@@ -58,7 +58,7 @@ sub waits_for { my ($lock) = @_; return $cluster->wait_until("a session waits fo
 
 # If the machine of the proxy fails, its locks must become free.
 session();
-ok($cluster->checks_clients_soon(1, "application_name = 'pg_quorum proxy'"), 'the sessions of a proxy are checked soon after the last sign of life');
+ok($cluster->checks_clients_soon(1, "application_name ~ '^pg_quorum proxy'"), 'the sessions of a proxy are checked soon after the last sign of life');
 
 $cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
 	SELECT count(quorum.put('big/' || i, repeat('v', 20000))) FROM generate_series(1, 500) i");
@@ -68,7 +68,7 @@ $cluster->sql(1, "SET pg_quorum.commit_mode = immediate;
 # ---------------------------------------------------------------------------
 
 my $session = session();
-my $reading = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
+my $reading = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
 place_fault($cluster->node(1), 'deferred', 'stop');
 ask($session, "SET pg_quorum.request_timeout = '5s';");
 request($session, "SELECT succeeded FROM quorum.txn(NULL, ARRAY[quorum.op_put('paid', '100'), quorum.op_range('big/', prefix => true)], NULL);");
@@ -108,7 +108,7 @@ for my $from ("quorum.range('big/', prefix => true)", "quorum.keys WHERE key LIK
 	place_fault($proxy, 'proxy_rows', 'stop');
 	request($session, "SELECT count(value), count(DISTINCT key) FROM $from;");
 	$cluster->wait_until('its stop', sub { is_stopped($session->{pid}) });
-	$cluster->sql(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'");
+	$cluster->sql(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy' AND state = 'active'");
 	kill('CONT', $session->{pid});
 	is(answer($session), '500|500', "each row once: $from");
 	$cluster->close_session($session);
@@ -169,7 +169,7 @@ for my $case (
 	my ($name, $before, $statement) = @$case;
 	$session = session();
 	ask($session, "SET pg_quorum.commit_mode = on_commit; SELECT quorum.lock('$name'); $before");
-	my $backend = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
+	my $backend = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1");
 	kill('STOP', $backend);
 	request($session, $statement);
 	$cluster->wait_until('it is cancelled', sub {

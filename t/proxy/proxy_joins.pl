@@ -125,7 +125,7 @@ is(px("SELECT string_agg(note, ',' ORDER BY id) FROM items WHERE id IN (1, 2, 3,
 
 my $acute = "\xc3\xa9";
 $cluster->sql(1, "SELECT quorum.put('$acute', 'found $acute')");
-px("CREATE DATABASE latin1 TEMPLATE template0 ENCODING 'latin1' LOCALE 'C'");
+px("CREATE DATABASE latin1 TEMPLATE template0 ENCODING 'latin1' LOCALE 'C'; ALTER DATABASE latin1 SET quorum.prefix = ''");
 is(px("CREATE EXTENSION pg_quorum; SELECT value FROM unnest(ARRAY['$acute', 'k/1']) key JOIN quorum.keys USING (key)", 'latin1'),
 	"found $acute\n1", 'keys are converted to the encoding of the member');
 

@@ -74,7 +74,7 @@ SKIP:
 	append_to_file($proxy->data_dir . '/fault.proxy_rows', 'stop');
 	$cluster->send_to($session, "FETCH ALL c; SELECT 'fetched';");
 	$cluster->wait_until('the stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / });
-	is($cluster->sql(1, "SELECT count(pg_terminate_backend(pid, 120000)) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' AND state = 'active'"),
+	is($cluster->sql(1, "SELECT count(pg_terminate_backend(pid, 120000)) FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy' AND state = 'active'"),
 		1, 'a batch is cut off');
 	kill('CONT', $pid);
 	$cluster->hear($session, qr/fetched/);

@@ -141,7 +141,7 @@ subtest 'a poll finds a dead member while logins are slow' => sub {
 subtest 'no member hears the leader' => sub {
 	my ($poller) = pool(1);
 	my $sessions =
-	  "SELECT max(backend_start) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
+	  "SELECT max(backend_start) FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy'";
 	my @before = map { $cluster->sql($_, $sessions) } $cluster->members;
 	$cluster->set_links('freeze', $cluster->links_between([3], [ 1, 2 ]));
 	ok(!is_served($poller), 'a poll is not served') for 1, 2;

@@ -96,7 +96,7 @@ my $writer = $cluster->session(1);
 $cluster->send_to($writer, "SELECT quorum.put('other', '') \\watch 1");
 $others->heard_until(sub { $others->payloads > 0 });
 my $relay = $proxy->safe_psql('postgres', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'pg_quorum relay'");
-my $connection = "SELECT string_agg(pid::text, ' ' ORDER BY pid) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
+my $connection = "SELECT string_agg(pid::text, ' ' ORDER BY pid) FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy'";
 my $first = $cluster->sql(1, $connection) or die 'the relay has no session';
 kill('STOP', $relay);
 $cluster->sql(1, "SET pg_quorum.commit_mode = immediate; SELECT quorum.put('other', '') FROM generate_series(1, 3)");
@@ -134,7 +134,7 @@ $listener->finish;
 
 sub cut_link
 {
-	my $sessions = "FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
+	my $sessions = "FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy'";
 	set_mode('down');
 	$cluster->sql(1, "SELECT pg_terminate_backend(pid, 120000) $sessions");
 	return;

@@ -35,7 +35,6 @@ CONF
 	$node->safe_psql('template1', <<'SQL');
 CREATE EXTENSION pg_quorum;
 CREATE ROLE shop LOGIN CREATEDB IN ROLE quorum_writer;
-GRANT SET ON PARAMETER quorum.prefix TO shop;
 ALTER ROLE shop SET quorum.prefix = '{database}/';
 SQL
 	return $node;
@@ -110,8 +109,9 @@ is($user->sql('SELECT 1'), 1, 'and the session of the other database stays');
 
 $member->safe_psql('postgres', 'DROP DATABASE IF EXISTS shop WITH (FORCE)');
 create_store();
+$member->safe_psql('postgres', 'CREATE ROLE app LOGIN IN ROLE quorum_writer');
 my $proxy = start_instance('proxy',
-	"pg_quorum.proxy_for = 'host=127.0.0.1 port=" . $member->port . " dbname=shop user=shop'");
+	"pg_quorum.proxy_for = 'host=127.0.0.1 port=" . $member->port . " dbname=shop user=app'");
 
 for my $way (sort keys %drop)
 {

@@ -132,7 +132,7 @@ my $keyless = join(
 	  get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
 	  op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
 	  apply_logins login_\w+ logins retention set_retention restore_dump_row
-	  alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch));
+	  alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch proxy));
 
 # Behind a view or a table, or tested further down
 my $elsewhere =
@@ -358,6 +358,7 @@ like(
 	on($member, 'test/app', $create_watch),
 	qr/only in the database "postgres"/,
 	'it has no named watches');
+$proxy->safe_psql('postgres', q{ALTER DATABASE "test/app" SET quorum.prefix = 'a/'});
 is(on($proxy, 'test/app', $create_watch), 't', 'but any database of a proxy has');
 my @listeners = map {
 	Watchers->new($proxy->connstr($_), 1,
@@ -428,18 +429,25 @@ store('GRANT EXECUTE ON FUNCTION quorum.get(text, bigint, boolean, interval) TO 
 $proxy->append_conf('postgresql.conf',
 	"pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=plain'");
 $proxy->restart;
-my $read = "SET quorum.prefix = 'a/'; SELECT quorum.get('k')";
-like(
-	on($proxy, 'postgres', $read),
-	qr/permission denied to set/,
-	'the login of a proxy needs the privilege');
-store('GRANT SET ON PARAMETER quorum.prefix TO plain');
-is(on($proxy, 'postgres', $read), 'v', 'and works with it');
-store("ALTER ROLE plain SET quorum.prefix = 'b/'");
-like(
-	on($proxy, 'postgres', "SELECT quorum.get('k')"),
-	qr/has a prefix on the member/,
-	'a prefix on the member alone is refused');
+is(on($proxy, 'postgres', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')"),
+	'v', 'the login of a proxy needs no privilege for a prefix');
+
+# The prefix of the login comes first
+store("ALTER ROLE plain SET quorum.prefix = 'login/{database}/'");
+$proxy->safe_psql('postgres', 'CREATE ROLE bare LOGIN SUPERUSER');
+for my $place ([ as_app($proxy, 'test/app'), 'proxy/test%2Fapp/' ],
+	[ $proxy->connstr('postgres') . ' user=bare', '' ])
+{
+	my ($conninfo, $prefix) = ($place->[0], "login/postgres/$place->[1]");
+	store("SELECT quorum.delete('login/', prefix => true)");
+	my $before = store('SELECT quorum.revision()');
+	is(run_application($conninfo), $expected, "$prefix: the application sees the same");
+	is( store(
+			"SELECT bool_and(position('$prefix' IN key) = 1) FROM quorum.changes($before, ''::bytea, prefix => true)"
+		),
+		't',
+		"$prefix: all that it has changed has the prefix");
+}
 $proxy->stop;
 
 # The second connection of another database logs in as a superuser

@@ -144,7 +144,7 @@ my ($acute, $euro) = ("\xc3\xa9", "\xe2\x82\xac");
 $cluster->sql(1, call(qq{put('e/a', '"\\u20ac"'), quorum.put('e/$acute', '"$acute"'), quorum.put('e/$euro', '$euro')}));
 for my $encoding (qw(latin1 win1252 sql_ascii))
 {
-	$proxy->safe_psql('postgres', "CREATE DATABASE $encoding TEMPLATE template0 ENCODING '$encoding' LOCALE 'C'");
+	$proxy->safe_psql('postgres', "CREATE DATABASE $encoding TEMPLATE template0 ENCODING '$encoding' LOCALE 'C'; ALTER DATABASE $encoding SET quorum.prefix = ''");
 	$proxy->safe_psql($encoding, 'CREATE EXTENSION pg_quorum');
 }
 for (

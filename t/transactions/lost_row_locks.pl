@@ -70,7 +70,7 @@ for my $session (on_member(1), on_proxy())
 
 # The member's session of a proxy ends, and the proxy connects again
 my $end_sessions =
-  "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy'";
+  "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy'";
 for my $case (
 	[ 'COMMIT', '40001' ],
 	[ "SELECT quorum.get('a'); $commit", 'old 40001' ],

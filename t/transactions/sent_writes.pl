@@ -151,7 +151,7 @@ for my $case (
 	my ($before, $write, $expected) = @$case;
 	my $ended = session_after($nodes{proxy}, "SELECT quorum.put('moved', ''); $before");
 	my $pid = $cluster->sql(1,
-		"SELECT pid FROM pg_stat_activity WHERE application_name = 'pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1"
+		"SELECT pid FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy' ORDER BY backend_start DESC LIMIT 1"
 	);
 	$cluster->stop_asleep(1, $pid);
 	begin($ended, $write);

@@ -224,7 +224,7 @@ subtest 'backups' => sub {
 
 subtest 'a proxy' => sub {
 	my $proxy = $cluster->start_proxy($conf);
-	$proxy->safe_psql('postgres', 'CREATE DATABASE other');
+	$proxy->safe_psql('postgres', "CREATE DATABASE other; ALTER DATABASE other SET quorum.prefix = ''");
 	$proxy->safe_psql('other', 'CREATE EXTENSION pg_quorum');
 	for my $database (qw(postgres other))
 	{

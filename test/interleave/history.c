@@ -171,7 +171,7 @@ bool		ExitOnAnyError;
 volatile uint32 InterruptHoldoffCount;
 volatile uint32 QueryCancelHoldoffCount;
 bool		proxy_loopback;
-char	   *setting_proxy_for = "";
+bool		setting_is_proxy;
 int			setting_max_watches;
 
 /* Stands for the functions that the Makefile lists as IGNORED */

@@ -51,6 +51,7 @@
 #include "member/process/failure.h"
 #include "member/process/launcher.h"
 #include "member/process/linger.h"
+#include "member/process/proxy_mark.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
@@ -114,6 +115,23 @@ extension_exists(void)
 		OidIsValid(get_relname_relid("raft_log", namespace));
 }
 
+/* Let the member run, unless it would begin in the database of a proxy */
+static void
+run_machine(Process *process)
+{
+	ProxyMark	mark = worker->phase <= PHASE_IDLE ? proxy_mark_read(false) :
+		MARK_ABSENT;
+
+	if (mark != MARK_PRESENT && mark != MARK_LOCKED)
+	{
+		machine_turn(process->log_rel, process->tree_rel);
+		return;
+	}
+	machine_idle(mark == MARK_PRESENT ? PROXY_MARK_PROBLEM :
+				 "The table quorum.proxy is locked.");
+	close_relations(process);
+}
+
 static void
 run_turn(Process *process)
 {
@@ -124,7 +142,7 @@ run_turn(Process *process)
 	else if (worker->phase <= PHASE_IDLE && takeover_refusal()[0] != '\0')
 		machine_idle(takeover_refusal());
 	else if (process->log_rel != NULL || open_relations(process))
-		machine_turn(process->log_rel, process->tree_rel);
+		run_machine(process);
 	else
 	{
 		if (extension_exists())

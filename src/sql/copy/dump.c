@@ -12,6 +12,9 @@
  * "pg_dump --inserts" each is a transaction, so the file is collected for the
  * session.
  *
+ * The dump of a proxy has one row instead, which marks the restored database
+ * (member/process/proxy_mark.c).
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -35,6 +38,8 @@
 
 #include "declarations/privilege.h"
 #include "member/member.h"
+#include "member/process/proxy_mark.h"
+#include "settings/settings.h"
 #include "sql/copy/export.h"
 #include "sql/copy/import.h"
 #include "sql/sql.h"
@@ -42,8 +47,11 @@
 #include "storage/am.h"
 #include "store/auth/access.h"
 #include "store/read/meta.h"
+#include "util/bytes.h"
 #include "util/compat.h"
 #include "util/reason.h"
+
+#define PROXY_ROW	"proxy"
 
 #define OMIT_IN_DUMP \
 	"To leave the store out, give pg_dump --exclude-table-data=information_schema.pg_quorum_store."
@@ -169,6 +177,9 @@ quorum_dump_rows(PG_FUNCTION_ARGS)
 		MemoryContextSwitchTo(old_context);
 	}
 	funcctx = SRF_PERCALL_SETUP();
+	if (funcctx->user_fctx == NULL && funcctx->call_cntr == 0 &&
+		(setting_is_proxy || proxy_mark_read(true) == MARK_PRESENT))
+		SRF_RETURN_NEXT(funcctx, CStringGetTextDatum(PROXY_ROW));
 	if (funcctx->user_fctx == NULL)
 		SRF_RETURN_DONE(funcctx);
 	if (funcctx->call_cntr == 0)
@@ -297,6 +308,31 @@ end_restore(void)
 	forget_arrived();
 }
 
+/* A store that is in use must not be put out of service by a restore */
+static void
+restore_proxy_row(void)
+{
+	Relation	store;
+	bool		is_in_use = false;
+
+	if (setting_is_proxy || proxy_mark_read(true) == MARK_PRESENT)
+		return;
+	require_importer();
+	store = last_copy_may_be_here() ? member_open_store_if_any() : NULL;
+	if (store != NULL)
+	{
+		is_in_use = last_copy_is_used(store) ||
+			(store_is_formatted(store) && !last_copy_is_alone(store));
+		sql_end_read(store);
+	}
+	if (is_in_use)
+		ereport(WARNING,
+				(errmsg("the dump is of a proxy, but this database has a store of pg_quorum"),
+				 errdetail("It keeps its own keys and locks.")));
+	else
+		proxy_mark_write();
+}
+
 /*
  * quorum.restore_dump_row(): trigger before each inserted row, which it skips
  */
@@ -315,11 +351,17 @@ quorum_restore_dump_row(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_E_R_I_E_TRIGGER_PROTOCOL_VIOLATED),
 				 errmsg("function \"%s\" must be the trigger of table \"%s\"",
 						"quorum.restore_dump_row", "pg_quorum_store")));
-	require_importer();
 	value = heap_getattr(trigger->tg_trigtuple, 1,
 						 RelationGetDescr(trigger->tg_relation), &isnull);
 	chunk = isnull ? NULL : DatumGetByteaPP(value);
+	if (chunk != NULL && arrived == NULL &&
+		bytes_are(VARDATA_ANY(chunk), VARSIZE_ANY_EXHDR(chunk), PROXY_ROW))
+	{
+		restore_proxy_row();
+		return PointerGetDatum(NULL);
+	}
 
+	require_importer();
 	if (chunk != NULL && VARSIZE_ANY_EXHDR(chunk) == 0)
 		begin_restore(trigger->tg_relation);
 	else if (arrived == NULL)

@@ -18,12 +18,14 @@
 
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/memutils.h"
 
 #include "member/member.h"
 #include "sql/notify/payload.h"
 #include "sql/notify/permit.h"
 #include "pull.pb-c.h"
+#include "settings/prefix.h"
 #include "sql/sql.h"
 #include "store/auth/access.h"
 #include "util/pbmem.h"
@@ -57,6 +59,7 @@ typedef struct PullSet
 	MemoryContext context;
 	const Quorum__PullRequest *request; /* that brought them */
 	RangeIndex	index;
+	bool		leaves_prefix;	/* see is_outside() */
 	uint64		rights;			/* with which they were last permitted, */
 	Oid			role;			/* and to whom */
 } PullSet;
@@ -107,6 +110,16 @@ range_of(const Quorum__PullRange *from)
 	return range;
 }
 
+/* Ranges have the keys of the store, and must not lead a login out of its own */
+static bool
+is_outside(const Quorum__PullRange *range)
+{
+	return setting_prefix[0] != '\0' &&
+		!prefix_covers_range(prefix_own(), range->key, range->range_end) &&
+		pg_parameter_aclcheck(PREFIX_SETTING, GetSessionUserId(),
+							  ACL_SET) != ACLCHECK_OK;
+}
+
 /* Index the ranges of a request, and keep them for the session's later calls */
 static void
 remember_set(ProtobufCBinaryData request)
@@ -125,6 +138,7 @@ remember_set(ProtobufCBinaryData request)
 		WatchRange	range = range_of(set->request->ranges[i]);
 
 		node->range = set->request->ranges[i];
+		set->leaves_prefix |= is_outside(node->range);
 		range_node_set(&node->node, range.key, range.key_len, range.end,
 					   range.end_len);
 		range_index_insert(&set->index, &node->node);
@@ -162,6 +176,8 @@ check_range(const Quorum__PullRange *from, const WatchSource *source)
 {
 	WatchRange	range = range_of(from);
 
+	if (is_outside(from))
+		return STORE_PERMISSION_DENIED;
 	return store_check_access(source->tree, sql_caller(source->tree),
 							  STORE_READ, range.key, range.key_len, range.end,
 							  range.end_len);
@@ -170,6 +186,8 @@ check_range(const Quorum__PullRange *from, const WatchSource *source)
 static StoreError
 check_set(PullSet *set, const WatchSource *source)
 {
+	if (set->leaves_prefix)
+		return STORE_PERMISSION_DENIED;
 	if (source->rights == 0 ||
 		(source->rights == set->rights && GetUserId() == set->role))
 		return STORE_OK;

@@ -95,7 +95,7 @@ state_name(const PlacedWatch *watch)
 static bool
 see_with_prefix(WatchRange *range)
 {
-	ProtobufCBinaryData prefix = prefix_current();
+	ProtobufCBinaryData prefix = proxy_known_prefix(prefix_own());
 	ProtobufCBinaryData key = bytes_of(range->key, range->key_len);
 	ProtobufCBinaryData end = bytes_of(range->end, range->end_len);
 

@@ -46,7 +46,7 @@ keyspace_id(const Quorum__PollRequest *request, uint64 cluster_uid)
 	ProtobufCBinaryData prefix;
 	pg_crc32c	crc;
 
-	/* a proxy sets the same prefix on each member */
+	/* a proxy has the same prefix on each member */
 	if (request->checks_prefix || !prefix_is_set() || proxy_is_client() ||
 		has_replicated_prefix())
 		return cluster_uid;

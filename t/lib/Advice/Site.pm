@@ -73,7 +73,7 @@ sub add_database
 	my ($self) = @_;
 	my $host = $self->{database} = $self->add_host('db');
 	$host->make_proxy($self->members);
-	my ($setting) = text_of('docs/use/proxy.md') =~ /^ +(pg_quorum\.proxy_for = .*)/m;
+	my ($setting) = text_of('docs/reference/proxy.md') =~ /^ +(pg_quorum\.proxy_for = .*)/m;
 	my ($passfile) = $setting =~ /passfile=([^;']+)/;
 	$host->append_conf($self->with_our_addresses($setting));
 	$host->write_file($passfile, '*:*:postgres:app_quorum:' . PASSWORD);

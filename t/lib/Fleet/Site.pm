@@ -42,8 +42,7 @@ sub new
 sub make_proxy
 {
 	my ($host, @members) = @_;
-	$_->sql("CREATE ROLE app_proxy LOGIN PASSWORD '${\ PASSWORD}' IN ROLE quorum_writer;"
-		  . ' GRANT SET ON PARAMETER quorum.prefix TO app_proxy')
+	$_->sql("CREATE ROLE app_proxy LOGIN PASSWORD '${\ PASSWORD}' IN ROLE quorum_writer")
 	  for @members;
 	$host->make_proxy(@members);
 	$host->must("echo '*:*:*:app_proxy:${\ PASSWORD}' >>~/.pgpass", user => 'postgres');

@@ -413,7 +413,12 @@ fill_from_member(uint64 new_id)
 	else if (page->error == STORE_OK)
 		take_page(page);
 	else if (page->error != STORE_COMPACTED)
+	{
+		/* the login may have another prefix by now, as for the new watches */
+		proxy_disconnect();
+		filler.sent_version = 0;
 		(void) registry_visit(registry_visit_uncheck, NULL);
+	}
 	else
 		skip_compacted(page->intact_ranges);
 	publish_if_whole();

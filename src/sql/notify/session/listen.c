@@ -121,18 +121,13 @@ set_definition(Listener *listener, const WatchSpec *spec)
  */
 
 static bool
-is_within_prefix(const WatchRange *range, const char *text)
+is_within_prefix(const WatchRange *range, const char *own)
 {
-	ProtobufCBinaryData prefix = bytes_of_string(text);
-	ProtobufCBinaryData end = bytes_of(range->end, range->end_len);
-	ProtobufCBinaryData first = bytes_of("", 1);
-	ProtobufCBinaryData last = first;
-
-	if (prefix.len == 0)
-		return true;
-	prefix_add_to_range(prefix, &first, &last);
-	return prefix_covers(prefix, bytes_of(range->key, range->key_len)) &&
-		(end.len == 0 || prefix_covers(prefix, end) || bytes_same(end, last));
+	/* the members keep a proxy to the prefix of its login */
+	return own[0] == '\0' ||
+		prefix_covers_range(proxy_known_prefix(bytes_of_string(own)),
+							bytes_of(range->key, range->key_len),
+							bytes_of(range->end, range->end_len));
 }
 
 /* A revision tells neither keys nor values. */
@@ -172,7 +167,8 @@ listener_create(const char *channel)
 
 	strlcpy(listener->channel, channel, NAMEDATALEN);
 	listener->role = GetUserId();
-	strlcpy(listener->prefix, (const char *) prefix_current().data,
+	/* the LISTEN of an application's own channel must not need a member */
+	strlcpy(listener->prefix, (const char *) prefix_own().data,
 			sizeof(listener->prefix));
 	/* not at the commit, which follows the transaction's own writes of keys */
 	if (!proxy_is_on())
