@@ -236,7 +236,6 @@ process_utility(UTILITY_PARAMETERS)
 		case T_CreateRoleStmt:
 		case T_DropRoleStmt:
 		case T_GrantRoleStmt:
-		case T_GrantStmt:
 		case T_RenameStmt:
 			run_on_roles(UTILITY_ARGUMENTS);
 			break;

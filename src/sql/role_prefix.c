@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * role_prefix.c
- *	  Gives a role of the cluster one prefix on all members.
+ *	  Gives a role of the cluster one prefix and the same settings on all members.
  *
  * ALTER ROLE runs as usual.  Just before the commit, what it has left in the
  * catalog goes to the store, which all members follow (member/logins/logins.c).
@@ -28,12 +28,16 @@
 #include "miscadmin.h"
 #include "storage/predicate.h"
 #include "utils/acl.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #include "member/member.h"
 #include "member/logins/logins.h"
+#include "member/logins/logins_inherit.h"
+#include "member/logins/logins_settings.h"
 #include "member/logins/logins_worker.h"
+#include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "settings/prefix_catalog.h"
 #include "settings/settings.h"
@@ -46,6 +50,7 @@ typedef struct Change
 {
 	Oid			role;
 	Oid			database;
+	char	   *setting;		/* NULL: the prefix; "": all others */
 	bool		handed_over;	/* the role had this prefix before */
 	SubTransactionId made_in;
 } Change;
@@ -163,6 +168,19 @@ replicate(const Change *change)
 }
 
 static void
+replicate_setting(const Change *change)
+{
+	if (!logins_manage(change->role) || !await_current_store() ||
+		logins_settings_store(change->role, change->database, change->setting))
+		return;
+	ereport(WARNING,
+			(errmsg("the settings of role \"%s\" have changed on this member only",
+					GetUserNameFromId(change->role, false)),
+			 errdetail("Members share them once all are upgraded."),
+			 errhint("Until then, run the statement on each member.")));
+}
+
+static void
 on_transaction(XactEvent event, void *arg)
 {
 	ListCell   *cell;
@@ -173,13 +191,20 @@ on_transaction(XactEvent event, void *arg)
 		if (changes != NIL)
 			PreCommit_CheckForSerializationFailure();
 		foreach(cell, changes)
-			replicate(lfirst(cell));
+		{
+			const Change *change = lfirst(cell);
+
+			if (change->setting != NULL)
+				replicate_setting(change);
+			else
+				replicate(change);
+		}
 		return;
 	}
 	if (event == XACT_EVENT_PRE_PREPARE && changes != NIL)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot PREPARE a transaction that has changed the prefix of a role of the cluster")));
+				 errmsg("cannot PREPARE a transaction that has changed the settings of a role of the cluster")));
 	if (event == XACT_EVENT_COMMIT && wants_recheck)
 		logins_recheck();
 	changes = NIL;
@@ -216,7 +241,7 @@ is_member(void)
 }
 
 static void
-note_change(Oid role, Oid database, bool handed_over)
+note_change(Oid role, Oid database, const char *setting, bool handed_over)
 {
 	MemoryContext old_context;
 	Change	   *change;
@@ -228,6 +253,7 @@ note_change(Oid role, Oid database, bool handed_over)
 	change = palloc(sizeof(*change));
 	change->role = role;
 	change->database = database;
+	change->setting = setting != NULL ? pstrdup(setting) : NULL;
 	change->handed_over = handed_over;
 	change->made_in = GetCurrentSubTransactionId();
 	changes = lappend(changes, change);
@@ -249,21 +275,86 @@ changes_prefix(const VariableSetStmt *set)
 							  ACL_SET) == ACLCHECK_OK;
 }
 
+static void
+refuse_setting(Oid role, const char *detail, const char *hint)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errreason("cluster_role"),
+			 errmsg("cannot change this setting of role \"%s\" on one member",
+					GetUserNameFromId(role, false)),
+			 errdetail_internal("%s", detail),
+			 errhint("%s", hint)));
+}
+
+/* A setting other than the prefix.  One that is not shared may be reset. */
+static void
+note_other_setting(Oid role, Oid database, const VariableSetStmt *set)
+{
+	bool		is_reset = set->kind == VAR_RESET || set->kind == VAR_SET_DEFAULT;
+	bool		is_all = set->kind == VAR_RESET_ALL;
+	bool		is_at_store = get_database_oid(setting_database, true) == MyDatabaseId;
+
+	if (!is_all && (set->kind == VAR_SET_MULTI ||
+					!logins_setting_is_shared(set->name)))
+	{
+		if (!is_reset)
+			refuse_setting(role,
+						   "Members share only the settings of PostgreSQL and pg_quorum that every session may change.",
+						   "Set it for the database or the server, on each member.");
+		return;
+	}
+	if (superuser() && is_at_store)
+		note_change(role, database, is_all ? "" : set->name, false);
+	else if (!is_all || logins_settings_exist(role, database))
+		refuse_setting(role,
+					   "The role belongs to the cluster.",
+					   psprintf("Run the statement as a superuser in database \"%s\", as \"pg_quorum psql\" does.  It then holds on all members.",
+								setting_database));
+}
+
+/* Would the statement leave another value than this one, which may be NULL? */
+static bool
+replaces(const VariableSetStmt *set, const char *value)
+{
+	return !prefix_catalog_same(value,
+								ExtractSetVariableArgs(unconstify(VariableSetStmt *, set)));
+}
+
 static bool
 note_setting(const RoleSpec *spec, const char *dbname,
 			 const VariableSetStmt *set)
 {
 	Oid			role;
 	Oid			database;
+	const char *prefix;
 
-	if (!is_member() || !changes_prefix(set))
+	if (!is_member())
 		return false;
 	role = spec != NULL ? get_rolespec_oid(spec, false) : InvalidOid;
 	database = dbname != NULL ? get_database_oid(dbname, false) : InvalidOid;
-	if (!logins_manage(role))
-		return names_prefix(set) || prefix_catalog_get(role, database) != NULL;
-	note_change(role, database, false);
-	return false;
+	if (!names_prefix(set) && logins_govern(role))
+		note_other_setting(role, database, set);
+	if (!changes_prefix(set))
+		return false;
+	if (logins_manage(role))
+	{
+		note_change(role, database, NULL, false);
+		return false;
+	}
+	prefix = prefix_catalog_get(role, database);
+	if (!OidIsValid(role) && replaces(set, prefix))
+		logins_inherit_check_change(database, false);
+	return names_prefix(set) || prefix != NULL;
+}
+
+static bool
+note_server_setting(const VariableSetStmt *set)
+{
+	if (!is_member() || !names_prefix(set))
+		return false;
+	logins_inherit_check_change(InvalidOid, true);
+	return true;
 }
 
 bool
@@ -282,8 +373,8 @@ role_prefix_note_set(const Node *statement)
 
 		return note_setting(NULL, alter->dbname, alter->setstmt);
 	}
-	return IsA(statement, AlterSystemStmt) && is_member() &&
-		names_prefix(((const AlterSystemStmt *) statement)->setstmt);
+	return IsA(statement, AlterSystemStmt) &&
+		note_server_setting(((const AlterSystemStmt *) statement)->setstmt);
 }
 
 void
@@ -298,6 +389,15 @@ role_prefix_warn_local(void)
 				 errhint("Run the statement on each member.  \"pg_quorum join\" copies it to a new one.")));
 }
 
+/* Has the store a login of this name?  Only its own database can tell. */
+static bool
+has_login(Oid role)
+{
+	const Quorum__Login *login = find_login(GetUserNameFromId(role, false));
+
+	return login != NULL && login->privileges != LOGIN_DROPPED;
+}
+
 static void
 note_handover(Oid role)
 {
@@ -305,12 +405,15 @@ note_handover(Oid role)
 
 	if (!OidIsValid(role) || logins_manage(role))
 		return;
+	/* it may have a password or privileges that the cluster has withdrawn */
+	if (has_login(role))
+		role_prefix_recheck_at_commit();
 	foreach(cell, prefix_catalog_list())
 	{
 		const CatalogPrefix *prefix = lfirst(cell);
 
 		if (prefix->role == role)
-			note_change(role, prefix->database, true);
+			note_change(role, prefix->database, NULL, true);
 	}
 }
 
@@ -385,16 +488,22 @@ role_prefix_require(bool serializable)
 {
 	static bool compared = false;
 	static bool confirmed = false;
+	static bool inherits = false;
 
-	if (likely(confirmed) || (serializable && compared))
-		return;
-	if (is_member() && logins_manage(GetAuthenticatedUserId()))
+	if (unlikely(!confirmed) && !(serializable && compared))
 	{
-		if (!serializable)
-			member_read_barrier(-1);
-		logins_check_session();
-		compare_with_store();
+		if (is_member() && logins_manage(GetAuthenticatedUserId()))
+		{
+			if (!serializable)
+				member_read_barrier(-1);
+			logins_check_session();
+			compare_with_store();
+			inherits = prefix_of_role == NULL && !proxy_is_client();
+		}
+		compared = true;
+		confirmed = !serializable;
 	}
-	compared = true;
-	confirmed = !serializable;
+	/* at each call, since a reload can change the prefix of the server */
+	if (prefix_is_set() && inherits)
+		logins_inherit_check_session();
 }

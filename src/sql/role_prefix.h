@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * role_prefix.h
- *	  Gives a role of the cluster one prefix on all members.
+ *	  Gives a role of the cluster one prefix and the same settings on all members.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -19,8 +19,9 @@
 extern void role_prefix_init(void);
 
 /*
- * Before ALTER ... SET or RESET: replicate a role's prefix at commit.  Returns
- * true for a prefix that belongs to this instance; warn if that has succeeded.
+ * Before ALTER ... SET or RESET: replicate a role's setting at commit, or
+ * refuse it.  Returns true for a prefix that belongs to this instance; warn if
+ * that has succeeded.
  */
 extern bool role_prefix_note_set(const Node *statement);
 extern void role_prefix_warn_local(void);
@@ -36,7 +37,7 @@ extern void role_prefix_recheck_at_commit(void);
 
 /*
  * End the session with FATAL 57P03 if it began with another prefix than its
- * role has in the cluster.  Only a session's first call does any work.  It
+ * role has in the cluster.  A session's first call
  * needs a quorum, unless this member's state is good enough for the caller.
  */
 extern void role_prefix_require(bool serializable);

@@ -33,6 +33,7 @@
 #include "member/logins/logins_file.h"
 #include "member/logins/logins_role.h"
 #include "member/logins/logins_sessions.h"
+#include "member/logins/logins_settings.h"
 #include "member/logins/logins_worker.h"
 #include "migration/roles/role_notes.h"
 #include "settings/prefix_catalog.h"
@@ -40,14 +41,16 @@
 #include "util/reason.h"
 #include "util/subxact.h"
 
-typedef void (*LoginStep) (const Quorum__Login *login,
-						   const AppliedLogin *last);
+/* The problem of a role that the logins worker has yet to change */
+#define LOGIN_PENDING		"pending"
+
+typedef void (*LoginStep) (const Quorum__Login *login, const RoleNotes *notes);
 
 typedef struct Attempt
 {
 	LoginStep	step;
 	const Quorum__Login *login;
-	const AppliedLogin *last;
+	const RoleNotes *notes;
 } Attempt;
 
 /* What this instance has to follow */
@@ -55,7 +58,7 @@ typedef struct Wanted
 {
 	bool		is_known;		/* see logins_are_known() */
 	List	   *logins;			/* with a dropped one for each forgotten role */
-	List	   *applied;		/* of AppliedLogin * */
+	RoleNotes	notes;
 	LoginsFile	file;
 } Wanted;
 
@@ -78,6 +81,27 @@ logins_manage(Oid role)
 {
 	return OidIsValid(role) && !superuser_arg(role) && logins_are_followed() &&
 		logins_role_is_in(role, MANAGED_ROLE);
+}
+
+/* The file names a new role only after the commit that has made it */
+bool
+logins_govern(Oid role)
+{
+	const Quorum__Login *login = NULL;
+	Relation	store;
+
+	if (!logins_manage(role))
+		return false;
+	if (list_member_oid(logins_file_read().roles, role))
+		return true;
+	store = member_open_store_if_any();
+	if (store == NULL)
+		return false;
+	if (member_store_is_formatted(store))
+		login = policy_find_login(policy_read_logins(store),
+								  GetUserNameFromId(role, false));
+	relation_close(store, AccessShareLock);
+	return login != NULL && login->privileges != LOGIN_DROPPED;
 }
 
 int
@@ -137,14 +161,14 @@ take_step(void *arg)
 {
 	const Attempt *what = arg;
 
-	what->step(what->login, what->last);
+	what->step(what->login, what->notes);
 }
 
 /* Take a step in a subtransaction; false if it has failed */
 static bool
-attempt(LoginStep step, const Quorum__Login *login, const AppliedLogin *last)
+attempt(LoginStep step, const Quorum__Login *login, const RoleNotes *notes)
 {
-	Attempt		what = {step, login, last};
+	Attempt		what = {step, login, notes};
 	ErrorData  *error = subxact_try(take_step, &what, NULL);
 
 	if (error == NULL)
@@ -159,59 +183,90 @@ attempt(LoginStep step, const Quorum__Login *login, const AppliedLogin *last)
 	return false;
 }
 
-/* Returns whether the role follows, and notes that in *applied */
+static void
+set_access(const Quorum__Login *login, const RoleNotes *notes)
+{
+	RoleAccess	wanted;
+
+	logins_require_role(login->name);
+	wanted = role_notes_wanted(notes, login);
+	logins_role_set(login->name, &wanted);
+	if (wanted.exists)
+		logins_role_set_prefixes(login);
+}
+
+static void
+set_settings(const Quorum__Login *login, const RoleNotes *notes)
+{
+	logins_settings_apply(login);
+}
+
+static void
+drop_role(const Quorum__Login *login, const RoleNotes *notes)
+{
+	logins_role_drop(login->name);
+}
+
+/* Returns whether the role follows */
 static bool
-apply_login(const Quorum__Login *login, List **applied)
+apply_login(const Quorum__Login *login, RoleNotes *notes)
 {
 	Oid			role = get_role_oid(login->name, true);
 	bool		dropped = login->privileges == LOGIN_DROPPED;
 
 	/* the name of a dropped one is free again for a role that is made by hand */
-	if (!dropped || (OidIsValid(role) && logins_role_is_in(role, MANAGED_ROLE)))
+	if (dropped && !(OidIsValid(role) && logins_role_is_in(role, MANAGED_ROLE)))
 	{
-		if (!attempt(logins_role_set, login,
-					 logins_applied_find(*applied, login->name)))
-			return false;
-		*applied = logins_applied_set(*applied, login->name,
-									  (int) login->privileges,
-									  logins_salt_of(login->verifier));
-		if (!dropped)
-			return true;
-		if (!attempt(logins_role_drop, login, NULL))
-			return false;
+		role_notes_update(notes, login);
+		return true;
 	}
-	*applied = list_delete_ptr(*applied,
-							   logins_applied_find(*applied, login->name));
-	return true;
+	if (!attempt(set_access, login, notes))
+		return false;
+	role_notes_update(notes, login);
+	/* apart, so that their failure cannot keep an old password alive */
+	return attempt(dropped ? drop_role : set_settings, login, notes);
 }
 
 /*
  * A role is forgotten if it has followed a login which the store does not know:
  * the member has been in another cluster, or a recovery has lost the login.
- * The file tells which roles have, since the notes may be from another's dump.
- * Returns the OIDs that the file should have.
  */
-static List *
+static void
 drop_forgotten(Wanted *wanted)
+{
+	ListCell   *cell;
+
+	foreach(cell, wanted->file.roles)
+	{
+		char	   *name = GetUserNameFromId(lfirst_oid(cell), true);
+		Quorum__Login *login;
+
+		if (name == NULL || !logins_manage(lfirst_oid(cell)) ||
+			policy_find_login(wanted->logins, name) != NULL)
+			continue;
+		/* one that was renamed has left its login behind, and stays */
+		if (wanted->notes.name_all &&
+			role_notes_find(&wanted->notes, name) == NULL)
+			continue;
+		login = palloc(sizeof(*login));
+		quorum__login__init(login);
+		login->name = name;
+		wanted->logins = lappend(wanted->logins, login);
+	}
+}
+
+/* The OIDs of the roles of these logins */
+static List *
+list_followers(List *logins)
 {
 	List	   *followers = NIL;
 	ListCell   *cell;
 
-	foreach(cell, wanted->applied)
+	foreach(cell, logins)
 	{
-		char	   *name = ((AppliedLogin *) lfirst(cell))->name;
-		Oid			role = get_role_oid(name, true);
+		const Quorum__Login *login = lfirst(cell);
+		Oid			role = get_role_oid(login->name, true);
 
-		if (policy_find_login(wanted->logins, name) == NULL)
-		{
-			Quorum__Login *login = palloc(sizeof(*login));
-
-			if (logins_manage(role) && !list_member_oid(wanted->file.roles, role))
-				continue;
-			quorum__login__init(login);
-			login->name = name;
-			wanted->logins = lappend(wanted->logins, login);
-		}
 		if (logins_manage(role))
 			followers = lappend_oid(followers, role);
 	}
@@ -227,19 +282,14 @@ read_wanted(void)
 	wanted.is_known = logins_are_known(store_read_meta(store));
 	if (wanted.is_known)
 	{
-		bool		has_notes;
-		List	   *followers;
-
 		wanted.logins = policy_read_logins(store);
 		wanted.file.revocations = policy_read_revocations(store);
-		has_notes = logins_applied_read(&wanted.applied);
-		if (!has_notes)
-			wanted.applied = role_notes_assume(wanted.logins, wanted.file.roles,
-											   store_read_meta(store));
-		followers = drop_forgotten(&wanted);
+		wanted.notes = role_notes_for(wanted.logins, wanted.file.roles,
+									  store_read_meta(store));
+		drop_forgotten(&wanted);
 		/* until notes are committed, the old list has to stand in for them */
-		if (has_notes)
-			wanted.file.roles = followers;
+		if (wanted.notes.are_stored)
+			wanted.file.roles = list_followers(wanted.logins);
 	}
 	relation_close(store, AccessShareLock);
 	return wanted;
@@ -295,9 +345,9 @@ logins_apply(void)
 	if (!logins_are_followed())
 		return false;
 	foreach(cell, wanted.logins)
-		complete &= apply_login(lfirst(cell), &wanted.applied);
+		complete &= apply_login(lfirst(cell), &wanted.notes);
 	if (wanted.is_known)
-		logins_applied_write(wanted.applied);
+		role_notes_write(&wanted.notes);
 	return complete;
 }
 
@@ -323,6 +373,26 @@ add_problem(List *problems, const char *name, const char *problem)
 	return lappend(problems, item);
 }
 
+/* How the role differs, as a word of quorum.login_problems(); NULL if not */
+static const char *
+problem_of(const Quorum__Login *login, const RoleNotes *notes)
+{
+	Oid			role = get_role_oid(login->name, true);
+	RoleAccess	present = logins_role_read(login->name);
+	RoleAccess	wanted = role_notes_wanted(notes, login);
+	RoleAccess	elsewhere = logins_role_wanted(login);
+
+	if (!present.exists && login->privileges == LOGIN_DROPPED)
+		return NULL;
+	if (OidIsValid(role) ? !logins_manage(role) : !logins_are_followed())
+		return "unmanaged";
+	if (!logins_role_same(&present, &wanted))
+		return LOGIN_PENDING;
+	if (login->privileges == LOGIN_DROPPED)
+		return "remains";
+	return logins_role_same(&present, &elsewhere) ? NULL : "differs";
+}
+
 List *
 logins_problems(bool *pending)
 {
@@ -330,7 +400,7 @@ logins_problems(bool *pending)
 	List	   *problems = NIL;
 	ListCell   *cell;
 
-	/* just after a commit, cached roles could be older than the notes */
+	/* just after a commit, cached roles could be older than the others */
 	ResetCatalogCaches();
 	wanted.file.roles = logins_file_read().roles;
 	if (!logins_file_is(&wanted.file))
@@ -338,12 +408,10 @@ logins_problems(bool *pending)
 	foreach(cell, wanted.logins)
 	{
 		const Quorum__Login *login = lfirst(cell);
-		const AppliedLogin *last = logins_applied_find(wanted.applied,
-													   login->name);
-		ListCell   *word;
+		const char *problem = problem_of(login, &wanted.notes);
 
-		foreach(word, logins_role_problems(login, last))
-			problems = add_problem(problems, login->name, lfirst(word));
+		if (problem != NULL)
+			problems = add_problem(problems, login->name, problem);
 	}
 	if (logins_sessions_remain(wanted.logins, wanted.file.revocations))
 		problems = add_problem(problems, NULL, LOGIN_PENDING);

@@ -28,6 +28,12 @@ logins_are_known(const Quorum__StoreMeta *meta)
 extern bool logins_are_followed(void);
 extern bool logins_manage(Oid role);
 
+/*
+ * Has this role a login, so that the cluster decides its access?  One that is
+ * handed over has none until "pg_quorum role" has run.  In any database.
+ */
+extern bool logins_govern(Oid role);
+
 /* The highest privileges of such a role here; 0 for any other role */
 extern int	logins_privileges_of(const char *name);
 

@@ -1,12 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * logins_role.c
- *	  Makes one PostgreSQL role follow its login, and compares the two.
- *
- * A role gets all of its login once.  From then on, what a statement has taken
- * from it on this instance is not given back: LOGIN, privileges, or the role
- * itself.  Its password is replaced only when the login gets another one.  But
- * it never keeps higher privileges than its login has, and a drop always holds.
+ *	  Reads and sets the access that one PostgreSQL role has.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -70,34 +65,70 @@ logins_role_is_in(Oid role, const char *group)
 	return list_grantors(role, group) != NIL;
 }
 
-bool
-logins_role_can_login(const char *name)
+List *
+logins_role_list_managed(void)
 {
-	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(name));
-	bool		can_login;
+	Oid			group = get_role_oid(MANAGED_ROLE, true);
+	CatCList   *grants = SearchSysCacheList1(AUTHMEMROLEMEM,
+											 ObjectIdGetDatum(group));
+	List	   *roles = NIL;
 
-	if (!HeapTupleIsValid(tuple))
-		return false;
-	can_login = ((Form_pg_authid) GETSTRUCT(tuple))->rolcanlogin;
-	ReleaseSysCache(tuple);
-	return can_login;
+	for (int i = 0; i < grants->n_members; i++)
+	{
+		HeapTuple	tuple = &grants->members[i]->tuple;
+
+		roles = lappend_oid(roles,
+							((Form_pg_auth_members) GETSTRUCT(tuple))->member);
+	}
+	ReleaseSysCacheList(grants);
+	return roles;
 }
 
-const char *
-logins_role_password(const char *name)
+RoleAccess
+logins_role_read(const char *name)
 {
 	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(name));
-	const char *password;
-	Datum		value;
+	RoleAccess	access = {.password = ""};
+	Form_pg_authid role;
+	Datum		password;
 	bool		isnull;
 
 	if (!HeapTupleIsValid(tuple))
-		return "";
-	value = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolpassword,
-							&isnull);
-	password = isnull ? "" : TextDatumGetCString(value);
+		return access;
+	role = (Form_pg_authid) GETSTRUCT(tuple);
+	access.exists = true;
+	access.can_login = role->rolcanlogin;
+	password = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolpassword,
+							   &isnull);
+	if (!isnull)
+		access.password = TextDatumGetCString(password);
+	access.takes_certificate = logins_role_is_in(role->oid, CERTIFICATE_ROLE);
+	access.privileges = logins_privileges_of(name);
 	ReleaseSysCache(tuple);
-	return password;
+	return access;
+}
+
+RoleAccess
+logins_role_wanted(const Quorum__Login *login)
+{
+	RoleAccess	access = {.exists = true};
+
+	access.can_login = login->privileges != LOGIN_DROPPED;
+	access.password = login->verifier;
+	access.takes_certificate = login->verifier[0] == '\0';
+	access.privileges = (int) login->privileges;
+	return access;
+}
+
+bool
+logins_role_same(const RoleAccess *a, const RoleAccess *b)
+{
+	if (!a->exists || !b->exists)
+		return a->exists == b->exists;
+	return a->can_login == b->can_login &&
+		strcmp(a->password, b->password) == 0 &&
+		a->takes_certificate == b->takes_certificate &&
+		a->privileges == b->privileges;
 }
 
 bool
@@ -167,28 +198,6 @@ alter_role(char *name, char *option, Node *value)
 	CommandCounterIncrement();
 }
 
-/*
- * set_login() and set_password() write only what differs: a role that has
- * locked its row must not hold up the changes of others.
- */
-static void
-set_login(char *name, bool wanted)
-{
-	if (logins_role_can_login(name) != wanted)
-		alter_role(name, "canlogin", (Node *) makeBoolean(wanted));
-}
-
-static void
-set_password(const Quorum__Login *login)
-{
-	bool		has_none = login->verifier[0] == '\0';
-
-	if (strcmp(logins_role_password(login->name), login->verifier) != 0)
-		alter_role(login->name, "password",
-				   has_none ? NULL : (Node *) makeString(login->verifier));
-	set_member(login->name, CERTIFICATE_ROLE, has_none);
-}
-
 static void
 set_privileges(const char *name, int wanted)
 {
@@ -218,106 +227,38 @@ set_prefix(const Quorum__RolePrefix *prefix)
 	prefix_catalog_set(role, database, wanted);
 }
 
-/* Does the role get all of its login, whatever was done to it here? */
-static bool
-starts_over(const Quorum__Login *login, const AppliedLogin *last)
+/* Writes only what differs, so that a locked row holds up no other role */
+void
+logins_role_set(char *name, const RoleAccess *wanted)
 {
-	return last == NULL || last->privileges == LOGIN_DROPPED ||
-		login->privileges == LOGIN_DROPPED;
-}
+	RoleAccess	present = logins_role_read(name);
 
-static bool
-has_new_password(const Quorum__Login *login, const AppliedLogin *last)
-{
-	const char *own = logins_role_password(login->name);
-	uint64		salt = logins_salt_of(login->verifier);
-
-	/* a caller of login_set() may give each password the same salt */
-	if (salt != 0 && salt == logins_salt_of(own) &&
-		strcmp(own, login->verifier) != 0)
-		return true;
-	return salt != last->salt;
-}
-
-static void
-set_changes(const Quorum__Login *login, const AppliedLogin *last)
-{
-	int			held = logins_privileges_of(login->name);
-	int			wanted = (int) login->privileges;
-	bool		is_restricted = held < last->privileges;
-
-	if (has_new_password(login, last))
-		set_password(login);
-	if (held > wanted || (held < wanted && !is_restricted))
-		set_privileges(login->name, wanted);
+	if (!wanted->exists)
+		return;
+	if (!present.exists)
+		execute(psprintf("CREATE ROLE %s IN ROLE " MANAGED_ROLE,
+						 quote_identifier(name)));
+	if (present.can_login != wanted->can_login)
+		alter_role(name, "canlogin", (Node *) makeBoolean(wanted->can_login));
+	if (strcmp(present.password, wanted->password) != 0)
+		alter_role(name, "password",
+				   wanted->password[0] == '\0' ? NULL :
+				   (Node *) makeString(wanted->password));
+	set_member(name, CERTIFICATE_ROLE, wanted->takes_certificate);
+	set_privileges(name, wanted->privileges);
 }
 
 void
-logins_role_set(const Quorum__Login *login, const AppliedLogin *last)
+logins_role_set_prefixes(const Quorum__Login *login)
 {
-	bool		exists = OidIsValid(get_role_oid(login->name, true));
-
-	logins_require_role(login->name);
-	if (starts_over(login, last))
-	{
-		if (!exists)
-			execute(psprintf("CREATE ROLE %s IN ROLE " MANAGED_ROLE,
-							 quote_identifier(login->name)));
-		set_login(login->name, login->privileges != LOGIN_DROPPED);
-		set_password(login);
-		set_privileges(login->name, (int) login->privileges);
-	}
-	else if (exists)
-		set_changes(login, last);
-	else
-		return;
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		set_prefix(login->prefixes[i]);
 }
 
 void
-logins_role_drop(const Quorum__Login *login, const AppliedLogin *last)
+logins_role_drop(const char *name)
 {
 	execute(psprintf("SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity WHERE usename OPERATOR(pg_catalog.=) %s",
-					 quote_literal_cstr(login->name)));
-	execute(psprintf("DROP ROLE %s", quote_identifier(login->name)));
-}
-
-static bool
-is_pending(const Quorum__Login *login, const AppliedLogin *last)
-{
-	if (last == NULL || last->privileges != (int) login->privileges ||
-		has_new_password(login, last) ||
-		logins_privileges_of(login->name) > last->privileges)
-		return true;
-	return login->privileges == LOGIN_DROPPED &&
-		(!OidIsValid(get_role_oid(login->name, true)) ||
-		 logins_role_can_login(login->name));
-}
-
-List *
-logins_role_problems(const Quorum__Login *login, const AppliedLogin *last)
-{
-	Oid			role = get_role_oid(login->name, true);
-	bool		dropped = login->privileges == LOGIN_DROPPED;
-	List	   *problems = NIL;
-
-	if (!OidIsValid(role) && dropped && last == NULL)
-		return NIL;
-	if (OidIsValid(role) ? !logins_manage(role) : !logins_are_followed())
-		return list_make1("unmanaged");
-	if (is_pending(login, last))
-		return list_make1(LOGIN_PENDING);
-	if (dropped)
-		return list_make1("remains");
-	if (!OidIsValid(role))
-		return list_make1("missing");
-	if (!logins_role_can_login(login->name))
-		problems = lappend(problems, "locked");
-	if (strcmp(logins_role_password(login->name), login->verifier) != 0 ||
-		logins_role_is_in(role, CERTIFICATE_ROLE) != (login->verifier[0] == '\0'))
-		problems = lappend(problems, "other_password");
-	if (logins_privileges_of(login->name) < last->privileges)
-		problems = lappend(problems, "restricted");
-	return problems;
+					 quote_literal_cstr(name)));
+	execute(psprintf("DROP ROLE %s", quote_identifier(name)));
 }

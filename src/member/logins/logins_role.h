@@ -1,9 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * logins_role.h
- *	  Makes one PostgreSQL role follow its login, and compares the two.
- *
- * "last" is what this instance has last applied to the role, or NULL.
+ *	  Reads and sets the access that one PostgreSQL role has.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -15,36 +13,44 @@
 #ifndef PGQ_MEMBER_LOGINS_ROLE_H
 #define PGQ_MEMBER_LOGINS_ROLE_H
 
-#include "member/logins/logins_applied.h"
 #include "store/policy.h"
 
 /* pg_hba.conf asks the members of this role for a certificate */
 #define CERTIFICATE_ROLE	"quorum_certificate"
 
-/* The problem of a role that the logins worker has yet to change */
-#define LOGIN_PENDING		"pending"
+/* The access of a role, as far as a login decides it */
+typedef struct RoleAccess
+{
+	bool		exists;
+	bool		can_login;
+	char	   *password;		/* a verifier, or "" */
+	bool		takes_certificate;
+	int			privileges;		/* a Login.Privileges; 0: none */
+} RoleAccess;
 
 /* Is the role a direct member of the group? */
 extern bool logins_role_is_in(Oid role, const char *group);
 
-/* Of a role that need not exist.  The password is "" if it has none. */
-extern bool logins_role_can_login(const char *name);
-extern const char *logins_role_password(const char *name);
+/* The OIDs of the direct members of quorum_managed */
+extern List *logins_role_list_managed(void);
+
+/* What the role of this name has on this instance */
+extern RoleAccess logins_role_read(const char *name);
+
+/* What a login gives.  A dropped one shuts out a role that cannot be dropped. */
+extern RoleAccess logins_role_wanted(const Quorum__Login *login);
+
+extern bool logins_role_same(const RoleAccess *a, const RoleAccess *b);
 
 /*
- * Create or change the role.  For a dropped login this shuts it out, in case it
- * cannot be dropped.  These two raise PostgreSQL's errors.
+ * Create or change the role, unless it is not to exist; drop it; give it the
+ * prefixes of its login.  These raise PostgreSQL's errors.
  */
-extern void logins_role_set(const Quorum__Login *login,
-							const AppliedLogin *last);
-extern void logins_role_drop(const Quorum__Login *login,
-							 const AppliedLogin *last);
+extern void logins_role_set(char *name, const RoleAccess *wanted);
+extern void logins_role_drop(const char *name);
+extern void logins_role_set_prefixes(const Quorum__Login *login);
 
 /* Is the present statement one of theirs? */
 extern bool logins_role_is_changing(void);
-
-/* How the role differs, as a list of the words of quorum.login_problems() */
-extern List *logins_role_problems(const Quorum__Login *login,
-								  const AppliedLogin *last);
 
 #endif							/* PGQ_MEMBER_LOGINS_ROLE_H */

@@ -31,6 +31,7 @@
 #include "member/world/world.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_file.h"
+#include "member/logins/logins_settings.h"
 #include "member/logins/logins_worker.h"
 
 #define MAX_ATTEMPTS		5
@@ -40,6 +41,7 @@ typedef struct Attempts
 {
 	uint64		logins_index;
 	uint32		rechecks;
+	uint32		format;			/* a higher one may take more offers */
 	uint64		leader;			/* at the last one; 0: none */
 	int			count;
 	uint32		run;			/* number of the last one */
@@ -115,6 +117,7 @@ member_logins_main(Datum arg)
 	/* apart, because this needs a quorum */
 	StartTransactionCommand();
 	logins_offer_prefixes();
+	logins_settings_offer();
 	CommitTransactionCommand();
 
 	if (complete)
@@ -183,9 +186,9 @@ logins_tick(void)
 		return;
 	state = get_state();
 	if (attempts.logins_index != meta->logins_index ||
-		attempts.rechecks != state.rechecks)
+		attempts.rechecks != state.rechecks || attempts.format != meta->format)
 		attempts = (Attempts) {.logins_index = meta->logins_index,
-		.rechecks = state.rechecks};
+		.rechecks = state.rechecks,.format = meta->format};
 	else if (attempts.count > 0 && attempts.run == state.done)
 		return;
 	else if (attempts.leader == 0 && leader != 0)

@@ -232,6 +232,8 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	/* a member that misses the drop must not give them to a later role */
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		login->prefixes[i]->origin = PREFIX_RESET;
+	for (size_t i = 0; i < login->n_settings; i++)
+		login->settings[i]->origin = PREFIX_RESET;
 	(void) sql_execute(sql_command(&login->base));
 	/* at once, or the next login_set() would adopt them from the old role */
 	if (login->n_prefixes > 0)
