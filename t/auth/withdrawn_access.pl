@@ -77,16 +77,16 @@ is(problems(), '', 'the member follows');
 my $first = certificate('first', 'app');
 is(writes($first), "t\n", 'a client writes');
 
-sql(q{SELECT quorum.login_set('shop', certificate => true)});
-problems();
 sql(<<'SQL');
+CREATE ROLE shop;
 CREATE ROLE lead;
 CREATE ROLE guest;
 GRANT quorum_writer TO lead WITH ADMIN OPTION;
 GRANT quorum_writer TO shop WITH ADMIN OPTION GRANTED BY lead;
 GRANT quorum_writer TO guest GRANTED BY shop;
+GRANT quorum_managed TO shop;
 SQL
-sql(q{SELECT quorum.login_set('shop', 'reader')});
+sql(q{SELECT quorum.login_set('shop', 'reader', certificate => true)});
 is(problems() . sql(q{SELECT pg_has_role('shop', 'quorum_writer', 'MEMBER')}),
 	'f', 'a reader is no writer, whoever has granted that');
 
@@ -106,7 +106,7 @@ my $later = certificate('later', 'app');
 is(writes($later), "t\n", 'a later certificate works');
 
 my ($input, $output) =
-  ("BEGIN; ALTER ROLE locker PASSWORD 'x';\n\\warn locked\nSELECT pg_sleep(3600);\n", '');
+  ("BEGIN; ALTER ROLE locker PASSWORD NULL;\n\\warn locked\nSELECT pg_sleep(3600);\n", '');
 my $locker =
   IPC::Run::start(psql_as('user=locker'), '<', \$input, '>&', \$output, IPC::Run::timeout(300));
 $locker->pump until $output =~ /locked/;

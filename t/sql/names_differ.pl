@@ -101,12 +101,33 @@ $cluster->sql(2, "ALTER DATABASE postgres SET quorum.prefix = 'other/'");
 follow(says(3, 'prefix', 1, qr{"it's/" on n[13], but "other/" on n2}));
 says(3, 'prefix', 0);
 
-# A worker that keeps failing
+# A role of the cluster without a prefix of its own
 $cluster->sql(1, "SELECT quorum.login_set('app', certificate => true)");
-for my $i (1 .. 3)
-{
-	$cluster->wait_until('the role', sub { $cluster->sql($i, "SELECT to_regrole('app')") });
-}
+$cluster->sql($_, 'SELECT quorum.login_problems()') for 1 .. 3;
+like(
+	told(2, "ALTER $_"),
+	qr/ERROR: .*prefix of role "app" on one member.*pg_quorum role app --prefix/s,
+	"ALTER $_ is refused")
+  for map { ("$_ SET quorum.prefix = 'split/'", "$_ RESET quorum.prefix") } 'DATABASE postgres',
+  'ROLE ALL', 'ROLE ALL IN DATABASE postgres', 'SYSTEM';
+unlike(told(2, "ALTER DATABASE postgres SET quorum.prefix = 'it''s/'"),
+	qr/ERROR/, 'not if it changes nothing');
+my $where = "SELECT current_setting('quorum.prefix'), quorum.put('a', 'b') <> 0";
+is(as_app($_, $where), "it's/|t", "it has the prefix that all members have, on n$_") for 1, 2;
+
+# It comes to differ while the role has its own.
+$cluster->sql(
+	2, q{ALTER ROLE app SET quorum.prefix = 'own/';
+	ALTER DATABASE postgres SET quorum.prefix = 'split/'; ALTER ROLE app RESET quorum.prefix});
+says($_, 'prefix', 1, qr{"split/" on n2}) for 1, 2;
+$cluster->sql(1, 'SELECT quorum.revision(), quorum.apply_logins()');
+like(as_app($_, $where), qr/FATAL: .*not all members have it/, "n$_ refuses it if they differ")
+  for 1, 2;
+follow(found(2, 'prefix'));
+says($_, 'prefix', 0) for 1, 2;
+is(as_app(2, $where), "it's/|t", 'until that is mended');
+
+# A worker that keeps failing
 my $fault = $cluster->node(2)->data_dir . '/fault.logins';
 append_to_file($fault, 'error always');
 $cluster->sql(1, "ALTER ROLE app SET quorum.prefix = 'shop/'");
@@ -138,15 +159,20 @@ like(
 	told(1, "GRANT quorum_managed TO alone; ALTER ROLE alone SET quorum.prefix = 'b/'"),
 	qr/on this member only/,
 	'a role without a login warns');
-my $handover =
-  "BEGIN; REVOKE quorum_managed FROM app; ALTER ROLE app SET quorum.prefix = 'own/'; GRANT quorum_managed TO app; COMMIT";
-like(
-	told(3, $handover),
-	qr{has the prefix "shop/" in the cluster, not "own/"},
-	"a role that is handed over does not replace the cluster's prefix");
-$cluster->sql(3, 'SELECT quorum.apply_logins()');
-like(told(3, $handover, 'template1'), qr{may lose its prefix "own/"}, 'nor from another database');
-$cluster->sql(3, 'SELECT quorum.apply_logins()');
+for my $case (
+	[ 'postgres', qr{has the prefix "shop/" in the cluster, not "own/"} ],
+	[ 'template1', qr{may lose its prefix "own/"} ])
+{
+	my ($database, $warning) = @$case;
+	my $role = "from_$database";
+	$cluster->sql(3, "CREATE ROLE $role; ALTER ROLE $role SET quorum.prefix = 'own/'");
+	$cluster->sql(
+		1, "SELECT quorum.login_set('$role', certificate => true), quorum.apply_logins();
+		ALTER ROLE $role SET quorum.prefix = 'shop/'");
+	like(told(3, "GRANT quorum_managed TO $role", $database),
+		$warning, "a role that is handed over in $database does not replace the cluster's prefix");
+	$cluster->sql(3, 'SELECT quorum.revision(), quorum.apply_logins()');
+}
 
 # Changes that must not happen
 like(

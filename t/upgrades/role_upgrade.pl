@@ -74,6 +74,8 @@ for my $release (grep { $_->{cluster_version} >= 3 } releases())
 DROP ROLE app_dropped;
 ALTER ROLE app_locked NOLOGIN;
 ALTER ROLE app_password PASSWORD 'own';
+ALTER ROLE app_plain VALID UNTIL '2100-01-01' CONNECTION LIMIT 5;
+ALTER ROLE app_plain SET pg_quorum.commit_mode = immediate;
 REVOKE quorum_writer FROM app_revoked;
 SQL
 	my $before = stop_after($cluster, 2, $release, $statements);
@@ -82,13 +84,38 @@ SQL
 	upgrade($cluster, 1, 2);
 	is($cluster->sql(2, $ROLES), $before, "$release->{name}: the statements last");
 	is( $cluster->sql(2, $PROBLEMS),
-		'app_dropped missing, app_locked locked, app_password other_password, app_revoked restricted',
+		join(', ', map { "app_$_ differs" } qw(dropped locked password revoked)),
 		'and are reported');
 
 	set_password($cluster, $_) for qw(app_plain app_password);
 	upgrade($cluster, 3);
-	is($cluster->sql(3, $PROBLEMS), 'app_locked locked', 'a member gets what it has missed');
+	is($cluster->sql(3, $PROBLEMS), 'app_locked differs', 'a member gets what it has missed');
 	unlike($cluster->sql(2, $PROBLEMS), qr/password/, "a new password replaces a member's own");
+
+	set_password($cluster, 'app_locked');
+	is($cluster->sql(3, $PROBLEMS), 'app_locked differs', 'but unlocks no role');
+	like(
+		$cluster->sql_error(2, $_),
+		qr/cannot (?:change role|replace the comment)/,
+		"$_ is refused")
+	  for 'GRANT quorum_admin TO app_revoked', q{COMMENT ON ROLE quorum_managed IS 'ours'};
+	$cluster->sql(2, <<'SQL');
+ALTER ROLE app_locked LOGIN;
+GRANT quorum_writer TO app_revoked;
+ALTER ROLE app_plain VALID UNTIL 'infinity' CONNECTION LIMIT -1;
+SELECT quorum.login_drop('app_dropped'), quorum.apply_logins();
+SQL
+	set_password($cluster, 'app_dropped');
+	is($cluster->sql(2, $PROBLEMS), '', 'each difference can be ended');
+	is($cluster->sql(2, $ROLES), $cluster->sql(1, "$PROBLEMS;\n$ROLES") =~ s/\A\n//r,
+		'the roles are then those of the others');
+	ok( $cluster->wait_until(
+			'the setting',
+			sub {
+				$cluster->sql(1, q{SELECT rolconfig FROM pg_roles WHERE rolname = 'app_plain'}) eq
+				  '{pg_quorum.commit_mode=immediate}';
+			}),
+		"a member's setting has reached the cluster");
 	$cluster->stop;
 }
 

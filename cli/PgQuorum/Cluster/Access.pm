@@ -12,9 +12,8 @@
 #   pending     the member has not applied the change yet
 #   remains     a dropped role still exists there
 #   unmanaged   the role there does not follow the cluster
+#   differs     a statement has changed the role there, under release 1.4.0 or earlier
 #   anonymous   the member serves etcd's API without any authentication
-#
-# The other words, those of %OWN_CHANGE, name what a statement has done to a role on that member.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -34,18 +33,10 @@ use PgQuorum::Cluster::Judge;
 use PgQuorum::Cluster::Peers;
 
 # Warnings about a role, by problem.  %s is the name of the member.
-my %OWN_CHANGE = (
-	locked => 'cannot log in on member "%s", where it has NOLOGIN; '
-	  . 'ALTER ROLE with LOGIN there ends that',
-	missing => 'was dropped or renamed with SQL on member "%s", and is not made there again; '
-	  . 'a role with a new name stays, also after --drop; '
-	  . 'to have it back, drop it with "pg_quorum role" and make it anew',
-	other_password => 'has its own password or way to log in on member "%s"; '
-	  . 'undo that there, or give all members one password with "pg_quorum role" and --password',
-	restricted => 'has lower privileges on member "%s", where they were revoked; '
-	  . 'a GRANT there of those that "pg_quorum role" lists gives them back');
 my %ROLE_WARNING = (
-	%OWN_CHANGE,
+	differs => 'is locked, restricted or missing on member "%s", or has its own password there; '
+	  . 'undo the first two there with ALTER ROLE or GRANT, the last with "pg_quorum role" and '
+	  . '--password, or all with --drop',
 	remains => 'cannot log in, but stays on member "%s", where it has objects or privileges; '
 	  . 'run DROP OWNED there',
 	unmanaged => 'does not follow the cluster on member "%s", where roles were made by hand; '
@@ -132,13 +123,13 @@ sub has_problem
 	return any { $_->{problem} eq $word } @$problems;
 }
 
-# Warn of those problems of a member for which %$format_of has a text.
+# Warn of those problems of a member for which there is a text.
 sub warn_of_roles
 {
-	my ($member_name, $format_of, @problems) = @_;
+	my ($member_name, @problems) = @_;
 	for my $problem (@problems)
 	{
-		my $format = $format_of->{ $problem->{problem} };
+		my $format = $ROLE_WARNING{ $problem->{problem} };
 		next if !defined $format;
 		warning("role \"$problem->{name}\" " . sprintf($format, $member_name));
 	}
@@ -154,31 +145,11 @@ sub own_problems
 	return $json ? @{ JSON::PP->new->decode($json) } : ();
 }
 
-# Warn of what statements have done to the cluster's roles on this member.
+# Warn of the roles that an earlier release has left different on this member.
 sub warn_of_own_changes
 {
 	my ($member) = @_;
-	warn_of_roles($member->{name}, \%OWN_CHANGE, own_problems($member));
-	return;
-}
-
-# The same for the first of @peers that answers.  A member that joins does not get those changes.
-sub warn_of_changes_not_copied
-{
-	my ($member, @peers) = @_;
-	my $cluster_id = $member->try_sql('SELECT cluster_id FROM quorum.status') // return;
-	for my $peer (grep { $_->{name} ne $member->{name} } @peers)
-	{
-		my $json = $peer->call('login_problems', $cluster_id) // next;
-		my @changes =
-		  grep { $OWN_CHANGE{ $_->{problem} } }
-		  problems_of_role(JSON::PP->new->decode($json), undef);
-		warn_of_roles($peer->{name}, \%OWN_CHANGE, @changes);
-		warning('this member admits such a role as the cluster has it; '
-			  . '"pg_quorum role NAME --drop" shuts it out on all members')
-		  if @changes;
-		last;
-	}
+	warn_of_roles($member->{name}, grep { $_->{problem} eq 'differs' } own_problems($member));
 	return;
 }
 
@@ -204,7 +175,7 @@ sub verify_members
 				  . "and admits clients as before until it has it: $cause");
 		}
 
-		warn_of_roles($member_name, \%ROLE_WARNING, @problems);
+		warn_of_roles($member_name, @problems);
 	}
 	return %answer_of;
 }

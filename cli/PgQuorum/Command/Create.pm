@@ -22,7 +22,6 @@ use POSIX qw(isatty STDIN_FILENO);
 use PgQuorum::Base::Address;
 use PgQuorum::Base::ClientUrl;
 use PgQuorum::Base::Common;
-use PgQuorum::Cluster::Access;
 use PgQuorum::Cluster::Diagnosis;
 use PgQuorum::Cluster::Gateway;
 use PgQuorum::Cluster::Links;
@@ -586,8 +585,6 @@ sub join_cluster
 	PgQuorum::Member::Repeat::note_success($member, $option);
 	report_joined($member, $stays_learner);
 	PgQuorum::Cluster::Links::require_both_directions($member);
-	PgQuorum::Cluster::Access::warn_of_changes_not_copied($member, initial_peers($member))
-	  if !$was_made;
 	PgQuorum::Command::Doctor::show_members($member);
 	return fail_if_not_served($member, url_problem($member, $option));
 }

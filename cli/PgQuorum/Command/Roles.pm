@@ -459,7 +459,7 @@ sub has_password
 	# A password that a statement has set here tells nothing of the cluster's.
 	my @problems =
 	  grep { ($_->{name} // '') eq $name } PgQuorum::Cluster::Access::own_problems($member);
-	return 0 if PgQuorum::Cluster::Access::has_problem(\@problems, 'other_password');
+	return 0 if PgQuorum::Cluster::Access::has_problem(\@problems, 'differs');
 	my $verifier = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname = '$name'");
 	my ($salt) = $verifier =~ /:(.*?)\$/;
 	return defined $salt

@@ -195,14 +195,19 @@ arguments_for(const Quorum__RoleSetting *setting)
 	return arguments;
 }
 
+/* By the arguments, since FROM CURRENT keeps the spelling of a list */
+static bool
+has_value(const Quorum__RoleSetting *here, const Quorum__RoleSetting *wanted)
+{
+	return equal(arguments_for(here), arguments_for(wanted));
+}
+
 static void
 write_catalog(Oid role, const Quorum__RoleSetting *setting)
 {
 	Oid			database = get_database_oid(setting->database, true);
 	VariableSetStmt *set = makeNode(VariableSetStmt);
 
-	if (setting->database[0] != '\0' && !OidIsValid(database))
-		return;
 	if (!logins_setting_is_shared(setting->name))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
@@ -219,32 +224,47 @@ write_catalog(Oid role, const Quorum__RoleSetting *setting)
 	CommandCounterIncrement();
 }
 
-static bool
-must_write(const Quorum__RoleSetting *wanted, const Quorum__RoleSetting *here)
+/* The settings of the login that its role lacks, in databases that exist */
+static List *
+list_unapplied(const Quorum__Login *login)
 {
-	if (here == NULL)
-		return wanted->origin != PREFIX_RESET;
-	return wanted->origin == PREFIX_RESET ||
-		(wanted->origin == PREFIX_SET && strcmp(wanted->value, here->value) != 0);
+	Oid			role = get_role_oid(login->name, true);
+	List	   *unapplied = NIL;
+	List	   *own;
+
+	if (login->n_settings == 0 || !OidIsValid(role))
+		return NIL;
+	own = read_catalog(role);
+	for (size_t i = 0; i < login->n_settings; i++)
+	{
+		Quorum__RoleSetting *wanted = login->settings[i];
+		const Quorum__RoleSetting *here = find_setting(own, wanted->database,
+													   wanted->name);
+
+		if (wanted->database[0] != '\0' &&
+			!OidIsValid(get_database_oid(wanted->database, true)))
+			continue;
+		if (wanted->origin == PREFIX_RESET ? here != NULL :
+			here == NULL ||
+			(wanted->origin == PREFIX_SET && !has_value(here, wanted)))
+			unapplied = lappend(unapplied, wanted);
+	}
+	return unapplied;
 }
 
 void
 logins_settings_apply(const Quorum__Login *login)
 {
-	Oid			role = get_role_oid(login->name, true);
-	List	   *here;
+	ListCell   *cell;
 
-	if (login->n_settings == 0 || !OidIsValid(role))
-		return;
-	here = read_catalog(role);
-	for (size_t i = 0; i < login->n_settings; i++)
-	{
-		const Quorum__RoleSetting *wanted = login->settings[i];
+	foreach(cell, list_unapplied(login))
+		write_catalog(get_role_oid(login->name, false), lfirst(cell));
+}
 
-		if (must_write(wanted, find_setting(here, wanted->database,
-											wanted->name)))
-			write_catalog(role, wanted);
-	}
+bool
+logins_settings_are_applied(const Quorum__Login *login)
+{
+	return list_unapplied(login) == NIL;
 }
 
 /* The meta first, so that a later change of the logins is noticed */

@@ -23,6 +23,7 @@ extern bool logins_settings_exist(Oid role, Oid database);
 
 /* Let the role have those of its login.  Raises PostgreSQL's errors. */
 extern void logins_settings_apply(const Quorum__Login *login);
+extern bool logins_settings_are_applied(const Quorum__Login *login);
 
 /*
  * Replicate what the catalog has for this setting; with "", for all that the
