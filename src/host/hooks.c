@@ -31,6 +31,7 @@
 #include "member/network/reserve.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_sessions.h"
+#include "member/logins/second_name.h"
 #include "member/volume/notify_queue.h"
 #include "sql/notify/notify.h"
 #include "proxy/proxy.h"
@@ -85,6 +86,7 @@ client_authentication(Port *port, int status)
 		next_authentication(port, status);
 	if (status != STATUS_OK)
 		return;
+	second_name_enter(port);
 	authority_check_login(port);
 	peer_certificate_check_login(port);
 	confine_login(port);

@@ -42,6 +42,9 @@
 #define LOGIN_NAME_BYTES	63
 #define VERIFIER_BYTES		1024
 
+/* The command allows no "~" in a name, and a URL needs no escape for it */
+#define SECOND_NAME_SUFFIX	"~2"
+
 typedef struct LoginEdit
 {
 	ProtobufCBinaryData key;
@@ -96,10 +99,17 @@ revocation_is_valid(const Quorum__Revocation *revocation)
 }
 
 static bool
+verifier_is_valid(const char *verifier)
+{
+	size_t		len = strlen(verifier);
+
+	return len == 0 ||
+		(len <= VERIFIER_BYTES && password_verifier_is_valid(verifier, len));
+}
+
+static bool
 login_is_valid(const Quorum__Login *login)
 {
-	size_t		len = strlen(login->verifier);
-
 	for (size_t i = 0; i < login->n_prefixes; i++)
 	{
 		if (!role_prefix_is_valid(login->prefixes[i]) ||
@@ -108,8 +118,9 @@ login_is_valid(const Quorum__Login *login)
 	}
 	return login->name[0] != '\0' && strlen(login->name) <= LOGIN_NAME_BYTES &&
 		(uint32) login->privileges <= QUORUM__LOGIN__PRIVILEGES__ADMIN &&
-		(uint64) login->revocation < PG_INT64_MAX && len <= VERIFIER_BYTES &&
-		(len == 0 || password_verifier_is_valid(login->verifier, len));
+		(uint64) login->revocation < PG_INT64_MAX &&
+		verifier_is_valid(login->verifier) &&
+		verifier_is_valid(login->next_verifier);
 }
 
 bool
@@ -266,6 +277,41 @@ policy_find_login(List *logins, const char *name)
 			return lfirst(cell);
 	}
 	return NULL;
+}
+
+char *
+policy_second_name(const char *name)
+{
+	return psprintf("%s" SECOND_NAME_SUFFIX, name);
+}
+
+char *
+policy_first_name(const char *second_name)
+{
+	size_t		len = strlen(second_name);
+	size_t		suffix = strlen(SECOND_NAME_SUFFIX);
+
+	if (len <= suffix ||
+		strcmp(second_name + len - suffix, SECOND_NAME_SUFFIX) != 0)
+		return NULL;
+	return pnstrdup(second_name, len - suffix);
+}
+
+/* The next verifier may be followed by a hash for etcd's snapshots */
+char *
+policy_verifier_for(const Quorum__Login *login, bool second_name)
+{
+	if ((login->uses_second_name != 0) == second_name)
+		return login->verifier;
+	return pnstrdup(login->next_verifier, strcspn(login->next_verifier, " "));
+}
+
+void
+policy_set_only_verifier(Quorum__Login *login, char *verifier)
+{
+	login->verifier = verifier;
+	login->next_verifier = "";
+	login->uses_second_name = false;
 }
 
 const Quorum__RolePrefix *

@@ -52,6 +52,19 @@ extern List *policy_read_logins(Relation tree);
 /* The login of this name among those, or NULL */
 extern Quorum__Login *policy_find_login(List *logins, const char *name);
 
+/*
+ * The second name of a login, and the first name of such a one; NULL for any
+ * other.  Both are palloc'd.  See member/logins/second_name.c.
+ */
+extern char *policy_second_name(const char *name);
+extern char *policy_first_name(const char *second_name);
+
+/* The SCRAM verifier that logs in under one of the two names, or "" */
+extern char *policy_verifier_for(const Quorum__Login *login, bool second_name);
+
+/* Give a login this verifier or "", under its first name, and end all others */
+extern void policy_set_only_verifier(Quorum__Login *login, char *verifier);
+
 /* What a login has for this database, or with "" for all; NULL if nothing */
 extern const Quorum__RolePrefix *policy_find_prefix(const Quorum__Login *login,
 													const char *database);

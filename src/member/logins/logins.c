@@ -35,6 +35,7 @@
 #include "member/logins/logins_sessions.h"
 #include "member/logins/logins_settings.h"
 #include "member/logins/logins_worker.h"
+#include "member/logins/second_name.h"
 #include "migration/roles/role_notes.h"
 #include "settings/prefix_catalog.h"
 #include "store/read/meta.h"
@@ -88,10 +89,14 @@ bool
 logins_govern(Oid role)
 {
 	const Quorum__Login *login = NULL;
+	const char *owner;
 	Relation	store;
 
 	if (!logins_manage(role))
 		return false;
+	owner = second_name_owner(GetUserNameFromId(role, false));
+	if (owner != NULL)
+		return logins_govern(get_role_oid(owner, false));
 	if (list_member_oid(logins_file_read().roles, role))
 		return true;
 	store = member_open_store_if_any();
@@ -196,35 +201,42 @@ set_access(const Quorum__Login *login, const RoleNotes *notes)
 }
 
 static void
-set_settings(const Quorum__Login *login, const RoleNotes *notes)
+set_second_name(const Quorum__Login *login, const RoleNotes *notes)
 {
-	logins_settings_apply(login);
+	second_name_apply(login);
 }
 
 static void
-drop_role(const Quorum__Login *login, const RoleNotes *notes)
+finish_role(const Quorum__Login *login, const RoleNotes *notes)
 {
-	logins_role_drop(login->name);
+	second_name_drop_unused(login);
+	if (login->privileges == LOGIN_DROPPED)
+		logins_role_drop(login->name);
+	else
+		logins_settings_apply(login);
 }
 
-/* Returns whether the role follows */
+/*
+ * Returns whether the role follows.  The steps are apart, so that no failure of
+ * another one keeps an old password alive.
+ */
 static bool
 apply_login(const Quorum__Login *login, RoleNotes *notes)
 {
 	Oid			role = get_role_oid(login->name, true);
-	bool		dropped = login->privileges == LOGIN_DROPPED;
+	bool		has_second_name = attempt(set_second_name, login, notes);
 
 	/* the name of a dropped one is free again for a role that is made by hand */
-	if (dropped && !(OidIsValid(role) && logins_role_is_in(role, MANAGED_ROLE)))
+	if (login->privileges == LOGIN_DROPPED &&
+		!(OidIsValid(role) && logins_role_is_in(role, MANAGED_ROLE)))
 	{
 		role_notes_update(notes, login);
-		return true;
+		return has_second_name;
 	}
 	if (!attempt(set_access, login, notes))
 		return false;
 	role_notes_update(notes, login);
-	/* apart, so that their failure cannot keep an old password alive */
-	return attempt(dropped ? drop_role : set_settings, login, notes);
+	return attempt(finish_role, login, notes) && has_second_name;
 }
 
 /*
@@ -386,7 +398,7 @@ problem_of(const Quorum__Login *login, const RoleNotes *notes)
 		return NULL;
 	if (OidIsValid(role) ? !logins_manage(role) : !logins_are_followed())
 		return "unmanaged";
-	if (!logins_role_same(&present, &wanted))
+	if (!logins_role_same(&present, &wanted) || !second_name_is_applied(login))
 		return LOGIN_PENDING;
 	if (login->privileges == LOGIN_DROPPED)
 		return "remains";

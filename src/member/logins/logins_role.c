@@ -114,7 +114,7 @@ logins_role_wanted(const Quorum__Login *login)
 	RoleAccess	access = {.exists = true};
 
 	access.can_login = login->privileges != LOGIN_DROPPED;
-	access.password = login->verifier;
+	access.password = policy_verifier_for(login, false);
 	access.takes_certificate = login->verifier[0] == '\0';
 	access.privileges = (int) login->privileges;
 	return access;

@@ -33,6 +33,7 @@
 #include "member/trust/peer_role.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_role.h"
+#include "member/logins/second_name.h"
 #include "migration/roles/role_notes.h"
 #include "sql/role_prefix.h"
 #include "sql/utility/role_statements.h"
@@ -70,6 +71,7 @@ typedef enum Attribute
 typedef struct RoleState
 {
 	char	   *name;
+	char	   *login;			/* differs for a second name */
 	RoleAccess	access;
 	uint64		attributes[ATTRIBUTE_COUNT];
 	int			memberships[lengthof(groups)];
@@ -114,6 +116,9 @@ read_state(const char *name)
 	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(name));
 
 	state->name = pstrdup(name);
+	state->login = second_name_owner(name);
+	if (state->login == NULL)
+		state->login = state->name;
 	state->access = logins_role_read(name);
 	if (!HeapTupleIsValid(tuple))
 		return state;
@@ -307,7 +312,7 @@ has_new_attribute(const RoleState *before, const RoleState *after)
 static const char *
 advice_for(const RoleState *before, const RoleState *after, const RoleNote *note)
 {
-	const char *command = psprintf("\"pg_quorum role %s", before->name);
+	const char *command = psprintf("\"pg_quorum role %s", before->login);
 	int			group;
 
 	/* the role of a dropped login, which has stayed for its objects */
@@ -325,10 +330,10 @@ advice_for(const RoleState *before, const RoleState *after, const RoleNote *note
 		return after->access.can_login ?
 			psprintf("%s\" makes it again on all members.", command) :
 			psprintf("\"pg_quorum revoke %s\" shuts it out on all members.",
-					 before->name);
+					 before->login);
 	if (has_new_attribute(before, after))
 		return psprintf("%s\" sets its access on all members, and \"pg_quorum revoke %s\" ends it.  For other attributes, make a role with CREATE ROLE on each member.",
-						command, before->name);
+						command, before->login);
 	group = changed_group(before, after, note);
 	if (group < 0)
 		return NULL;
