@@ -230,7 +230,8 @@ sub refuse
 	my ($text, $command) = @$statement;
 	my $login = $logins{$name};
 	my $password = $text =~ /PASSWORD '/ ? new_password($name) : '';
-	$text =~ s/CERTIFICATE/$login->{password} eq '' ? 'REVOKE quorum_certificate FROM' : 'GRANT quorum_certificate TO'/e;
+	$text =~
+	  s/CERTIFICATE/$login->{password} eq '' ? 'REVOKE quorum_certificate FROM' : 'GRANT quorum_certificate TO'/e;
 	$text =~ s/LEVEL/quorum_$LEVELS[$login->{level}]/;
 	$text =~ s/OTHER/quorum_$LEVELS[$login->{level} % 3 + 1]/;
 	$text =~ s/ROLE_NAME/"$name"/g;
@@ -264,7 +265,11 @@ sub change_setting
 
 	my $action = $dice->one_of(("SET $setting = $value") x 4, "RESET $setting", 'RESET ALL');
 	sql($member, sprintf($dice->one_of(@frames), "$alter $action"));
-	delete @$own{ $action eq 'RESET ALL' ? grep { /^$database:/ } keys %$own : "$database:$setting" };
+	delete @$own{
+		$action eq 'RESET ALL'
+		? grep { /^$database:/ } keys %$own
+		: "$database:$setting"
+	};
 	$own->{"$database:$setting"} = $stored if $action =~ /^SET/;
 	return check("$member: $alter $action");
 }
@@ -457,8 +462,10 @@ my (undef, $replay) = run_command(
 		data_of('n1'), '-p', $members->port('n1'),
 		'-f', $members->home('dump')
 	]);
-is_deeply([ $replay =~ /ERROR: +(cannot .*)/g ],
-	['cannot change role "ann" on one member'], 'the replay of a dump');
+is_deeply(
+	[ $replay =~ /ERROR: +(cannot .*)/g ],
+	['cannot change role "ann" on one member'],
+	'the replay of a dump');
 check('the replay of a dump');
 
 # What concerns only this member's objects and roles

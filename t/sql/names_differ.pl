@@ -159,8 +159,7 @@ like(
 	told(1, "GRANT quorum_managed TO alone; ALTER ROLE alone SET quorum.prefix = 'b/'"),
 	qr/on this member only/,
 	'a role without a login warns');
-for my $case (
-	[ 'postgres', qr{has the prefix "shop/" in the cluster, not "own/"} ],
+for my $case ([ 'postgres', qr{has the prefix "shop/" in the cluster, not "own/"} ],
 	[ 'template1', qr{may lose its prefix "own/"} ])
 {
 	my ($database, $warning) = @$case;

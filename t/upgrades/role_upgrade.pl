@@ -97,8 +97,8 @@ SQL
 	like(
 		$cluster->sql_error(2, $_),
 		qr/cannot (?:change role|replace the comment)/,
-		"$_ is refused")
-	  for 'GRANT quorum_admin TO app_revoked', q{COMMENT ON ROLE quorum_managed IS 'ours'};
+		"$_ is refused"
+	) for 'GRANT quorum_admin TO app_revoked', q{COMMENT ON ROLE quorum_managed IS 'ours'};
 	$cluster->sql(2, <<'SQL');
 ALTER ROLE app_locked LOGIN;
 GRANT quorum_writer TO app_revoked;
@@ -107,7 +107,8 @@ SELECT quorum.login_drop('app_dropped'), quorum.apply_logins();
 SQL
 	set_password($cluster, 'app_dropped');
 	is($cluster->sql(2, $PROBLEMS), '', 'each difference can be ended');
-	is($cluster->sql(2, $ROLES), $cluster->sql(1, "$PROBLEMS;\n$ROLES") =~ s/\A\n//r,
+	is( $cluster->sql(2, $ROLES),
+		$cluster->sql(1, "$PROBLEMS;\n$ROLES") =~ s/\A\n//r,
 		'the roles are then those of the others');
 	ok( $cluster->wait_until(
 			'the setting',

@@ -188,7 +188,7 @@ logins_tick(void)
 	if (attempts.logins_index != meta->logins_index ||
 		attempts.rechecks != state.rechecks || attempts.format != meta->format)
 		attempts = (Attempts) {.logins_index = meta->logins_index,
-		.rechecks = state.rechecks,.format = meta->format};
+		.rechecks = state.rechecks, .format = meta->format};
 	else if (attempts.count > 0 && attempts.run == state.done)
 		return;
 	else if (attempts.leader == 0 && leader != 0)

@@ -21,9 +21,12 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_authid.h"
 #include "libpq/hba.h"
 #include "libpq/libpq-be.h"
 #include "utils/acl.h"
+#include "utils/syscache.h"
+#include "utils/timestamp.h"
 
 #include "member/logins/logins.h"
 #include "member/logins/logins_role.h"
@@ -113,6 +116,24 @@ second_name_owner(const char *role)
 		logins_manage(get_role_oid(first, true)) ? first : NULL;
 }
 
+/* PostgreSQL has checked VALID UNTIL only of the second role */
+static bool
+has_expired(const char *role)
+{
+	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(role));
+	bool		isnull;
+	bool		expired;
+	Datum		until;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	until = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolvaliduntil,
+							&isnull);
+	expired = !isnull && DatumGetTimestampTz(until) < GetCurrentTimestamp();
+	ReleaseSysCache(tuple);
+	return expired;
+}
+
 void
 second_name_enter(Port *port)
 {
@@ -121,6 +142,12 @@ second_name_enter(Port *port)
 
 	if (first == NULL)
 		return;
+	if (has_expired(first))
+		ereport(FATAL,
+				(errcode(ERRCODE_INVALID_PASSWORD),
+				 errmsg("the password of role \"%s\" has expired on this member",
+						first)));
+
 	/* in place, since InitPostgres() has a pointer to this string */
 	port->user_name[strlen(first)] = '\0';
 
