@@ -211,6 +211,30 @@ CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_st
 	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
 ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;
 
+CREATE FUNCTION quorum.login_rotate(
+	name name,
+	step text,
+	verifier text DEFAULT NULL
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_rotate'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_rotate
+IS 'start or finish a planned change of a role''s password, during which both work';
+REVOKE ALL ON FUNCTION quorum.login_rotate FROM PUBLIC;
+
+CREATE FUNCTION quorum.login_user_names(
+	OUT name text,
+	OUT user_name text,
+	OUT next_user_name text
+)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_user_names'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_user_names
+IS 'the user names with which the present and the next password of each role log in';
+REVOKE ALL ON FUNCTION quorum.login_user_names FROM PUBLIC;
+
 CREATE FUNCTION quorum.auth_close()
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_auth_close'

@@ -3604,6 +3604,28 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.login_set(name, text, text, boolean, text)
 IS 'the same, and confine the role to a prefix';
 
+CREATE FUNCTION quorum.login_rotate(
+	name name,
+	step text,
+	verifier text DEFAULT NULL
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_rotate'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_rotate
+IS 'start or finish a planned change of a role''s password, during which both work';
+
+CREATE FUNCTION quorum.login_user_names(
+	OUT name text,
+	OUT user_name text,
+	OUT next_user_name text
+)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_user_names'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_user_names
+IS 'the user names with which the present and the next password of each role log in';
+
 CREATE FUNCTION quorum.login_drop(name name)
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'quorum_login_drop'

@@ -20,9 +20,6 @@
 
 #define LOGIN_DROPPED	QUORUM__LOGIN__PRIVILEGES__DROPPED
 
-/* From this cluster version on, a login may have settings and two passwords */
-#define LOGIN_EXTRAS_CLUSTER_VERSION	4
-
 #define PREFIX_SET		QUORUM__ROLE_PREFIX__ORIGIN__SET
 #define PREFIX_RESET	QUORUM__ROLE_PREFIX__ORIGIN__RESET
 #define PREFIX_FOUND	QUORUM__ROLE_PREFIX__ORIGIN__FOUND

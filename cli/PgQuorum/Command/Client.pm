@@ -50,6 +50,8 @@ sub check_request
 {
 	my ($member, $option, $name) = @_;
 	fail('the user "root" is not for a client', 'Choose another name.') if $name eq 'root';
+	fail('--rotate and --new-password do not go together')
+	  if $option->{rotate} && $option->{'new-password'};
 	my $is_user = "SELECT true FROM quorum.users WHERE name = '$name'";
 	if (   !prefixes_of($option)
 		&& !run_secretly($member->must_run, $is_user)
@@ -232,6 +234,28 @@ sub choose_password
 	return ($kept // PgQuorum::Cluster::Trust::random_word(), 1);
 }
 
+# --rotate.  The folder gets the new password only when all members take it.
+sub rotate_password
+{
+	my ($member, $option, $name) = @_;
+	my $path = password_file($option, $name);
+	fail("\"$path\" does not exist", 'Name the folder of the client with --out.') if !-e $path;
+	my $password = $option->{rotate} eq 'start' ? PgQuorum::Cluster::Trust::random_word() : undef;
+	keep_stdout_for_data(
+		sub { PgQuorum::Command::Roles::rotate($member, $option, $name, $password) });
+	return if !defined $password;
+	keep_password($option, $name, $password);
+	relay("The old password works too, until you repeat this command with --rotate finish.\n");
+	return;
+}
+
+sub has_rotated
+{
+	my ($member, $option, $name) = @_;
+	my $is_under_way = PgQuorum::Command::Roles::user_names_of($member, $name)->{next};
+	return $option->{rotate} eq 'start' ? $is_under_way : !$is_under_way;
+}
+
 # The permissions come before the login, which would otherwise begin with all keys.  A role that
 # was made by hand stays one, and gets only a user.
 sub set_up_role
@@ -357,6 +381,7 @@ sub is_set_up
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
+	return 0 if $option->{rotate} && !has_rotated($member, $option, $name);
 	my $kept = kept_password($option, $name);
 	return 0 if !defined $kept && (!login_of($member, $name) || $option->{'new-password'});
 	return 0 if defined $kept && !is_in_place($option, $name);
@@ -372,6 +397,8 @@ sub command
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
 	my @addresses = address_settings($member);
+	rotate_password($member, $option, $name)
+	  if $option->{rotate} && !($option->{'if-needed'} && has_rotated($member, $option, $name));
 	my ($password, $is_new) = choose_password($member, $option, $name);
 
 	if (!PgQuorum::Command::ClientCertificate::stays($member, $option, $name))

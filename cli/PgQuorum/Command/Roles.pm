@@ -20,6 +20,7 @@ package PgQuorum::Command::Roles;
 
 use strict;
 use warnings;
+use JSON::PP;
 use List::Util 'any';
 use MIME::Base64 qw(decode_base64 encode_base64);
 use POSIX qw(ECHO STDIN_FILENO STDOUT_FILENO TCSANOW isatty);
@@ -141,6 +142,37 @@ sub logins
 		$logins{$name} = { privileges => $privileges, method => $method };
 	}
 	return %logins;
+}
+
+# Returns a hash by the names of the logins, of those that have had a planned change of password.
+# "present" is the user name for the password, and "next" that for the new one, during a change.
+sub user_names
+{
+	my ($member) = @_;
+	return if !PgQuorum::Migration::has_applications($member);
+	my $json = $member->answer('the roles are not known', <<'SQL');
+SELECT coalesce(json_object_agg(name, json_build_object('present', user_name, 'next', next_user_name)), '{}')
+FROM quorum.login_user_names() WHERE user_name <> name OR next_user_name IS NOT NULL
+SQL
+	return %{ JSON::PP->new->decode($json) };
+}
+
+# The same for one login
+sub user_names_of
+{
+	my ($member, $name) = @_;
+	my %user_names = user_names($member);
+	return $user_names{$name} // { present => $name };
+}
+
+sub describe_user_names
+{
+	my ($name, $names) = @_;
+	return "Role \"$name\" logs in to SQL as user \"$names->{present}\"." if !$names->{next};
+	return
+		"Role \"$name\" has two passwords: the old one for user \"$names->{present}\", "
+	  . "and the new one for user \"$names->{next}\". "
+	  . "When no client has the old one, run \"pg_quorum role $name --rotate finish\".";
 }
 
 sub describe_login
@@ -361,7 +393,10 @@ sub report_login
 		say_line('It keeps its password; --new-password makes another one.');
 	}
 	show_prefixes($member, $name) if !defined prefix_of($option);
-	show_connection_string($member, $name, $login->{method}, $option->{driver});
+	my $names = user_names_of($member, $name);
+	my $user = $names->{next} // $names->{present};
+	say_line(describe_user_names($name, $names)) if $names->{next} || $user ne $name;
+	show_connection_string($member, $user, $login->{method}, $option->{driver});
 	return;
 }
 
@@ -426,6 +461,13 @@ sub create_or_change_role
 
 	announce_prefix($member, $option, $name) if $old && defined prefix_of($option);
 
+	my $names = user_names_of($member, $name);
+	if (   (defined $password || $option->{certificate})
+		&& ($names->{next} || $names->{present} ne $name))
+	{
+		plan("All its passwords will end, and it will log in as user \"$name\" only.");
+	}
+
 	# Show the password as soon as the cluster has it, because the later steps can fail.
 	store_login($member, $option, $name, $password);
 	say_line("Its password is shown only now:\n  $password") if $is_random;
@@ -445,6 +487,58 @@ sub create_or_change_role
 	report_login($member, $option, $name, $new, $has_new_password);
 	PgQuorum::Cluster::Access::verify_members($member, $name);
 	return;
+}
+
+# Start a planned change with this password, or finish it if $password is undef.  Calls $on_stored
+# as soon as the cluster has the change, because the later steps can fail.
+sub rotate
+{
+	my ($member, $option, $name, $password, $on_stored) = @_;
+	PgQuorum::Cluster::Majority::change($member, 'nothing was changed', '');
+	fail('--rotate needs a cluster whose upgrade is complete', 'See "pg_quorum doctor".')
+	  if !PgQuorum::Migration::has_applications($member);
+	my $is_under_way = user_names_of($member, $name)->{next};
+	if (defined $password && $is_under_way)
+	{
+		plan("Role \"$name\" has a new password already, which will be replaced.");
+		confirm($option);
+	}
+	my $step =
+	  defined $password
+	  ? "'start', " . PgQuorum::Member::quote(verifier_for($member, $password))
+	  : "'finish'";
+	PgQuorum::Cluster::Majority::change(
+		$member,
+		'the password was not changed',
+		STOP_LOGGING . "SELECT quorum.login_rotate('$name', $step)");
+	$on_stored->() if $on_stored;
+	apply_logins($member, $name);
+	if (defined $password)
+	{
+		PgQuorum::Cluster::Access::verify_members($member, $name);
+		return;
+	}
+	PgQuorum::Cluster::Access::verify_shut_out($member, $name);
+	say_line(
+		$is_under_way
+		? "The old password of \"$name\" has ended. Its open sessions go on."
+		: "Role \"$name\" has only one password.");
+	return;
+}
+
+# "role NAME --rotate"
+sub rotate_role
+{
+	my ($member, $option, $name) = @_;
+	return rotate($member, $option, $name) if $option->{rotate} eq 'finish';
+	my $password = $option->{password} ? given_password() : PgQuorum::Cluster::Trust::random_word();
+	my $show = sub {
+		say_line("The new password is shown only now:\n  $password") if !$option->{password};
+	};
+	rotate($member, $option, $name, $password, $show);
+	my %logins = logins($member);
+	my $login = $logins{$name} // fail("another command has dropped role \"$name\" meanwhile");
+	return report_login($member, $option, $name, $login, 1);
 }
 
 # "role NAME --driver" without a change.  Returns false if the role must be made or changed first.
@@ -469,6 +563,8 @@ sub list_roles
 		return;
 	}
 	say_line(describe_login($_, $logins{$_})) for sort keys %logins;
+	my %user_names = user_names($member);
+	say_line(describe_user_names($_, $user_names{$_})) for sort keys %user_names;
 	show_prefixes($member, keys %logins);
 	PgQuorum::Cluster::Access::warn_of_own_changes($member);
 	return;
@@ -478,6 +574,13 @@ sub list_roles
 sub check_options
 {
 	my ($option, $name) = @_;
+	if (my $step = $option->{rotate})
+	{
+		my @others = qw(new-password certificate drop privileges prefix);
+		push(@others, qw(password driver)) if $step eq 'finish';
+		fail('--rotate needs the name of a role') if !defined $name;
+		fail("--rotate $step and --$_ do not go together") for grep { $option->{$_} } @others;
+	}
 	my @exclusive = grep { $option->{$_} } qw(password new-password certificate drop);
 
 	# These go with any way to log in, but need a role that stays.
@@ -499,19 +602,23 @@ sub check_options
 	return;
 }
 
+# Does the password log in with one of these user names of the role?
 sub has_password
 {
-	my ($member, $name, $password) = @_;
+	my ($member, $name, $password, @users) = @_;
 	apply_logins($member, $name);
 
 	# A password that a statement has set here tells nothing of the cluster's.
 	my @problems =
 	  grep { ($_->{name} // '') eq $name } PgQuorum::Cluster::Access::own_problems($member);
 	return 0 if PgQuorum::Cluster::Access::has_problem(\@problems, 'differs');
-	my $verifier = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname = '$name'");
-	my ($salt) = $verifier =~ /:(.*?)\$/;
-	return defined $salt
-	  && PgQuorum::Cluster::Trust::verifier($password, decode_base64($salt)) eq $verifier;
+	my $users = join(', ', map { "'$_'" } @users);
+	my $verifiers = $member->sql("SELECT rolpassword FROM pg_authid WHERE rolname IN ($users)");
+	return any
+	{
+		my ($salt) = /:(.*?)\$/;
+		defined $salt && PgQuorum::Cluster::Trust::verifier($password, decode_base64($salt)) eq $_;
+	} split(/\n/, $verifiers);
 }
 
 # Is the role as the options of the command say?  For --new-password, any password will do.
@@ -528,7 +635,12 @@ sub is_as_asked
 	return 0 if defined prefix_of($option) && !has_prefix($member, $name, prefix_of($option));
 	return $login->{method} eq 'certificate' if $option->{certificate};
 	return $login->{method} eq 'password' if $option->{'new-password'};
-	return !$option->{password} || has_password($member, $name, given_password());
+	return 1 if !$option->{password} && !$option->{rotate};
+
+	my $names = user_names_of($member, $name);
+	return !$names->{next} if ($option->{rotate} // '') eq 'finish';
+	return defined $names->{next} if !$option->{password};
+	return has_password($member, $name, given_password(), grep { defined } values %$names);
 }
 
 # "pg_quorum role [NAME]": create, change or drop a role, or without a name list the roles.  Ends
@@ -541,6 +653,7 @@ sub command
 	$member->must_run;
 	return list_roles($member) if !defined $name;
 	return drop_role($member, $option, $name) if $option->{drop};
+	return rotate_role($member, $option, $name) if $option->{rotate};
 	return if $option->{driver} && show_existing_role($member, $option, $name);
 	return create_or_change_role($member, $option, $name);
 }

@@ -102,6 +102,11 @@ our %OPTIONS = (
 	},
 	password => { help => 'ask for the password, or read it from the standard input' },
 	'new-password' => { help => 'replace the password by a random one, and print it' },
+	rotate => {
+		value => 'STEP',
+		choices => [qw(start finish)],
+		help => 'add a new password that works beside the old one, or end the old one'
+	},
 	certificate =>
 	  { help => 'log in with a certificate of "client-certificate" in place of a password' },
 	driver => {
@@ -400,8 +405,9 @@ our @COMMANDS = (
 		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
-		options =>
-		  [qw(prefix privileges password new-password certificate driver drop yes if-needed)],
+		options => [
+			qw(prefix privileges password new-password rotate certificate driver drop yes if-needed)
+		],
 		help => { prefix => 'confine the role to the keys below this, such as shop/' },
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
@@ -444,7 +450,7 @@ our @COMMANDS = (
 		about => 'Makes what is missing, and prints the section "etcd3" for the configuration '
 		  . 'of Patroni. Other clients of etcd take the same values.',
 		arguments => ['NAME'],
-		options => [qw(prefix out user days new-password yes if-needed)],
+		options => [qw(prefix out user days new-password rotate yes if-needed)],
 		not_etcd => 'Make users with "etcdctl user add".',
 		run => 'Command::Client::command',
 	},

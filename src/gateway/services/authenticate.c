@@ -35,6 +35,7 @@
 #include "gateway/token/token.h"
 #include "store/auth/access.h"
 #include "store/auth/password.h"
+#include "store/policy.h"
 
 /*
  * Largest number of passwords in the queue.  At a few milliseconds each, a
@@ -217,6 +218,21 @@ hash_jobs_turn(void)
  * ----------------------------------------------------------------
  */
 
+/* An application may give both interfaces the second name of its login */
+static const char *
+user_named(const char *name)
+{
+	const char *first = policy_first_name(name);
+	const Authpb__User *user;
+	uint64		auth_revision;
+
+	if (first == NULL ||
+		store_find_user(call_store(), name, &auth_revision) != NULL)
+		return name;
+	user = store_find_user(call_store(), first, &auth_revision);
+	return user != NULL && user->application != NULL ? first : name;
+}
+
 /* The job of Authenticate: returns a token if the password is right */
 static void
 check_password(Call *call)
@@ -226,17 +242,18 @@ check_password(Call *call)
 		ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
 	Etcdserverpb__ResponseHeader header;
 	uint64		auth_revision;
+	const char *name = user_named(job->name);
 	const char *verifier;
 	StoreError	error;
 
-	error = password_authenticate(call_store(), job->name, job->password,
+	error = password_authenticate(call_store(), name, job->password,
 								  &auth_revision, &verifier);
 	if (error != STORE_OK)
 	{
 		errors_finish(call, error);
 		return;
 	}
-	response.token = token_issue(job->name, verifier, strlen(verifier),
+	response.token = token_issue(name, verifier, strlen(verifier),
 								 auth_revision);
 	if (response.token == NULL)
 	{

@@ -40,6 +40,7 @@
 #include "json/base64.h"
 #include "member/member.h"
 #include "store/auth/access.h"
+#include "store/auth/password.h"
 #include "util/reason.h"
 
 #define DIGEST_BYTES		32
@@ -130,12 +131,22 @@ simple_claimed_revision(const char *token)
 	return pg_ntoh64(revision);
 }
 
+/* Is the payload followed by its signature for this verifier? */
+static bool
+is_signed(const char *verifier, size_t verifier_len, const char *nonce,
+		  const uint8 *payload, size_t payload_len)
+{
+	uint8		signature[DIGEST_BYTES];
+
+	return sign(verifier, verifier_len, nonce, payload, payload_len, signature) &&
+		CRYPTO_memcmp(signature, payload + payload_len, DIGEST_BYTES) == 0;
+}
+
 bool
 simple_check(Relation store, const char *token, size_t len, char **user,
 			 TimestampTz *issued)
 {
 	uint8	   *payload;
-	uint8		signature[DIGEST_BYTES];
 	uint64		time;
 	uint64		auth_revision;
 	int64		payload_len;
@@ -157,10 +168,16 @@ simple_check(Relation store, const char *token, size_t len, char **user,
 	found = store_find_user(store, *user, &auth_revision);
 	if (found == NULL || found->password.len == 0)
 		return false;
-	if (!sign((char *) found->password.data, found->password.len, token,
-			  payload, payload_len, signature) ||
-		CRYPTO_memcmp(signature, payload + payload_len, DIGEST_BYTES) != 0)
-		return false;
+	if (!is_signed((char *) found->password.data, found->password.len, token,
+				   payload, payload_len))
+	{
+		/* a token for the next password outlasts the end of the present one */
+		const char *next = password_next_verifier(found);
+
+		if (next == NULL ||
+			!is_signed(next, strlen(next), token, payload, payload_len))
+			return false;
+	}
 	memcpy(&time, payload + 1, sizeof(time));
 	*issued = (TimestampTz) pg_ntoh64(time);
 	return true;

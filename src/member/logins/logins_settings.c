@@ -351,7 +351,7 @@ logins_settings_store(Oid role, Oid database, const char *name)
 								   dbname, name);
 		if (settings == NIL)
 			return true;
-		if (meta->format < LOGIN_EXTRAS_CLUSTER_VERSION)
+		if (meta->format < APPLICATION_CLUSTER_VERSION)
 			return false;
 		if (replicate(login, settings, meta))
 			return true;
@@ -373,7 +373,7 @@ logins_settings_offer(void)
 		List	   *settings = settings_of(login);
 		ListCell   *own;
 
-		if (meta->format < LOGIN_EXTRAS_CLUSTER_VERSION ||
+		if (meta->format < APPLICATION_CLUSTER_VERSION ||
 			login->privileges == LOGIN_DROPPED || !logins_manage(role))
 			continue;
 		foreach(own, read_catalog(role))

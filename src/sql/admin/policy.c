@@ -29,6 +29,7 @@
 #include "member/state/timeouts.h"
 #include "member/trust/revocations.h"
 #include "member/logins/logins.h"
+#include "member/logins/second_name.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "settings/prefix_catalog.h"
@@ -160,18 +161,33 @@ adopt_prefixes(Quorum__Login *login)
 	login->n_prefixes = n;
 }
 
-/* The argument may have a hash for etcd's snapshots, which only the user gets */
-static void
-set_verifier(Quorum__Login *login, Quorum__UserForLogin *user, char *verifier)
+/* A verifier may be followed by a hash for etcd's snapshots */
+static char *
+scram_part(const char *verifier)
 {
-	user->password = verifier;
-	login->verifier = pnstrdup(verifier, strcspn(verifier, " "));
+	return pnstrdup(verifier, strcspn(verifier, " "));
+}
+
+static char *
+verifier_argument(FunctionCallInfo fcinfo, int number)
+{
+	char	   *verifier = sql_arg_string(fcinfo, number);
+
 	/* a password must not get into the log */
-	if (get_password_type(login->verifier) != PASSWORD_TYPE_SCRAM_SHA_256 ||
+	if (get_password_type(scram_part(verifier)) != PASSWORD_TYPE_SCRAM_SHA_256 ||
 		!password_verifier_is_valid(verifier, strlen(verifier)))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("verifier must be one of SCRAM-SHA-256")));
+	return verifier;
+}
+
+/* Only the user gets that hash */
+static void
+set_verifier(Quorum__Login *login, Quorum__UserForLogin *user, char *verifier)
+{
+	user->password = verifier;
+	policy_set_only_verifier(login, scram_part(verifier));
 }
 
 /* Give a login this prefix in all databases; with "", none */
@@ -214,6 +230,12 @@ edit_login(Quorum__Login *login, Quorum__UserForLogin *user,
 	bool		certificate = sql_arg_bool(fcinfo, 3);
 
 	logins_require_role(login->name);
+	if (is_new && policy_first_name(login->name) != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_RESERVED_NAME),
+				 errmsg("role name \"%s\" is reserved", login->name),
+				 errdetail("It is the second name of role \"%s\".",
+						   policy_first_name(login->name))));
 	if (is_new)
 		adopt_prefixes(login);
 	if (has_verifier ? certificate : is_new && !certificate)
@@ -225,9 +247,9 @@ edit_login(Quorum__Login *login, Quorum__UserForLogin *user,
 	else if (is_new)
 		login->privileges = QUORUM__LOGIN__PRIVILEGES__WRITER;
 	if (certificate)
-		login->verifier = "";
+		policy_set_only_verifier(login, "");
 	else if (has_verifier)
-		set_verifier(login, user, sql_arg_string(fcinfo, 2));
+		set_verifier(login, user, verifier_argument(fcinfo, 2));
 	if (PG_NARGS() > 4 && !PG_ARGISNULL(4))
 		set_prefix(login, user, sql_arg_string(fcinfo, 4));
 	login->imported = false;
@@ -283,6 +305,80 @@ quorum_login_set(PG_FUNCTION_ARGS)
 								"SELECT quorum.login_set(...)");
 }
 
+static void
+start_rotation(const Stored *stored, char *verifier)
+{
+	Quorum__Login *login = stored->login;
+
+	if (stored->meta->format < APPLICATION_CLUSTER_VERSION)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
+				 errmsg("a role cannot have two passwords until all members are upgraded"),
+				 errdetail("The cluster version is %u.", stored->meta->format)));
+	if (login->verifier[0] == '\0')
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("not_supported"),
+				 errmsg("role \"%s\" logs in with a certificate", login->name),
+				 errhint("A new certificate works beside the present one.")));
+	second_name_require(login->name);
+	login->next_verifier = verifier;
+}
+
+/* The name that has the next password keeps it */
+static void
+finish_rotation(Quorum__Login *login, Quorum__UserForLogin *user)
+{
+	bool		uses_second_name = !login->uses_second_name;
+
+	set_verifier(login, user, login->next_verifier);
+	login->uses_second_name = uses_second_name;
+}
+
+/* login_rotate(name, step, verifier): false if there was nothing to finish */
+static Datum
+login_rotate(PG_FUNCTION_ARGS)
+{
+	Quorum__UserForLogin *user;
+	Stored		stored;
+	bool		starts;
+
+	sql_require_argument(fcinfo, 1, "step");
+	starts = strcmp(sql_arg_string(fcinfo, 1), "start") == 0;
+	if (starts ? PG_ARGISNULL(2) :
+		!PG_ARGISNULL(2) || strcmp(sql_arg_string(fcinfo, 1), "finish") != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("step must be \"start\" with a verifier, or \"finish\" without one")));
+	do
+	{
+		stored = begin_login(fcinfo, "login_rotate");
+		user = user_for_login();
+		if (stored.login->privileges == LOGIN_DROPPED)
+			ereport(ERROR,
+					(errcode(ERRCODE_UNDEFINED_OBJECT),
+					 errreason("role_not_found"),
+					 errmsg("the cluster has no role \"%s\"", stored.login->name)));
+		if (starts)
+			start_rotation(&stored, verifier_argument(fcinfo, 2));
+		else if (stored.login->next_verifier[0] != '\0')
+			finish_rotation(stored.login, user);
+		else
+			PG_RETURN_BOOL(false);
+		stored.login->imported = false;
+	} while (!sql_change_login(stored.login, user, stored.meta));
+	PG_RETURN_BOOL(true);
+}
+
+PG_FUNCTION_INFO_V1(quorum_login_rotate);
+Datum
+quorum_login_rotate(PG_FUNCTION_ARGS)
+{
+	return sql_call_with_secret(login_rotate, fcinfo,
+								"SELECT quorum.login_rotate(...)");
+}
+
 /* login_drop(name): false if there was none */
 PG_FUNCTION_INFO_V1(quorum_login_drop);
 Datum
@@ -299,7 +395,7 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	login->revocation = stored.next_stamp;
 	login->imported = false;
 	login->privileges = QUORUM__LOGIN__PRIVILEGES__DROPPED;
-	login->verifier = "";
+	policy_set_only_verifier(login, "");
 	/* a member that misses the drop must not give them to a later role */
 	for (size_t i = 0; i < login->n_prefixes; i++)
 		login->prefixes[i]->origin = PREFIX_RESET;
@@ -330,7 +426,7 @@ end_passwords(const Stored *stored)
 		(void) sql_execute(sql_command(&request.base));
 	if (!has_verifier)
 		return true;
-	login->verifier = password_unknown_verifier();
+	policy_set_only_verifier(login, password_unknown_verifier());
 	login->imported = false;
 	return sql_change_login(login, NULL, stored->meta);
 }
@@ -414,6 +510,45 @@ quorum_logins(PG_FUNCTION_ARGS)
 		values[1] = CStringGetTextDatum(logins_privileges_name(login->privileges));
 		values[2] = CStringGetTextDatum(login->verifier[0] != '\0' ?
 										"password" : "certificate");
+		sql_sink_row(&sink, values, isnull);
+	}
+	sql_sink_end(&sink);
+	return (Datum) 0;
+}
+
+static Datum
+user_name_of(const Quorum__Login *login, bool second_name)
+{
+	return CStringGetTextDatum(second_name ? policy_second_name(login->name) :
+							   login->name);
+}
+
+/* login_user_names(): name, user_name, next_user_name */
+PG_FUNCTION_INFO_V1(quorum_login_user_names);
+Datum
+quorum_login_user_names(PG_FUNCTION_ARGS)
+{
+	Relation	store;
+	List	   *logins;
+	ListCell   *cell;
+	SqlRowSink	sink;
+
+	require_superuser();
+	store = sql_begin_import_read(true);
+	logins = policy_read_logins(store);
+	sql_end_read(store);
+	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
+	foreach(cell, logins)
+	{
+		const Quorum__Login *login = lfirst(cell);
+		bool		isnull[3] = {false, false, login->next_verifier[0] == '\0'};
+		Datum		values[3];
+
+		if (login->privileges == LOGIN_DROPPED)
+			continue;
+		values[0] = CStringGetTextDatum(login->name);
+		values[1] = user_name_of(login, login->uses_second_name);
+		values[2] = user_name_of(login, !login->uses_second_name);
 		sql_sink_row(&sink, values, isnull);
 	}
 	sql_sink_end(&sink);

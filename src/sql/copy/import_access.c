@@ -98,16 +98,32 @@ changed_name(const Quorum__Command *command, List *known, bool is_first)
 	return NULL;
 }
 
+/* A member of the release before would not follow all of such a login */
+static void
+require_version_for(const Quorum__Login *login, const Quorum__StoreMeta *meta)
+{
+	if (login != NULL && meta->format < APPLICATION_CLUSTER_VERSION &&
+		(login->n_settings > 0 || login->uses_second_name ||
+		 login->next_verifier[0] != '\0'))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("import_scope"),
+				 errmsg("role \"%s\" cannot be imported until all members are upgraded",
+						login->name),
+				 errdetail("The cluster version is %u.", meta->format)));
+}
+
 void
 import_check_logins(List *commands, bool is_first)
 {
-	List	   *known = read_logins().logins;
+	ClusterLogins cluster = read_logins();
 	ListCell   *cell;
 
 	foreach(cell, commands)
 	{
-		const char *name = changed_name(lfirst(cell), known, is_first);
+		const char *name = changed_name(lfirst(cell), cluster.logins, is_first);
 
+		require_version_for(login_in(lfirst(cell)), cluster.meta);
 		if (name != NULL && !superuser())
 			ereport(ERROR,
 					(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -141,7 +157,9 @@ static bool
 are_alike(const Quorum__Login *a, const Quorum__Login *b)
 {
 	return a->privileges == b->privileges &&
-		strcmp(a->verifier, b->verifier) == 0;
+		strcmp(a->verifier, b->verifier) == 0 &&
+		strcmp(a->next_verifier, b->next_verifier) == 0 &&
+		a->uses_second_name == b->uses_second_name;
 }
 
 /* The wanted login as a command that leaves no prefix of the known one */

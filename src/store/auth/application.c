@@ -274,6 +274,7 @@ follow_password(Authpb__User *user, const Quorum__Login *login, char *given)
 			 strcmp(user->application->verifier, login->verifier) != 0)
 		user->password = bytes_of_string(login->verifier);
 	user->application->verifier = login->verifier;
+	user->application->next_verifier = login->next_verifier;
 	if (user->password.len > 0)
 		user->options = NULL;
 }
@@ -461,5 +462,6 @@ application_suspend(Store *store, AuthItem *item)
 		follows_prefix(user, item->name))
 		set_role(user, STORE_ROOT, false);
 	user->application->privileges = LOGIN_DROPPED;
+	user->application->next_verifier = "";
 	auth_put(store, AUTH_USERS, item->name, &user->base);
 }

@@ -223,6 +223,15 @@ check_password(const char *user, const char *password, const char *verifier)
 									   pnstrdup(verifier, scram));
 }
 
+const char *
+password_next_verifier(const Authpb__User *user)
+{
+	const char *next = user != NULL && user->application != NULL ?
+		user->application->next_verifier : "";
+
+	return password_verifier_is_valid(next, strlen(next)) ? next : NULL;
+}
+
 StoreError
 password_authenticate(Relation store, const char *user, const char *password,
 					  uint64 *auth_revision, const char **fitting)
@@ -239,7 +248,11 @@ password_authenticate(Relation store, const char *user, const char *password,
 		verifier = pnstrdup((char *) found->password.data, found->password.len);
 
 	if (!check_password(user, password, verifier))
-		return STORE_AUTH_FAILED;
+	{
+		verifier = password_next_verifier(found);
+		if (verifier == NULL || !check_password(user, password, verifier))
+			return STORE_AUTH_FAILED;
+	}
 	if (fitting != NULL)
 		*fitting = verifier;
 	return STORE_OK;

@@ -58,13 +58,16 @@ extern char *password_verifier(const char *password);
  */
 extern char *password_verifier_of_text(const char *password);
 
+/* The other one that a user has during a planned change, or NULL */
+extern const char *password_next_verifier(const Authpb__User *user);
+
 /*
  * Check the password of a user of the store.  Returns STORE_OK,
  * STORE_AUTH_FAILED or STORE_AUTH_NOT_ENABLED.  STORE_AUTH_FAILED means a
  * wrong password, an unknown user or a user without a password; all three take
- * the same time.  Only for users with nothing but a bcrypt hash the check takes
- * longer, as it does in etcd.  *auth_revision is set to the auth revision for
- * which a token may be issued.
+ * the same time.  The check takes longer only during a planned change, and for
+ * users with nothing but a bcrypt hash, as it does in etcd.  *auth_revision is
+ * set to the auth revision for which a token may be issued.
  *
  * The check takes some milliseconds of CPU time; with a bcrypt hash of etcd,
  * about 50.  If verifier is not NULL, *verifier is set to the verifier that
