@@ -344,7 +344,7 @@ login_rotate(PG_FUNCTION_ARGS)
 	do
 	{
 		stored = begin_login(fcinfo, "login_rotate");
-		user = user_for_login();
+		user = sql_user_for_login();
 		if (stored.login->privileges == LOGIN_DROPPED)
 			ereport(ERROR,
 					(errcode(ERRCODE_UNDEFINED_OBJECT),
