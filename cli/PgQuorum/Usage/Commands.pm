@@ -471,8 +471,7 @@ our @COMMANDS = (
 			[ \&revokes_earlier_authorities, 'with --earlier-authorities', qw(member force) ]
 		],
 		help => {
-			force => 'go on even if NAME is that of a member; with --member, even if that is '
-			  . 'alive or others are down'
+			force => 'go on even if NAME is that of a member; with --member, even if that is alive'
 		},
 		not_etcd => 'Use its flag --client-crl-file.',
 		looks => \&only_lists_revocations,
@@ -499,7 +498,7 @@ our @COMMANDS = (
 	{
 		name => 'leave',
 		summary => 'take the member out of the cluster, and stop it',
-		options => [qw(force if-needed)],
+		options => [qw(yes force if-needed)],
 		not_etcd => 'Remove it with "etcdctl member remove".',
 		acts_here => 1,
 		run => 'Command::Membership::leave',
@@ -524,6 +523,7 @@ our @COMMANDS = (
 		name => 'rejoin',
 		summary => 'get the member back into its cluster, with a fresh copy of the data',
 		about => 'For a member that is quarantined, removed, or left behind by a recovery. '
+		  . 'A removed one asks for a token, as "join" does. '
 		  . 'ADDRESS is that of a running member; it is needed if all that this one knows '
 		  . 'have gone. If a recovery has left two clusters, all running members of this one '
 		  . 'join the cluster at ADDRESS.',
