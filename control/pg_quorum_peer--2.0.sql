@@ -159,6 +159,24 @@ BEGIN
 END
 $$;
 
+-- The records of certificates; see src/sql/admin/registry.c
+DO $do$
+BEGIN
+	CREATE FUNCTION quorum_move.registry(serializable boolean,
+		OUT kind text, OUT name text, OUT index bigint, OUT has_ended boolean) RETURNS SETOF record
+	AS '$libdir/pg_quorum', 'quorum_registry' LANGUAGE C STRICT;
+
+	CREATE FUNCTION quorum_move.put_on_record(kind text, name text, digest text DEFAULT '') RETURNS boolean
+	AS '$libdir/pg_quorum', 'quorum_registry_record' LANGUAGE C STRICT;
+
+	CREATE FUNCTION quorum_move.accepts(certificate text) RETURNS boolean
+	AS '$libdir/pg_quorum', 'quorum_registry_accepts' LANGUAGE C STRICT;
+EXCEPTION WHEN undefined_function THEN
+	-- until its restart, the server runs the library of the last release
+	NULL;
+END
+$do$;
+
 -- For a change of the authority; see src/authority/change.c
 CREATE FUNCTION quorum_move.certificates() RETURNS text
 AS '$libdir/pg_quorum', 'quorum_certificates' LANGUAGE C;

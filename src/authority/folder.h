@@ -23,6 +23,9 @@
 /* How the name of each authority that the command has made begins */
 #define AUTHORITY_SUBJECT	"/CN=pg_quorum cluster"
 
+/* The whole name in the certificate of each member */
+#define MEMBER_SUBJECT		"/CN=quorum_peer"
+
 typedef enum TlsFile
 {
 	AUTHORITY_KEY,

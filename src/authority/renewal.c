@@ -38,8 +38,6 @@
 #define AUTHORITY_DUE_HOURS	12
 #define AUTHORITY_DAYS		7
 
-#define MEMBER_SUBJECT		"/CN=quorum_peer"
-
 /* The comment of an extended authority, which the time of its end follows */
 #define EXTENDED			"extended beyond "
 

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * revoked.c
- *	  Keeps clients with revoked certificates out of the gateway.
+ *	  Keeps clients with revoked or unrecorded certificates out of the gateway.
  *
  * The store is asked in each turn, before any call runs.  So a member that
  * catches up does not first show such a client what it has missed.
@@ -25,6 +25,7 @@
 #include "gateway/transport/conn.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_file.h"
+#include "member/registry/registry_file.h"
 #include "store/read/meta.h"
 
 /* Of the revocations in use */
@@ -41,8 +42,12 @@ load(Relation store)
 												ALLOCSET_SMALL_SIZES);
 	MemoryContext old_context = MemoryContextSwitchTo(fresh);
 
-	tls_set_revocations(store != NULL ? policy_read_revocations(store) :
-						logins_file_read().revocations);
+	if (store != NULL)
+		tls_set_revocations(policy_read_revocations(store),
+							policy_read_registry(store));
+	else
+		tls_set_revocations(logins_file_read().revocations,
+							registry_file_read());
 	MemoryContextSwitchTo(old_context);
 	MemoryContextSetParent(fresh, gateway_context);
 	if (context != NULL)

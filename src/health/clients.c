@@ -38,7 +38,8 @@ static const char *const causes[REFUSAL_KINDS] = {
 	[REFUSAL_NOT_YET_VALID] = "its certificate is not valid yet",
 	[REFUSAL_REVOKED] = "its certificate is revoked",
 	[REFUSAL_UNKNOWN_AUTHORITY] = "the issuer of its certificate is not trusted",
-	[REFUSAL_NO_CERTIFICATE] = "it shows no certificate, perhaps because it has none from a trusted issuer"
+	[REFUSAL_NO_CERTIFICATE] = "it shows no certificate, perhaps because it has none from a trusted issuer",
+	[REFUSAL_UNRECORDED] = "the cluster has no record of its certificate"
 };
 
 /* As pg_stat_ssl, which does not show others' certificates to every role */
@@ -106,7 +107,8 @@ report_refusal(Diagnosis *d, const Trouble *trouble)
 	bool		is_fault = client->is_proven &&
 		client->refusal != REFUSAL_REVOKED;
 	bool		needs_new = client->refusal == REFUSAL_EXPIRED ||
-		client->refusal == REFUSAL_UNKNOWN_AUTHORITY;
+		client->refusal == REFUSAL_UNKNOWN_AUTHORITY ||
+		client->refusal == REFUSAL_UNRECORDED;
 	const char *subject = client->name[0] == '\0' ? "A client" :
 		psprintf(client->is_proven ? "Client \"%s\"" :
 				 "A client that calls itself \"%s\"", client->name);

@@ -25,6 +25,7 @@
 
 #include "authority/authority.h"
 #include "health/diagnosis.h"
+#include "member/registry/registry_file.h"
 #include "settings/settings.h"
 
 #define WARN_DAYS		30
@@ -184,29 +185,22 @@ examine_unfinished_change(Diagnosis *d)
 	finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
 }
 
-/* The next step in shutting out the machine of the note "ID NAME" */
+/* Release 1.4.0 has made the note "ID NAME" when it removed a member */
 static void
 examine_lost_machine(Diagnosis *d, const char *note)
 {
 	const char *name = strchr(note, ' ');
 	Finding    *finding;
 
-	if (name == NULL)
+	if (name == NULL || registry_file_read()->only_recorded)
 		return;
 	name++;
-	if (has_note("outdated", note))
-	{
-		finding = finding_add(d, "lost-machine", SEVERITY_ADVICE,
-							  "The machine of the removed member \"%s\" may still have the key of an earlier authority, and so act as any client.  Give all clients certificates of the present authority, and then shut it out.",
-							  name);
-		finding_mend(d, finding, NULL, "pg_quorum revoke --earlier-authorities",
-					 NULL);
-		return;
-	}
 	finding = finding_add(d, "lost-machine", SEVERITY_ADVICE,
-						  "The machine of the removed member \"%s\" may still have the authority's key, and with it all access.  To shut it out while clients go on, first replace the authority.  \"pg_quorum revoke --member %s\" does it at once, and cuts off all clients with certificates.",
-						  name, shell_word(name));
-	finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
+						  "The machine of member \"%s\" was removed before the upgrade, and can still make itself certificates.  Shut it out when all members are upgraded, and each client has connected since.",
+						  name);
+	finding_mend(d, finding, NULL,
+				 psprintf("pg_quorum revoke --member %s", shell_word(name)),
+				 NULL);
 }
 
 /* What the command has noted beside the authority's key */

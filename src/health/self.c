@@ -61,7 +61,7 @@ examine_quarantine(Diagnosis *d)
 		finding = finding_add(d, "removed", SEVERITY_CRITICAL,
 							  "%s  Delete it, or %s, which replaces its data.",
 							  status->reason,
-							  d->tool == TOOL_COMMAND ? "let it join again" :
+							  d->tool == TOOL_COMMAND ? "let it join again with a token from \"pg_quorum token\"" :
 							  "add it on another member and let it join again");
 		finding_mend_here(d, finding, REJOIN_SQL, "pg_quorum rejoin",
 						  REJOIN_ETCD);

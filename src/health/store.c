@@ -56,7 +56,7 @@ examine_corruption(Diagnosis *d)
 								  "The contents of member \"%s\" differ from those of the others (alarm CORRUPT).  Check its disk, remove it, and %s.",
 								  record->name,
 								  d->tool == TOOL_COMMAND ?
-								  "run \"pg_quorum rejoin\" there" :
+								  "run \"pg_quorum rejoin\" there, with a token from \"pg_quorum token\"" :
 								  "add it again with an empty data directory");
 			finding_mend(d, finding,
 						 psprintf("SELECT quorum.member_remove('%016llx')",

@@ -670,6 +670,7 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 			return error;
 		case QUORUM__COMMAND__OP_RETENTION:
 		case QUORUM__COMMAND__OP_REVOCATION:
+		case QUORUM__COMMAND__OP_CERTIFICATE:
 			return policy_apply(store, command);
 		case QUORUM__COMMAND__OP_WATCH_CHANGE:
 			return apply_watch_change(store, command->watch_change);
@@ -887,6 +888,8 @@ configure(Store *store, uint64 index, bool force,
 	for (i = 0; i < change->n_instances; i++)
 		store_record_instance(store, change->instances[i]->id,
 							  change->instances[i]->instance);
+	for (i = 0; i < change->n_certificates; i++)
+		policy_record_certificate(store, change->certificates[i]);
 }
 
 /*

@@ -13,7 +13,8 @@
  * a new password cannot undo a new prefix.
  *
  * Likewise each revocation is an item of its own, so none can undo another.
- * Its key, "\0name\0stamp", comes before all logins.
+ * Its key, "\0name\0stamp", comes before all logins.  So it is with the
+ * records of certificates, whose keys begin with two zero bytes.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -24,6 +25,7 @@
  */
 #include "postgres.h"
 
+#include "common/sha2.h"
 #include "lib/stringinfo.h"
 #include "utils/memutils.h"
 
@@ -33,6 +35,7 @@
 #include "util/pbmem.h"
 #include "store/policy.h"
 #include "store/policy_apply.h"
+#include "store/read/meta.h"
 
 #define DAY_MS				(INT64CONST(24) * 3600 * 1000)
 #define RETENTION_MAX_DAYS	366
@@ -41,6 +44,12 @@
 /* Not NAMEDATALEN: all members must refuse the same commands */
 #define LOGIN_NAME_BYTES	63
 #define VERIFIER_BYTES		1024
+#define RECORD_NAME_BYTES	255
+
+/* Where each kind of item begins in the keyspace */
+#define FIRST_RECORD		bytes_of("\0\0", 2)
+#define FIRST_REVOCATION	bytes_of("\0\1", 2)
+#define FIRST_LOGIN			bytes_of("\1", 1)
 
 typedef struct LoginEdit
 {
@@ -96,6 +105,16 @@ revocation_is_valid(const Quorum__Revocation *revocation)
 }
 
 static bool
+certificate_is_valid(const Quorum__CertificateRecord *record)
+{
+	bool		has_digest = record->kind < RECORD_REMOVAL;
+
+	return (uint32) record->kind <= RECORD_ENFORCEMENT &&
+		strlen(record->name) <= RECORD_NAME_BYTES &&
+		record->digest.len == (has_digest ? PG_SHA256_DIGEST_LENGTH : 0);
+}
+
+static bool
 login_is_valid(const Quorum__Login *login)
 {
 	size_t		len = strlen(login->verifier);
@@ -123,6 +142,8 @@ policy_is_valid(const Quorum__Command *command)
 		return role_prefix_is_valid(command->role_prefix);
 	if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 		return revocation_is_valid(command->revocation);
+	if (command->op_case == QUORUM__COMMAND__OP_CERTIFICATE)
+		return certificate_is_valid(command->certificate);
 	if (command->op_case == QUORUM__COMMAND__OP_WATCH_CHANGE)
 		return validate_watch_change(command->watch_change) == STORE_OK;
 	return command->op_case == QUORUM__COMMAND__OP_LOGIN &&
@@ -191,6 +212,41 @@ record_revocation(Store *store, char *name, int64 stamp)
 	store->meta->logins_index = store->meta->applied_index;
 }
 
+void
+policy_record_certificate(Store *store, const Quorum__CertificateRecord *record)
+{
+	Quorum__CertificateRecord item = *record;
+	StringInfoData key;
+
+	if (!certificate_is_valid(record))
+		return;
+	store->meta->logins_index = store->meta->applied_index;
+	if (record->kind == RECORD_ENFORCEMENT)
+	{
+		store->meta->only_recorded = true;
+		return;
+	}
+	initStringInfo(&key);
+	appendBinaryStringInfo(&key, (char *) FIRST_RECORD.data,
+						   (int) FIRST_RECORD.len);
+	if (record->kind == RECORD_REMOVAL)
+	{
+		item.index = store->meta->applied_index;
+
+		/*
+		 * that machine may have the key for tokens; no auth revision is so
+		 * high
+		 */
+		store->meta->auth_enabled_at = (UINT64CONST(1) << 63) | item.index;
+		appendStringInfo(&key, "%016llx", (unsigned long long) item.index);
+	}
+	else
+		appendBinaryStringInfo(&key, (char *) record->digest.data,
+							   (int) record->digest.len);
+	record_item(store, bytes_of(key.data, key.len), &item.base);
+	pfree(key.data);
+}
+
 static void
 record_login(Store *store, const Quorum__Login *login)
 {
@@ -224,6 +280,8 @@ policy_apply(Store *store, const Quorum__Command *command)
 	else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 		record_revocation(store, command->revocation->name,
 						  command->revocation->stamp);
+	else if (command->op_case == QUORUM__COMMAND__OP_CERTIFICATE)
+		policy_record_certificate(store, command->certificate);
 	else if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
 		record_prefix(store, command->role_prefix);
 	else
@@ -279,6 +337,20 @@ policy_find_prefix(const Quorum__Login *login, const char *database)
 	return NULL;
 }
 
+/* Begin a scan at this key of the keyspace */
+static TreeScan *
+scan_from(Relation tree, ProtobufCBinaryData key)
+{
+	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	TreeKey		first;
+
+	number_tree_key(&first, SPACE_LOGIN, 0, 0);
+	first.data = (char *) key.data;
+	first.len = key.len;
+	tree_seek(scan, &first);
+	return scan;
+}
+
 /* Add the prefix in this item to the login before it, if it belongs there */
 static void
 read_prefix(Quorum__Login *login, const TreeItem *item)
@@ -304,13 +376,10 @@ List *
 policy_read_logins(Relation tree)
 {
 	uint32		generation = tree_generation(tree);
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	TreeScan   *scan = scan_from(tree, FIRST_LOGIN);
 	List	   *logins = NIL;
-	TreeKey		first;
 	TreeItem	item;
 
-	number_tree_key(&first, SPACE_LOGIN, 0, 0);
-	tree_seek(scan, &first);
 	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN)
 	{
 		Quorum__Login *login;
@@ -340,14 +409,11 @@ List *
 policy_read_revocations(Relation tree)
 {
 	uint32		generation = tree_generation(tree);
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	TreeScan   *scan = scan_from(tree, FIRST_REVOCATION);
 	List	   *revocations = NIL;
 	Quorum__Revocation *last = NULL;
-	TreeKey		first;
 	TreeItem	item;
 
-	number_tree_key(&first, SPACE_LOGIN, 0, 0);
-	tree_seek(scan, &first);
 	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN &&
 		   item.key.len > 0 && item.key.data[0] == '\0')
 	{
@@ -385,4 +451,43 @@ policy_find_stamp(List *revocations, const char *name)
 			return revocation->stamp;
 	}
 	return 0;
+}
+
+Quorum__Registry *
+policy_read_registry(Relation tree)
+{
+	uint32		generation = tree_generation(tree);
+	Quorum__Registry *registry = palloc(sizeof(*registry));
+	List	   *records = NIL;
+	ListCell   *cell;
+	TreeScan   *scan;
+	TreeItem	item;
+
+	/* the meta first: the items that it counts on are written before it */
+	quorum__registry__init(registry);
+	registry->only_recorded = store_read_meta(tree)->only_recorded;
+	scan = scan_from(tree, FIRST_RECORD);
+	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN &&
+		   bytes_order(bytes_of(item.key.data, item.key.len),
+					   FIRST_REVOCATION) < 0)
+	{
+		Quorum__CertificateRecord *record;
+
+		if (item.value == NULL && !tree_scan_value(scan, &item))
+			continue;
+		record = (Quorum__CertificateRecord *)
+			pb_unpack(&quorum__certificate_record__descriptor, item.value,
+					  item.value_len);
+		if (record == NULL || !certificate_is_valid(record))
+			ereport(ERROR,
+					(errdamage(NULL),
+					 errmsg("damaged record of a certificate in the key-value store")));
+		records = lappend(records, record);
+	}
+	tree_scan_end(scan);
+	tree_require_generation(tree, generation);
+	registry->records = palloc(sizeof(void *) * list_length(records));
+	foreach(cell, records)
+		registry->records[registry->n_records++] = lfirst(cell);
+	return registry;
 }

@@ -24,6 +24,15 @@
 #define PREFIX_RESET	QUORUM__ROLE_PREFIX__ORIGIN__RESET
 #define PREFIX_FOUND	QUORUM__ROLE_PREFIX__ORIGIN__FOUND
 
+#define RECORD_CLIENT		QUORUM__CERTIFICATE_RECORD__KIND__CLIENT
+#define RECORD_MEMBER		QUORUM__CERTIFICATE_RECORD__KIND__MEMBER
+#define RECORD_SUCCESSOR	QUORUM__CERTIFICATE_RECORD__KIND__SUCCESSOR
+#define RECORD_REMOVAL		QUORUM__CERTIFICATE_RECORD__KIND__REMOVAL
+#define RECORD_ENFORCEMENT	QUORUM__CERTIFICATE_RECORD__KIND__ENFORCEMENT
+
+/* From this cluster version on, all members know CertificateRecord */
+#define REGISTRY_CLUSTER_VERSION	4
+
 /* How much history to keep.  At most one field is not 0; none for "all". */
 typedef struct Retention
 {
@@ -37,7 +46,10 @@ typedef struct Retention
  */
 extern bool policy_parse_retention(const char *amount, Retention *retention);
 
-/* Is this a valid Retention, Login, RolePrefix, Revocation or WatchChange? */
+/*
+ * Is this a valid Retention, Login, RolePrefix, Revocation, CertificateRecord
+ * or WatchChange?
+ */
 extern bool policy_is_valid(const Quorum__Command *command);
 
 /*
@@ -58,5 +70,8 @@ extern List *policy_read_revocations(Relation tree);
 
 /* The stamp that this name has among those, or 0 */
 extern int64 policy_find_stamp(List *revocations, const char *name);
+
+/* The records of certificates, in the current memory context */
+extern Quorum__Registry *policy_read_registry(Relation tree);
 
 #endif							/* PGQ_STORE_POLICY_H */

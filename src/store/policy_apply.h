@@ -15,8 +15,12 @@
 
 #include "store/store_int.h"
 
-/* Apply a valid Retention, Login, RolePrefix or Revocation to the batch */
+/* Apply a command to the batch for which policy_is_valid() */
 extern StoreError policy_apply(Store *store, const Quorum__Command *command);
+
+/* The same for a record that comes with a change of the members, if valid */
+extern void policy_record_certificate(Store *store,
+									  const Quorum__CertificateRecord *record);
 
 /* Add the logins of the batch to its changes */
 extern void policy_write(Store *store, ChangeSlice *slice);

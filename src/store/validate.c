@@ -292,6 +292,7 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
 		case QUORUM__COMMAND__OP_REVOCATION:
+		case QUORUM__COMMAND__OP_CERTIFICATE:
 			error = policy_is_valid(command) &&
 				application_command_is_valid(command) ?
 				STORE_OK : STORE_INVALID_REQUEST;

@@ -16,9 +16,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Carp 'croak';
 use Dice;
+use Digest::SHA 'sha256_hex';
 use FaultSeed 'fault_seed';
 use Input 'input';
 use IPC::Run;
+use MIME::Base64 'decode_base64';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -432,6 +434,9 @@ output_of(
 	<<'PERL', "$folder/old");
 write_file("$ARGV[0].$_", $pem //= join('', PgQuorum::Member::Certificates::for_client(PgQuorum::Member->find('n1'), 'bob', 9, '7F' x 20)), 0600) for qw(crt key)
 PERL
+my ($old) = slurp_file("$folder/old.crt") =~ /CERTIFICATE-----(.*?)-----/s;
+my $digest = sha256_hex(decode_base64($old));
+sql('n1', "SELECT quorum_move.put_on_record('client', 'bob', '$digest')");
 give_out(name => 'bob', path => "$folder/old");
 
 # The main kinds of steps once.  The first session has privileges for a while that it did not begin with.
@@ -471,7 +476,7 @@ if ($ENV{PGQ_SOAK})
 {
 	stop_or_start() if %is_down;
 
-	# A member that is behind makes certificates, but replaces no better one.
+	# A member that is down makes no certificate.
 	stop('n3');
 	await_followers();
 	like(output_of('', $program, qw(serve --yes off --name n1)),
@@ -483,16 +488,14 @@ if ($ENV{PGQ_SOAK})
 	my $good = slurp_file("$folder/dee/dee.crt");
 	like(
 		output_of('', $program, qw(client-certificate dee --name n3 --out), "$folder/dee"),
-		qr/revocation that this member does not know/,
-		'a stale certificate is refused');
-	on(qw(n3 client-certificate bob --out), "$folder/offline");
-	give_out(name => 'bob', path => "$folder/offline/bob");
+		qr/is not running/,
+		'a certificate needs a running member');
+	on(qw(n1 client-certificate dee --out), "$folder/dee");
+	is(slurp_file("$folder/dee/dee.crt.old"), $good, 'a certificate that is replaced is kept');
 
 	# A recovery keeps what its survivor knew.  A member that rejoins loses the roles that it did not.
 	role(qw(lost admin --new-password));
 	stop(qw(n1 n2));
-	on(qw(n1 client-certificate dee --out), "$folder/dee");
-	is(slurp_file("$folder/dee/dee.crt.old"), $good, 'a certificate that is replaced is kept');
 	set_role('lost', undef);
 	bring_back(qw(n3 recover --yes));
 	bring_back(qw(n1 rejoin --yes));

@@ -502,6 +502,7 @@ sub rejoin
 	my $id = sql($member, 'SELECT member_id FROM quorum.status');
 	command($other, 'remove', $member, qw(--yes --force));
 	wait_until('the removal', sub { sql($member, 'SELECT role FROM quorum.status') eq 'removed' });
+	local $ENV{PG_QUORUM_TOKEN} = $members->new_token($other);
 	command($member, qw(rejoin --yes));
 	await_voters();
 	isnt(scalar(sql($member, 'SELECT member_id FROM quorum.status')), $id, "$member has rejoined");

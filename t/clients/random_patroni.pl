@@ -44,7 +44,7 @@ my $newest = etcd_tool('patroni/bin/patroni')
 
 # The default rounds
 my %cases_of = (
-	1 => 'page debian disable restore dump_all shut_out blackout',
+	1 => 'page debian disable restore dump_all blackout',
 	2 => 'playbook newest mask reboot stop_service restart_all lost_first_machine',
 	3 => 'etcd debian enable upgrade transfer cut_power second_create');
 

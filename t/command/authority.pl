@@ -1,5 +1,5 @@
 # Members renew their certificates, one command changes the authority of all while clients write,
-# and one shuts a lost machine out.  PGQ_SOAK interrupts and doubles more changes.
+# and one ends the earlier authorities.  PGQ_SOAK interrupts and doubles more changes.
 #
 # Tier: all
 # Needs: hosts
@@ -19,7 +19,6 @@ use Findings 'causes';
 use Hosts;
 use HostServers qw(be_patient prevent_elections);
 use List::Util qw(first shuffle uniq);
-use Manual 'shows';
 use Psql;
 use Test::More;
 use Timeout 'eventually';
@@ -215,7 +214,7 @@ if ($ENV{PGQ_SOAK})
 	is(doors($n1, '/srv/app', 'app'), 'sql etcd', 'the first certificate is still accepted');
 }
 
-# ---- A lost machine
+# ---- The end of an authority
 
 $n1->must('cd /srv && pg_quorum client-certificate app && cp -r ' . tls($n1) . ' lost');
 like(
@@ -260,19 +259,11 @@ ok($n3->sql("SELECT quorum.put('back', '')"), 'it writes');
 
 $n1->must('rm -r /srv/app && pg_quorum client-certificate app --out /srv/app');
 $n1->must('cp ' . tls($n1) . '/*.* /srv/lost');
-like(
-	on($n1, 'pg_quorum remove n3 --yes'),
-	qr/^0: .*authority's key.*revoke --member n3/s,
-	'"remove" names the key');
+$n1->pg_quorum(qw(remove n3 --yes));
 $before = file($n3, 'ca.key');
-like(
-	on($n1, 'pg_quorum revoke --earlier-authorities --yes'),
-	qr/^1: .*key of the present authority/,
-	'which is that of the present authority');
-$n2->must(causes('lost-machine', diagnosis($n2))->{command});
-is(doors($n2, '/srv/app', 'app'), 'sql etcd', 'the first advice keeps the clients');
+$n2->pg_quorum(qw(renew --authority --keep-clients));
+is(doors($n2, '/srv/app', 'app'), 'sql etcd', 'a change after a removal keeps the clients');
 $n1->must('pg_quorum client-certificate app --out /srv/new');
-my $advice = causes('lost-machine', diagnosis($n2));
 my ($password) = $n1->token =~ /\.(.*)/;
 my $with_token =
   "psql -XAtw 'host=${\ $n1->address} port=5440 dbname=postgres user=quorum_join password=$password' -c SELECT";
@@ -287,8 +278,7 @@ $open->send_line(
 );
 ok($session->hear(qr/1/) && $open->hear(qr/created/), 'the removal has locked nobody out');
 
-my @section = ('docs/operate/security.md', 'A lost or stolen machine');
-shows(@section, 'pg_quorum revoke --earlier-authorities', $n2->must("$advice->{command} --yes"));
+$n2->pg_quorum(qw(revoke --earlier-authorities --yes));
 have_new_authority('revoked', $n1, $n2);
 is(file($n3, 'ca.key'), $before, 'it has not got the key');
 eventually('open connections have ended', sub { !$session->is_running && !$open->is_running });
@@ -300,11 +290,10 @@ for my $host ($n1, $n2)
 		'the client that was prepared is accepted',
 		sub { doors($host, '/srv/new', 'app') eq 'sql etcd' });
 	is(doors($host, '/srv/lost', 'member') . doors($host, '/srv/app', 'app'), '', 'no old one is');
-	unlike(diagnosis($host)->(), qr/lost-machine|\bauthority/, 'the advice is gone');
+	unlike(diagnosis($host)->(), qr/lost-machine|\bauthority/, 'there is no advice');
 }
 
-# A further revocation replaces the authority at once.
-shows(@section, 'pg_quorum revoke --member', $n2->must('pg_quorum revoke --member n3 --yes'));
+$n2->pg_quorum(qw(renew --authority --yes));
 have_new_authority('revoked again', $n1, $n2);
 eventually('which ends all certificates', sub { doors($n2, '/srv/new', 'app') eq '' });
 $n1->must('pg_quorum client-certificate app --out /srv/new');

@@ -221,7 +221,7 @@ bad_day(
 	about => 'n3',
 	then => sub {
 		await_server($n3, has('removed'));
-		like(join(': ', $n3->run([qw(pg_quorum rejoin --yes)])),
+		like(join(': ', $n3->run([qw(pg_quorum rejoin --yes)], stdin => $n1->token)),
 			qr/\A0: /, 'it rejoins, as the finding says');
 	});
 is($n3->sql("SELECT quorum.get('victim')"), 'the-true-value', 'it has the true value again');

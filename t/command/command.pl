@@ -170,6 +170,8 @@ isnt(sql(1, 'SELECT member_id FROM quorum.status'), sql(1, q{SELECT encode(subst
 	'n1 has not the id that the first n1 of any cluster would have');
 is(sql(2, 'SHOW pg_quorum.initial_cluster'), "n1=host=127.0.0.1 port=$ports[0]", 'it knows n1 only');
 sql(1, "SELECT quorum.member_remove(id) FROM quorum.members WHERE state = 'awaited'");
+# which has ended the token
+($token) = works('a new token', 'token', '--name', 'n1') =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
 # a server can have more to say than the answer: PostgreSQL 19 warns of passwords that expire soon
 sql(1, 'ALTER ROLE quorum_join SET client_min_messages = debug5');
 $ENV{PG_QUORUM_TOKEN} = $token;

@@ -75,7 +75,7 @@ ALTER ROLE "by ""hand""" RESET quorum.prefix;
 SQL
 QuorumCluster->wait_until('the removal',
 	sub { $members->sql(n2 => 'SELECT role FROM quorum.status') eq 'removed' });
-my $said = $members->command(qw(n2 rejoin --yes));
+my $said = $members->command_with_input($members->new_token('n1'), qw(n2 rejoin --yes));
 my $corrections = join('', $said =~ /^  (ALTER .*\n)/mg);
 like($said, qr/\A1: .*other prefixes/s, '"rejoin" refuses other prefixes');
 like($corrections, qr/'changed:'/, 'it names one that was changed meanwhile');

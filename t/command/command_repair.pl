@@ -35,10 +35,13 @@ my %dice = map { ($_ => rand()) } qw(rejoin recover replace);
 my ($cli, $bin) = Hosts::Member::folders();
 
 # The status and the output of a command
+# The input of each command
+my $token = '';
+
 sub command
 {
 	my ($host, @arguments) = @_;
-	my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ]);
+	my ($status, $output, $errors) = $host->run([ 'pg_quorum', @arguments ], stdin => $token);
 	return "$status: $output\n$errors";
 }
 
@@ -73,7 +76,7 @@ sub cut
 			"-MCommandSteps=$step", "$cli/pg_quorum",
 			@arguments, '--yes'
 		],
-		stdin => '');
+		stdin => $token);
 	$bed->wait_until("step $step", sub { !$job->is_running || $job->errors =~ /^halted$/m }, 180);
 	my ($what) = $job->errors =~ /^(step .*)\nhalted$/m;
 	note("@arguments: cut at " . ($what // 'its end: ' . $job->errors));
@@ -155,7 +158,9 @@ for_steps(
 			command($n5, 'rejoin'),
 			qr/^1: .*will be replaced by a copy.*Add --yes/s,
 			'a removed member asks before it rejoins');
+		$token = $n2->token;
 		my ($what, $output) = cut($n5, $step, 'rejoin');
+		$token = '';
 		like($output, qr/^0: /, '"rejoin" is repeated');
 		ok(await_voters(@hosts), 'the member is back');
 		return $what;

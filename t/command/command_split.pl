@@ -148,7 +148,10 @@ result($n2, "SELECT 1 FROM quorum.status WHERE role = 'removed'");
 result($n2, 'SELECT quorum.new_cluster(-2, force => true)');
 result($n2, "SELECT quorum.put('k', 'other')");
 my $over = 'pg_quorum rejoin ' . $n1->address;
-like(command($n2, $over), qr/\A1: .*no recovery is known.*--force/s, 'a working cluster stays');
+like(
+	command($n2, 'PG_QUORUM_TOKEN=' . $n1->token . " $over"),
+	qr/\A1: .*no recovery is known.*--force/s,
+	'a working cluster stays');
 like(
 	command($n2, "$over --force"),
 	qr/\A0: .*will be given up.*A copy is kept.*has joined/s,

@@ -57,7 +57,7 @@ sub spoil
 
 sub follow
 {
-	my ($host, $word) = @_;
+	my ($host, $word, $input) = @_;
 	my $output;
 	my $finding = $bed->wait_until(
 		"the advice $word",
@@ -73,7 +73,8 @@ sub follow
 	my $command =
 	  $finding->{command} =~ s/pg_quorum (?:remove|recover|rejoin|destroy)\K/ --yes/gr =~
 	  s/ADDRESS/$n2->address/er =~ s{FILE}{/srv/backup}gr;
-	return like(join(': ', $machine{ $finding->{run_on} }->run($command)), qr/\A0: /, $command);
+	return like(join(': ', $machine{ $finding->{run_on} }->run($command, stdin => $input)),
+		qr/\A0: /, $command);
 }
 
 sub is_sound
@@ -86,7 +87,7 @@ sub is_sound
 $n1->sql(FILL);
 spoil($n2, 'the-value');
 follow($n1, 'remove');
-follow($n2, 'rejoin');
+follow($n2, 'rejoin', $n1->token);
 is_sound($n2, 'one of two is mended');
 
 spoil($n2, 'host=');

@@ -80,10 +80,11 @@ reaches($n1, $_) for 'promote n3', 'transfer ' . ($bed->followers($n1, $n2, $n3)
 holds($n1, $_) for 'replace n3 --yes', 'recover --yes', 'renew --authority --keep-clients';
 reaches($n1, 'remove n3 --yes');
 $bed->wait_until('the removal', sub { $n3->sql('SELECT role FROM quorum.status') eq 'removed' });
-reaches($n3, 'rejoin --yes');
+reaches($n3, 'rejoin --yes', $n1->token);
 
 $n3->pg_quorum(qw(stop --yes));
-reaches($n1, $_) for 'replace n3 --yes', 'renew --authority --keep-clients';
+reaches($n1, 'replace n3 --yes');
+$n1->pg_quorum(qw(renew --authority --keep-clients));
 reaches($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --earlier-authorities --yes';
 holds($n1, $_) for 'client-certificate app --out /srv/app', 'revoke --member n3';
 reaches($n2, $_) for 'leave', 'destroy --yes';

@@ -72,7 +72,8 @@ eventually('the cluster is whole', sub { $project->is_whole });
 succeeds($n1, 'remove n2 --yes');
 eventually('the member learns of its removal',
 	sub { ($n2->sql('SELECT role FROM quorum.status') // '') eq 'removed' });
-succeeds($n2, 'rejoin --yes');
+my ($token) = $n1->must('pg_quorum token') =~ /(\S+)\s*\z/;
+succeeds($n2, "rejoin --yes <<END\n$token\nEND");
 eventually('it is a voter again', sub { $project->is_whole });
 
 my $old_cluster = $n1->cluster;

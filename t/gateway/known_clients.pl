@@ -322,6 +322,7 @@ is_deeply(
 	{ map { /"(\w+)"\} (\d+)/ } @{ samples('refusals') } },
 	{
 		other => 0,
+		unrecorded => 0,
 		unknown_authority => $strangers + 1,
 		map { ($_ => 1) } qw(expired not_yet_valid revoked no_certificate)
 	},

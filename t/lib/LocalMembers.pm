@@ -83,6 +83,14 @@ sub create
 	return $result;
 }
 
+# Make the token for later calls of join_to() on this member.  Returns it.
+sub new_token
+{
+	my ($self, $name) = @_;
+	($self->{token}) = $self->command($name, 'token') =~ /^  ([\w-]{43}\.[\w-]{24})$/m;
+	return $self->{token};
+}
+
 sub join_to
 {
 	my ($self, $name, $other, @options) = @_;

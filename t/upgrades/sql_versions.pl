@@ -505,6 +505,7 @@ $fresh->safe_psql('postgres', 'CREATE EXTENSION pg_quorum_peer');
 my @declared = (
 	declarations($fresh, 'postgres'),
 	'quorum_import_path(text, text, bool, bool) int8',            # by cli/PgQuorum/Backup/Import.pm
+	'quorum_registry_vouch(text) text strict',                    # by pg_quorum_join
 	'quorum_volume_room(int8, int8, bool) (int8, int8) strict');  # by Room.pm
 my @listed = slurp_file("$top/src/declarations/declarations.c") =~ /^\t\{"(quorum_.*)", FN_/mg;
 same_objects([ sort @listed ], [ uniq(sort @declared) ], 'the library lists all declarations, and no others');

@@ -27,6 +27,7 @@ my @OF_LIBPQ = (
 	untrusted_certificate => qr/certificate verify failed/,
 	wrong_host => qr/does not match host name/,
 	other_authority => qr/alert unknown ca/,
+	unrecorded => qr/has no record of this certificate/,
 	login_refused =>
 	  qr/SSL error: .*alert|authentication failed|pg_hba\.conf|not permitted to log in|not accepted as a member/,
 	no_connection => qr/connection to server/);
@@ -35,6 +36,7 @@ my @OF_LIBPQ = (
 my %OF_SQLSTATE = (
 	'3F000' => 'undefined_schema',
 	'42501' => 'permission_denied',
+	'42883' => 'undefined_function',
 	'57014' => 'canceled');
 
 # The beginning of a line with a message.  In a script, psql names the place first.

@@ -15,9 +15,7 @@
 #   unfinished  "routine" or "revoke", the kind of the change that has made this authority, for
 #               as long as some members may not have it
 #   retires     a value that "trusts" will have when that change is finished
-#   lost        "ID NAME" of a member whose machine keeps the key; counts once it is removed
-#   outdated    a value of "lost", if that machine has only the key of an earlier authority
-#   revoked     the name of a member whose machine has been shut out
+#   lost        "ID NAME" of a member that release 1.4.0 has removed, or was about to
 #   left-out    "ID AUTHORITY": a member that has missed a change, and an authority that it may
 #               still have
 #
@@ -30,12 +28,14 @@ package PgQuorum::Base::Pem;
 
 use strict;
 use warnings;
+use Digest::SHA qw(sha256_hex);
 use Exporter 'import';
 use List::Util qw(any pairs uniq);
+use MIME::Base64 qw(decode_base64);
 use PgQuorum::Base::Common;
 
-our @EXPORT = qw(certificates_of as_pem key_id issuer_id is_signed_by_pg_quorum refers_to
-  notes_of noted with_notes);
+our @EXPORT = qw(certificates_of as_pem digest_of key_id issuer_id is_signed_by_pg_quorum
+  refers_to notes_of noted with_notes);
 
 # How the common name of each authority begins that this command makes
 use constant AUTHORITY => 'pg_quorum cluster';
@@ -59,6 +59,13 @@ sub as_pem
 		$text .= "$_\n" for '-----BEGIN CERTIFICATE-----', @lines, '-----END CERTIFICATE-----';
 	}
 	return $text;
+}
+
+# Returns the SHA-256 of a certificate, in hexadecimal.
+sub digest_of
+{
+	my ($certificate) = @_;
+	return sha256_hex(decode_base64($certificate));
 }
 
 my %description_of;

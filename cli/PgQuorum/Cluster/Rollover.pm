@@ -29,6 +29,7 @@
 #   chain         the same for its member.crt; the first is its own certificate
 #   notes         the notes in its ca.key, which Pem.pm explains
 #   was_left_out  it has missed an earlier change, and still has an old authority
+#   new_key       the text of its next member.key
 #
 # An $authority is a hash with "root", its certificate; "key", the text of its key; and "notes".
 #
@@ -46,6 +47,7 @@ use Time::HiRes ();
 use PgQuorum::Base::Common;
 use PgQuorum::Base::Pem;
 use PgQuorum::Cluster::Peers;
+use PgQuorum::Cluster::Registry;
 use PgQuorum::Cluster::Remote;
 use PgQuorum::Member::Certificates;
 
@@ -169,7 +171,13 @@ sub survey
 
 	for my $peer (@peers)
 	{
-		fetch_files($peer) if $peer == $own || $peer->{report};
+		next if $peer != $own && !$peer->{report};
+		next if !fetch_files($peer) || $peer == $own;
+
+		# A removed machine can pose as any member, and must not get the next authority's key.
+		next if PgQuorum::Cluster::Registry::accepts($member, $peer->{chain}[0]);
+		delete $peer->{seen};
+		$peer->{problem} = 'the key of the server at its address is not on record';
 	}
 	my @present = grep { $_->{seen} } @peers;
 	my @absent = grep { !$_->{seen} } @peers;
@@ -214,31 +222,6 @@ sub all_noted
 	my ($self, $kind) = @_;
 	my @up_to_date = grep { !$_->{was_left_out} } $self->present;
 	return noted($kind, map { $_->{notes} } @up_to_date);
-}
-
-# Is this value of a note "lost", "ID NAME", about somebody who is still a member?
-sub is_about_member
-{
-	my ($self, $value) = @_;
-	return any { $value =~ /\A\Q$_->{id}\E / } $self->present, $self->absent;
-}
-
-# Returns the names of the removed members whose machines have the authority's key; in scalar
-# context, their number.
-sub lost
-{
-	my ($self) = @_;
-	my @about_removed = grep { !$self->is_about_member($_) } $self->all_noted('lost');
-	my @names = map { /\A[^ ]* (.*)/ } @about_removed;
-	return @names;
-}
-
-# Has the machine of a removed member the key of the present authority, and not just an earlier one?
-sub is_key_exposed
-{
-	my ($self) = @_;
-	my %is_outdated = map { ($_ => 1) } $self->all_noted('outdated');
-	return any { !$self->is_about_member($_) && !$is_outdated{$_} } $self->all_noted('lost');
 }
 
 # Is the change to this member's authority unfinished on a present member, or has one missed it?
@@ -291,27 +274,12 @@ sub is_being_revoked
 	return 0;
 }
 
-# Returns this member's $authority, with the lost machines that any member has noted.
+# Returns this member's $authority.
 sub own_authority
 {
 	my ($self) = @_;
 	my %notes = %{ $self->{own}{notes} };
-	$notes{lost} = [ $self->all_noted('lost') ];
-	$notes{outdated} = [ $self->all_noted('outdated') ];
 	return { root => root_of($self->{own}), key => $self->{key}, notes => \%notes };
-}
-
-# Let $notes end all earlier authorities, which makes the keys on the machines of removed members
-# useless.  @lost_names are further such members.
-sub note_revocation
-{
-	my ($self, $notes, @lost_names) = @_;
-	$notes->{unfinished} = ['revoke'];
-	$notes->{retires} = [];
-	$notes->{outdated} = [];
-	$notes->{lost} = [ grep { $self->is_about_member($_) } $self->all_noted('lost') ];
-	$notes->{revoked} = [ @lost_names, $self->lost, $self->all_noted('revoked') ];
-	return;
 }
 
 # Returns this member's $authority, for a change that only ends those before it.
@@ -319,15 +287,15 @@ sub sole_authority
 {
 	my ($self) = @_;
 	my $authority = $self->own_authority;
-	$self->note_revocation($authority->{notes});
+	@{ $authority->{notes} }{qw(unfinished retires)} = (['revoke'], []);
 	return $authority;
 }
 
-# Returns a new $authority for a change of this $kind; no member has it yet.  For a "revoke",
-# @lost_names are further members whose machines it shuts out.  Ends the command if openssl fails.
+# Returns a new $authority for a change of this $kind; no member has it yet.  Ends the command if
+# openssl fails.
 sub new_authority
 {
-	my ($self, $kind, @lost_names) = @_;
+	my ($self, $kind) = @_;
 	my $old = $self->own_authority;
 	my ($new, $signed_by_old, $old_for_clients) =
 	  PgQuorum::Member::Certificates::make_successor($self->{member}, $old);
@@ -348,12 +316,6 @@ sub new_authority
 	{
 		$notes{retires} = \@still_valid;
 		$notes{lost} = [ $self->all_noted('lost') ];
-		$notes{outdated} = [ grep { !$self->is_about_member($_) } $self->all_noted('lost') ];
-		$notes{revoked} = [ $self->all_noted('revoked') ];
-	}
-	else
-	{
-		$self->note_revocation(\%notes, @lost_names);
 	}
 	$new->{notes} = \%notes;
 	return $new;
@@ -470,19 +432,37 @@ sub await_reload
 	return $is_loaded;
 }
 
-# The first step, on all present members.  Returns the peer at which it has failed, or undef.
-sub run_first_step
+# Make a new key for each present peer, in its "new_key", and put these on record.  Returns what
+# Registry::try_adding_keys() does.
+sub record_new_keys
 {
-	my ($self, $authority, $notes) = @_;
-	progress('making certificates');
-	my %certificate_and_key;
+	my ($self) = @_;
+	my %digest_of;
 	for my $peer ($self->present)
 	{
-		my @pair =
-		  PgQuorum::Member::Certificates::reissue($self->{member}, $authority, $peer->{chain}[0]);
-		$certificate_and_key{ $peer->{id} } = \@pair;
+		$peer->{new_key} //= PgQuorum::Member::Certificates::new_key();
+		$digest_of{ $peer->{name} } = PgQuorum::Member::Certificates::key_digest($peer->{new_key});
 	}
-	PgQuorum::Member::Certificates::end_work($self->{member});
+	return PgQuorum::Cluster::Registry::try_adding_keys($self->{member}, %digest_of);
+}
+
+# The first step, on all present members.  Returns the peer at which it has failed, or undef.
+# With $vouches, the certificates get vouchers of this member.
+sub run_first_step
+{
+	my ($self, $authority, $notes, $vouches) = @_;
+	my $member = $self->{member};
+	progress('making certificates');
+	my %certificate_of;
+	for my $peer ($self->present)
+	{
+		my $key = $peer->{new_key};
+		my @vouchers = $vouches ? PgQuorum::Member::Certificates::vouch($member, $key) : ();
+		$certificate_of{ $peer->{id} } =
+		  PgQuorum::Member::Certificates::reissue($member, $authority, $peer->{chain}[0],
+			$key, @vouchers);
+	}
+	PgQuorum::Member::Certificates::end_work($member);
 
 	progress('bringing the new authority');
 	for my $peer ($self->present)
@@ -491,8 +471,8 @@ sub run_first_step
 		my $result = $peer->call('withdraw_token');
 		return $peer if !defined $result;
 
-		my ($certificate, $key) = @{ $certificate_and_key{ $peer->{id} } };
-		my $is_taken = send_authority($peer, $authority, $notes, $certificate, $key);
+		my $certificate = $certificate_of{ $peer->{id} };
+		my $is_taken = send_authority($peer, $authority, $notes, $certificate, $peer->{new_key});
 		return $peer if !$is_taken;
 	}
 	for my $peer ($self->present)
@@ -522,7 +502,11 @@ sub bring
 {
 	my ($self, $authority, $has_same_members) = @_;
 	my ($first_notes, $final_notes) = $self->notes_of_steps($authority->{notes});
-	my $failed_peer = $self->run_first_step($authority, $first_notes);
+
+	# Without those that were left out of a change, there may be no majority for the records yet.
+	delete $_->{new_key} for $self->present;
+	my $are_recorded = $self->record_new_keys;
+	my $failed_peer = $self->run_first_step($authority, $first_notes, $are_recorded // 1);
 	if (!$failed_peer && !$has_same_members->())
 	{
 		return 'the members of the cluster have changed';
@@ -530,6 +514,11 @@ sub bring
 
 	progress('ending the old authority');
 	$failed_peer = $self->run_second_step($authority, $final_notes) if !$failed_peer;
+	if (!$failed_peer && !defined $are_recorded)
+	{
+		# A member records its own key only at its next start.
+		$self->record_new_keys if $self->{own}->await_leader(WAIT_SECONDS);
+	}
 	return if !$failed_peer;
 	return "$failed_peer->{name}: $failed_peer->{problem}";
 }
@@ -550,28 +539,6 @@ sub await_rest
 			return $is_unchanged;
 		});
 	return;
-}
-
-# Change the notes of this $kind, on each present member that has this member's authority.
-# $edit gets the values that a member has, and returns the new ones.  Returns whether all of
-# these members have taken the change.
-sub edit_notes
-{
-	my ($self, $kind, $edit) = @_;
-	my @peers = grep { $self->has_own_authority($_) } $self->present;
-	my $have_all_taken = 1;
-	for my $peer (@peers)
-	{
-		my %notes = %{ $peer->{notes} };
-		$notes{$kind} = [ $edit->(noted($kind, $peer->{notes})) ];
-		my $old_text = with_notes($self->{key}, $peer->{notes});
-		my $new_text = with_notes($self->{key}, \%notes);
-		next if $new_text eq $old_text;
-
-		my $is_taken = send_files($peer, 0, $new_text, '', '', '');
-		$have_all_taken = 0 if !$is_taken;
-	}
-	return $have_all_taken;
 }
 
 1;

@@ -95,9 +95,19 @@ SQL
 	return;
 }
 
-# Take what a new member needs from a running one at this host and port: the authority,
-# and the list of the members, which is returned.  Can be repeated.  The request has the
-# token, and says whether the member is to stay a learner, and whether it has that authority.
+# Has this server, a PgQuorum::Cluster::Remote, made the token?
+sub takes_token
+{
+	my ($member, $server, $token) = @_;
+	local $ENV{PGPASSWORD} = (split(/\./, $token))[1];
+	my ($status) = $server->execute($member, 'user=quorum_join channel_binding=require', 'SELECT');
+	return $status == 0;
+}
+
+# Take what a new member needs from a running one at this host and port: the authority, and
+# a hash that is returned, with "members", "registry" and the "vouchers" for its key.  Can be
+# repeated.  The request has the token and that key, and says whether the member is to stay
+# a learner, and whether it has that authority.
 sub ask_admission
 {
 	my ($member, $host, $port, $request) = @_;
@@ -116,14 +126,18 @@ sub ask_admission
 	write_file("$tls/ca.crt", as_pem(encode_base64(decode_base64($server->{authority}), '')), 0600, $member->{user}) if !$request->{keeps_authority};
 
 	local $ENV{PGPASSWORD} = $password;
-	my $question = 'SELECT quorum_join.admit(' . join(', ', map { PgQuorum::Member::quote($_) } $member->{name}, $member->conninfo)
-	  . ($request->{learner} ? ', true)' : ')');
+	my @arguments = ($member->{name}, $member->conninfo, $request->{learner} ? 'true' : 'false',
+		PgQuorum::Member::Certificates::key_digest($request->{key}));
 	my ($status, $answer);
+	my $ask = sub {
+		my $question = 'SELECT quorum_join.admit(' . join(', ', map { PgQuorum::Member::quote($_) } @arguments) . ')';
+		($status, $answer) = $server->execute($member, 'user=quorum_join channel_binding=require', $question);
+		return PgQuorum::Base::Error::reason($answer) ne 'unhealthy';
+	};
 	# the cluster takes in one member after the other
-	wait_for(60, sub {
-			($status, $answer) = $server->execute($member, 'user=quorum_join channel_binding=require', $question);
-			return PgQuorum::Base::Error::reason($answer) ne 'unhealthy';
-		});
+	wait_for(60, $ask);
+	# a token of release 1.4.0 takes no key
+	if (PgQuorum::Base::Error::reason($answer) eq 'undefined_function') { pop(@arguments); wait_for(60, $ask) }
 	my $reason = PgQuorum::Base::Error::reason($answer);
 	$answer = 'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".'
 	  . ' Each new token, also that of "replace", ends the earlier one. "pg_quorum token --token-file FILE" renews one in a file.'
@@ -136,7 +150,7 @@ sub ask_admission
 	fail('the cluster has a member whose name or address has unusual characters', $admission->{members})
 	  if $admission->{members} !~ /^(?:[\w.-]+=[\w.:%= -]+(?:;|\z))+\z/a;
 	write_file("$tls/ca.key", $admission->{ca_key}, 0600, $member->{user});
-	return $admission->{members};
+	return { members => $admission->{members}, registry => pack('H*', $admission->{registry} // ''), vouchers => [ split(' ', $admission->{vouchers} // '') ] };
 }
 
 1;

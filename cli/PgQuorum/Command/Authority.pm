@@ -1,13 +1,10 @@
-# PgQuorum::Command::Authority - "renew --authority", "revoke --member" and "revoke --earlier-authorities".
+# PgQuorum::Command::Authority - "renew --authority" and "revoke --earlier-authorities".
 #
-# They change the cluster's certificate authority.  Every member has the authority's key, and can
-# make any certificate with it.  So only a new authority shuts a lost machine out, and only if no
-# certificate of the old one counts afterwards.  There are three kinds of change:
+# They change the cluster's certificate authority.  There are three kinds of change:
 #
 #   routine   the clients' certificates of the old authority stay valid until that expires
 #   revoke    all certificates of the old authority end at once
-#   retire    the authority stays, and the certificates of those before it end.  This shuts out
-#             a machine that was removed before a routine change.
+#   retire    the authority stays, and the certificates of those before it end
 #
 # This module decides whether and which change is made, and talks to the operator.  Rollover.pm
 # brings the files to the members.  The variables here mean:
@@ -15,7 +12,7 @@
 #   $own        the member of this machine, as a PgQuorum::Cluster::Peers
 #   $rollover   a PgQuorum::Cluster::Rollover: the certificate files of all members, as read at one time.
 #               Its "present" members can take part in a change, and its "absent" ones cannot.
-#   notes       lines in ca.key that record the state of a change and the lost machines (Pem.pm)
+#   notes       lines in ca.key that record the state of a change (Pem.pm)
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -27,7 +24,7 @@ package PgQuorum::Command::Authority;
 use strict;
 use warnings;
 use JSON::PP;
-use List::Util qw(any first);
+use List::Util qw(first);
 use PgQuorum::Base::Address;
 use PgQuorum::Base::Common;
 use PgQuorum::Base::Pem;
@@ -55,10 +52,6 @@ my %ANNOUNCEMENT = (
 	revoke => 'These members will get a new certificate authority',
 	retire => 'These members will keep their certificate authority, and end those before it',
 	'' => 'The last change of the authority will be finished on these members');
-
-my $STEPS_THAT_KEEP_CLIENTS =
-	'To keep the clients, run "pg_quorum renew --authority --keep-clients", '
-  . 'give them new certificates, and then run "pg_quorum revoke --earlier-authorities".';
 
 # The ids of these members as one text, for comparing two lists
 sub id_list
@@ -134,8 +127,6 @@ sub announce_change
 		return;
 	}
 
-	my $lost_list = join(', ', map { "\"$_\"" } $rollover->lost);
-	plan("The old key may still be on the machine of $lost_list.") if $lost_list ne '';
 	plan(   'All certificates of the old authority will end at once, also those of clients, '
 		  . 'and so will their connections.');
 	if ($kind eq 'retire')
@@ -145,10 +136,6 @@ sub announce_change
 	elsif (!$kind)
 	{
 		plan('The change was begun in this way, and --keep-clients cannot undo that.');
-	}
-	elsif (!$option->{authority})
-	{
-		plan($STEPS_THAT_KEEP_CLIENTS);
 	}
 	elsif (!$option->{'keep-clients'})
 	{
@@ -197,7 +184,7 @@ sub require_all_members
 	my $message = join("\n  ", "$outcome, because not all members can take part", @problems);
 	my $hint =
 		'Mend that, and repeat this command. '
-	  . 'If a machine is lost, run "pg_quorum revoke --member NAME". '
+	  . 'If a machine is lost, run "pg_quorum remove NAME". '
 	  . '--force leaves them out, which cuts them off. '
 	  . 'If they have another authority, copy '
 	  . what_to_copy($rollover->{member});
@@ -215,9 +202,7 @@ sub needed_kind
 
 	if ($wanted_kind eq 'retire')
 	{
-		fail('a lost machine has the key of the present authority too', $STEPS_THAT_KEEP_CLIENTS)
-		  if $rollover->is_key_exposed;
-		my $has_earlier = $rollover->lost || $rollover->all_noted('trusts');
+		my $has_earlier = $rollover->all_noted('trusts');
 		return $rollover->is_settled && $has_earlier ? 'retire' : '';
 	}
 	if ($wanted_kind eq 'revoke')
@@ -226,8 +211,7 @@ sub needed_kind
 		my @trusted_earlier = noted('trusts', $notes);
 		my $ends_earlier = PgQuorum::Cluster::Rollover::unfinished_change_of($notes) eq 'revoke'
 		  || !@trusted_earlier;
-		my @lost_with_key = $rollover->lost;
-		return 'revoke' if @lost_with_key || !$is_new || !$ends_earlier;
+		return 'revoke' if !$is_new || !$ends_earlier;
 	}
 	return '' if $is_new || $rollover->is_under_way;
 	return 'routine';
@@ -237,11 +221,11 @@ sub needed_kind
 # has.  Returns the cause of a failure, or undef.
 sub distribute_authority
 {
-	my ($rollover, $records, $kind, @lost_names) = @_;
+	my ($rollover, $records, $kind) = @_;
 	my $authority =
 		$kind eq '' ? $rollover->own_authority
 	  : $kind eq 'retire' ? $rollover->sole_authority
-	  : $rollover->new_authority($kind, @lost_names);
+	  : $rollover->new_authority($kind);
 	my $has_same_members = sub {
 		my @present_records = PgQuorum::Command::Membership::current_members($rollover->{member});
 		return id_list(@present_records) eq id_list(@$records);
@@ -250,14 +234,14 @@ sub distribute_authority
 	return $cause;
 }
 
-# Make a change of the wanted kind.  @lost_names are noted as shut out.  Returns the survey which
-# shows that all present members have the new authority, or ends the command.
+# Make a change of the wanted kind.  Returns the survey which shows that all present members have
+# the new authority, or ends the command.
 #
 # Other commands may do the same at the same time, and there is no lock.  So each pass of the loop
 # reads all members' files again and does what is still needed.  The last pass only checks.
 sub change_authority
 {
-	my ($own, $option, $wanted_kind, @lost_names) = @_;
+	my ($own, $option, $wanted_kind) = @_;
 	my $old_id = authority_id($own);
 	my $last_problem = 'another command changes it too';
 	my ($has_begun, $has_announced_revoke, $has_distributed) = (0, 0, 0);
@@ -293,7 +277,7 @@ sub change_authority
 		$has_begun = 1;
 		$has_announced_revoke = 1 if $revokes;
 
-		my $problem = distribute_authority($rollover, \@records, $kind, @lost_names);
+		my $problem = distribute_authority($rollover, \@records, $kind);
 		if ($problem)
 		{
 			$last_problem = $problem;
@@ -330,8 +314,6 @@ sub report_on_clients
 		warning("clients whose ca.crt is from before the last $chain_length changes "
 			  . 'need the new one now');
 	}
-	say_line('Until then the old key can make certificates too. If it may have been copied, '
-		  . 'run "pg_quorum revoke --earlier-authorities" as soon as the clients have new files.');
 	return;
 }
 
@@ -351,7 +333,7 @@ sub report_change
 		warning("member \"$peer->{name}\" was left out, "
 			  . "and still trusts the old authority: $peer->{problem}");
 	}
-	say_line('If such a machine is lost, run "pg_quorum revoke --member NAME" now, '
+	say_line('If such a machine is lost, run "pg_quorum remove NAME" now, '
 		  . 'or the next change takes it in again.');
 	say_line('When they answer again, "pg_quorum renew --authority --keep-clients" here '
 		  . 'takes them in. Or copy '
@@ -476,58 +458,7 @@ sub renew
 }
 
 # ---------------------------------------------------------------------------
-# "revoke --member"
-
-# A member has joined under the name of a removed one.  It stays, and must get the new authority.
-sub keep_successor
-{
-	my ($successor, $option, $name) = @_;
-	my $hint = "If its machine is lost too, run \"pg_quorum remove $name\" first.";
-	if (!$successor->{report} && !$option->{force})
-	{
-		fail(
-			"the present member \"$name\" has joined later, "
-			  . "and does not answer: $successor->{problem}",
-			"Start it. $hint");
-	}
-	say_line("The present member \"$name\" has joined later, and stays. $hint");
-	return;
-}
-
-# Remove the member of a lost machine from the cluster, unless the notes say that it was removed.
-sub remove_lost_member
-{
-	my ($own, $option, $name) = @_;
-	my $rollover = survey_members($own);
-	my @peers = ($rollover->present, $rollover->absent);
-	my $named = first { $_->{name} eq $name || $_->{id} eq $name } @peers;
-	my @removed_names = ($rollover->lost, $rollover->all_noted('revoked'));
-	if (any { $_ eq $name } @removed_names)
-	{
-		keep_successor($named, $option, $name) if $named;
-		return;
-	}
-
-	# A removal by a recovery, by SQL or by etcd's API leaves no note.
-	if (!$named)
-	{
-		fail(
-			"the cluster has no member \"$name\"",
-			'Check the spelling. '
-			  . '"pg_quorum renew --authority" shuts out every machine that is no member.');
-	}
-	if ($named == $own)
-	{
-		fail("member \"$name\" is alive",
-			'To shut it out all the same, run this on another member, with --force.');
-	}
-	if ($named->takes_part && !$option->{force})
-	{
-		fail("member \"$name\" is alive", 'To shut it out all the same, add --force.');
-	}
-	PgQuorum::Command::Membership::remove($own->{member}, $option, $name);
-	return;
-}
+# "revoke --earlier-authorities"
 
 # The member as a PgQuorum::Cluster::Peers.  Ends the command if it cannot change the authority.
 sub own_peer
@@ -545,32 +476,6 @@ sub revoke_earlier
 	my ($member, $option) = @_;
 	change_authority(own_peer($member), $option, 'retire');
 	say_line('Only certificates of the present authority are accepted.');
-	return;
-}
-
-# The command "revoke --member": remove that member, and end the authority whose key it has.
-# $client is the command's argument, which must be missing.
-sub revoke
-{
-	my ($member, $option, $client) = @_;
-	my $name = $option->{member};
-	fail('name a client or --member, but not both') if defined $client;
-	fail("\"$name\" is not the name of a member") if $name !~ /\A[\w.-]+\z/a;
-	my $own = own_peer($member);
-	remove_lost_member($own, $option, $name);
-
-	# This is needed also if a machine of this name was shut out before: its successor may be lost.
-	my $rollover = change_authority($own, $option, 'revoke', $name);
-	report_change($rollover, $rollover->absent);
-
-	say_line("The old machine of \"$name\" is shut out of these members. This cannot be ended:");
-	say_line('  It keeps the data that it had, with the hashes of passwords. '
-		  . 'Change the secrets in the store, and the passwords.');
-	say_line('  It can pose as a member to clients that still have the old ca.crt.');
-	say_line('  It may have added roles, users or members. '
-		  . 'Check "pg_quorum role", quorum.users and "pg_quorum status".');
-	say_line("  Where etcd's API asks for no certificate, it is a client like any other. "
-		  . 'Tokens there end if you disable authentication and enable it again.');
 	return;
 }
 

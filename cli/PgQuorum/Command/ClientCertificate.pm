@@ -21,7 +21,10 @@ use PgQuorum::Base::Files;
 use PgQuorum::Base::Lock;
 use PgQuorum::Base::Ownership;
 use PgQuorum::Base::Pem;
+use PgQuorum::Cluster::Access;
 use PgQuorum::Cluster::Gateway;
+use PgQuorum::Cluster::Majority;
+use PgQuorum::Cluster::Registry;
 use PgQuorum::Command::Revoke;
 use PgQuorum::Command::Roles;
 use PgQuorum::Member::Certificates;
@@ -70,28 +73,20 @@ sub are_in_place
 }
 
 # If "$path.crt" and "$path.key" exist and belong together, returns the entries for
-# replace_files() that keep them with the suffix ".old".  Ends the command if that certificate
-# proves a later revocation than $stamp (see Revoke.pm), because the new one would be refused.
+# replace_files() that keep them with the suffix ".old".
 sub backups_of_earlier_files
 {
-	my ($path, $stamp) = @_;
+	my ($path) = @_;
 	return if !-f "$path.crt" || !-f "$path.key";
 	my $certificate = read_file("$path.crt");
 	my $key = read_file("$path.key");
-	my ($certificate_status, $serial_and_public_key) =
-	  capture(undef, $certificate, qw(openssl x509 -noout -serial -pubkey));
+	my ($certificate_status, $certified_key) =
+	  capture(undef, $certificate, qw(openssl x509 -noout -pubkey));
 	my ($key_status, $public_key) = capture(undef, $key, qw(openssl pkey -pubout -passin pass:));
 	return if $certificate_status != 0;
 
 	# A key with a passphrase cannot be compared, and is taken to be the right one.
-	return if $key_status == 0 && index($serial_and_public_key, $public_key) < 0;
-
-	if (PgQuorum::Command::Revoke::stamp_in_serial($serial_and_public_key) > $stamp)
-	{
-		fail(
-			"\"$path.crt\" was made after a revocation that this member does not know",
-			'Use a member that is up to date. After a recovery, repeat "pg_quorum revoke".');
-	}
+	return if $key_status == 0 && $certified_key ne $public_key;
 	return (
 		{ name => "$path.key.old", content => $key, mode => oct(600) },
 		{ name => "$path.crt.old", content => $certificate, mode => oct(600) });
@@ -115,7 +110,6 @@ sub verify_client_certificate
 sub example_url
 {
 	my ($member) = @_;
-	return 'URL' if !$member->is_running;
 	my %settings = PgQuorum::Cluster::Gateway::running_settings($member);
 	my @urls =
 	  PgQuorum::Base::ClientUrl::of_setting($settings{'pg_quorum.listen_client_urls'} // '');
@@ -156,7 +150,7 @@ sub check_request
 	return;
 }
 
-# Has the folder a certificate of the present authority that is not revoked, nor near its end?
+# Has the folder a certificate of the present authority that is accepted, and not near its end?
 sub is_current
 {
 	my ($member, $option, $name) = @_;
@@ -177,6 +171,7 @@ sub is_current
 	my ($key_status, $public_key) =
 	  capture(undef, read_file("$folder/$name.key"), qw(openssl pkey -pubout -passin pass:));
 	return 0 if $status != 0 || $key_status != 0 || index($serial_and_public_key, $public_key) < 0;
+	return 0 if !PgQuorum::Cluster::Registry::accepts($member->must_run, $certificate);
 	return PgQuorum::Command::Revoke::stamp_in_serial($serial_and_public_key) >=
 	  PgQuorum::Command::Revoke::last_stamp($member, $name);
 }
@@ -219,19 +214,24 @@ sub issue
 	my $days = days_of($option);
 	my $authority = PgQuorum::Member::Certificates::read_tls_file($member, 'ca.crt');
 	my $validity = PgQuorum::Member::Certificates::validity($authority, $days);
+	PgQuorum::Cluster::Majority::change($member->must_run, 'no certificate was made', '');
 	plan("A certificate for \"$name\" will be made in $folder, valid $validity.");
 	my $stamp = PgQuorum::Command::Revoke::last_stamp($member, $name);
 	my $serial = PgQuorum::Command::Revoke::serial_with_stamp($stamp);
 	my ($certificate, $key) =
 	  PgQuorum::Member::Certificates::for_client($member, $name, $days, $serial);
 	verify_client_certificate($member, $certificate);
+	PgQuorum::Cluster::Registry::add_client($member, $name, certificates_of($certificate));
+
+	# A member answers when it knows the record, so the client can use any at once.
+	PgQuorum::Cluster::Access::ask_members($member);
 
 	# The owner of the files may enter the folder, but not put links there for root to follow.
 	make_folder($folder, oct(defined $option->{user} ? 755 : 700));
 
 	# The lock is held until this function returns.
 	my $lock = PgQuorum::Base::Lock::on_folder($folder);
-	my @backups = backups_of_earlier_files("$folder/$name", $stamp);
+	my @backups = backups_of_earlier_files("$folder/$name");
 	my @new_files = (
 		client_file($option, "$folder/ca.crt", $authority, oct(644)),
 		client_file($option, "$folder/$name.key", $key, oct(600)),
@@ -255,12 +255,12 @@ sub require_readable
 		"Let it enter \"$folder\" and the folders above, as \"chmod a+x\" does, and repeat this.");
 }
 
-# "pg_quorum client-certificate NAME".  The member need not run.
+# "pg_quorum client-certificate NAME".  Ends the command if the member reaches no majority.
 sub command
 {
 	my ($member, $option, $name) = @_;
 	check_request($member, $option, $name);
-	PgQuorum::Command::Roles::make_role_for_certificate($member, $name) if $member->is_running;
+	PgQuorum::Command::Roles::make_role_for_certificate($member->must_run, $name);
 	my $has_backups = issue($member, $option, $name);
 	if ($has_backups)
 	{

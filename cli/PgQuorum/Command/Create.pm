@@ -29,6 +29,7 @@ use PgQuorum::Cluster::Links;
 use PgQuorum::Cluster::Others;
 use PgQuorum::Cluster::Peers;
 use PgQuorum::Cluster::Prefixes;
+use PgQuorum::Cluster::Registry;
 use PgQuorum::Cluster::Remains;
 use PgQuorum::Cluster::Remote;
 use PgQuorum::Cluster::Trust;
@@ -253,6 +254,7 @@ sub create
 	PgQuorum::Command::Restore::load_into_new_member($member, $option);
 	PgQuorum::Command::Auth::confine_restored_roles($member) if defined $option->{restore};
 	PgQuorum::Cluster::Peers::install_extension($member);
+	PgQuorum::Cluster::Registry::begin($member);
 
 	my $address = PgQuorum::Base::Address::with_port($member->{address}, $member->{port});
 	say_line("Member \"$name\" runs at $address.");
@@ -363,17 +365,19 @@ sub make_joining_member
 	fail('the address of a running member is missing') if !defined $host;
 	require_reachable_address($member, $host);
 	my $token = ask_token($option);
-	my $request = { token => $token, learner => $option->{learner} };
+	my $key = PgQuorum::Member::Certificates::new_key();
+	my $request = { token => $token, key => $key, learner => $option->{learner} };
 	$request->{keeps_authority} = require_own_cluster($member, $token);
 	check_machine($member, $option, 'a further one');
 	reserve_member($member);
-	my $initial_cluster = PgQuorum::Cluster::Trust::ask_admission($member, $host, $port, $request);
+	my $admission = PgQuorum::Cluster::Trust::ask_admission($member, $host, $port, $request);
 
 	# From now on, "create" must not take the member for its own (Remains.pm).
-	write_file($member->file('admitted'), '', oct(644));
-	make_certificate($member, $option);
+	# The file keeps the registry until there is a data directory.
+	write_file($member->file('admitted'), $admission->{registry}, oct(644));
+	make_certificate($member, $option, key => $key, vouchers => $admission->{vouchers});
 	$member->make(
-		'pg_quorum.initial_cluster' => $initial_cluster,
+		'pg_quorum.initial_cluster' => $admission->{members},
 		'pg_quorum.initial_cluster_state' => 'existing',
 		wanted_gateway_settings($member, $option));
 	return;
@@ -577,6 +581,8 @@ sub join_cluster
 
 	# The server must not inherit the token.
 	delete $ENV{PG_QUORUM_TOKEN};
+	PgQuorum::Cluster::Registry::hand_over($member, read_file($member->file('admitted')))
+	  if -e $member->file('admitted');
 	$member->start;
 	compare_settings($member, $option, $host, $port) if $member->stage;
 	$member->set_up;

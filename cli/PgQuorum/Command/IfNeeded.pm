@@ -83,15 +83,11 @@ sub is_shut_out
 		fail('"revoke" does not take --if-needed for a client',
 			'The cluster does not know whether it has got a certificate since.');
 	}
+	return PgQuorum::Command::Membership::is_shut_out($member, $option->{member})
+	  if defined $option->{member};
 	my $survey = PgQuorum::Command::Authority::survey_members(
 		PgQuorum::Cluster::Peers->own($member->must_run));
-	return 0 if !$survey->is_settled || $survey->all_noted('left-out');
-	return !$survey->lost && !$survey->all_noted('trusts') if $option->{'earlier-authorities'};
-
-	my $name = $option->{member};
-	return 0 if any { $_ eq $name } $survey->lost;
-	return 0 if any { $_->{name} eq $name } $survey->absent;
-	return any { $_ eq $name } $survey->all_noted('revoked');
+	return $survey->is_settled && !$survey->all_noted('left-out') && !$survey->all_noted('trusts');
 }
 
 # Has the member the address and the URLs of the options, and a certificate that lasts?
@@ -130,7 +126,7 @@ sub is_renewed
 	my $survey =
 	  PgQuorum::Command::Authority::survey_members(PgQuorum::Cluster::Peers->own($member));
 	return 0 if !$survey->is_settled || $survey->all_noted('left-out');
-	return !$survey->is_key_exposed && !finds($member, 'authority');
+	return !finds($member, 'authority');
 }
 
 sub has_left

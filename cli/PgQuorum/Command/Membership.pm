@@ -1,4 +1,5 @@
-# PgQuorum::Command::Membership - the commands "remove", "replace", "leave", "promote" and "transfer".
+# PgQuorum::Command::Membership - the commands "remove", "replace", "leave", "promote", "transfer"
+# and "revoke --member".
 #
 # They change the members, or the leader, of a cluster that has a majority.  The leader refuses
 # a change that would cost the majority.
@@ -21,10 +22,11 @@ use JSON::PP;
 use List::Util qw(any first);
 use PgQuorum::Base::Common;
 use PgQuorum::Base::Error;
+use PgQuorum::Base::Pem;
 use PgQuorum::Cluster::Judge;
-use PgQuorum::Cluster::Lost;
 use PgQuorum::Cluster::Majority;
 use PgQuorum::Cluster::Peers;
+use PgQuorum::Cluster::Registry;
 use PgQuorum::Command::Actions;
 use PgQuorum::Command::Departure;
 use PgQuorum::Member::Certificates;
@@ -94,12 +96,10 @@ sub try_removal
 	return $error;
 }
 
-# Remove the member of another machine, after noting that its machine keeps the key of the
-# certificate authority.  Ends the command if the cluster refuses.
+# Remove the member of another machine.  Ends the command if the cluster refuses.
 sub remove_other_member
 {
 	my ($member, $option, $target) = @_;
-	PgQuorum::Cluster::Lost::note_lost($member, $target);
 	my $error = try_removal($member, $option, $target);
 	if ($error)
 	{
@@ -109,6 +109,17 @@ sub remove_other_member
 			'See "pg_quorum doctor".');
 	}
 	return;
+}
+
+# After the removal of the member with this name: say whether its machine is shut out.
+sub report_access
+{
+	my ($member, $name) = @_;
+	return if !PgQuorum::Cluster::Registry::applies($member);
+	my $obstacle = PgQuorum::Cluster::Registry::shut_out($member, $name);
+	return say_line('Its machine has no access any more.') if !defined $obstacle;
+	return warning("its machine still has access, because $obstacle\n"
+		  . "Hint: Mend that, and run \"pg_quorum revoke --member $name\".");
 }
 
 # "pg_quorum remove NAME": ask the user, and remove the member with this name or id.  Ends the
@@ -129,20 +140,79 @@ sub remove
 	my $standing = $assessment->{standing} // '';
 	my $although = $standing eq 'works' || $standing eq 'fresh' ? ', although it works' : '';
 	plan(   "Member \"$name\" will be removed from the cluster$although. "
-		  . 'It can come back only with a fresh copy of the data.');
+		  . 'It can come back only with a token, and a fresh copy of the data.');
 	plan($assessment->{cause}) if $assessment->{safe};
+	PgQuorum::Cluster::Registry::announce_enforcement($member);
 	confirm($option);
 
 	remove_other_member($member, $option, $target);
 	my $report = "Member \"$name\" is removed.";
 	if (!$member->is_launched)
 	{
-		$report .= ' Its machine still has data and keys of the cluster, '
-		  . 'which "pg_quorum leave" and then "pg_quorum destroy" remove there.';
+		$report .= ' "pg_quorum leave" and then "pg_quorum destroy" remove its data there.';
 	}
 	say_line($report);
-	PgQuorum::Cluster::Lost::advise_revoke($member, $option, $target->{name} || $name);
+	report_access($member, $target->{name} || $name);
 	return;
+}
+
+# Is a machine of this name known that is no member, or had a successor?  @records are the registry's.
+sub has_former_machine
+{
+	my ($member, $name, @records) = @_;
+	return 1
+	  if any { $_->{name} eq $name && ($_->{kind} eq 'removal' || $_->{has_ended}) } @records;
+	my %is_member = map { ($_->{id} => 1) } current_members($member);
+	my $notes = notes_of(PgQuorum::Member::Certificates::read_tls_file($member, 'ca.key'));
+	return any { /\A(\S+) \Q$name\E\z/ && !$is_member{$1} } noted('lost', $notes);
+}
+
+# "pg_quorum revoke --member NAME": end the access of a machine that no removal has ended, as after
+# a recovery or an upgrade.  A member of this name is removed, unless it is that machine's successor.
+sub revoke
+{
+	my ($member, $option) = @_;
+	my $name = $option->{member};
+	my $named = first { $_->{name} eq $name || $_->{id} eq $name } current_members($member);
+	fail("member \"$member->{name}\" has certificates that pg_quorum has not made")
+	  if !PgQuorum::Cluster::Registry::applies($member);
+	my @records = PgQuorum::Cluster::Registry::records($member);
+	if ($named && !has_former_machine($member, $name, @records))
+	{
+		fail("member \"$name\" is alive",
+			'To shut it out all the same, run this on another member, with --force.')
+		  if $named->{is_self} || (!$option->{force} && answers_this_machine($member, $named));
+		return remove($member, $option, $name);
+	}
+	if (PgQuorum::Cluster::Registry::are_enforced(@records)
+		&& !any { $_->{kind} ne 'client' && $_->{name} eq $name } @records)
+	{
+		fail("the cluster has no member \"$name\", and no key of one", 'Check the spelling.')
+		  if !has_former_machine($member, $name, @records);
+	}
+
+	plan("The machine that was member \"$name\" will be shut out.");
+	plan(   "The present member \"$name\" has joined later, and stays. "
+		  . "If its machine is lost too, run \"pg_quorum remove $name\".")
+	  if $named;
+	PgQuorum::Cluster::Registry::announce_enforcement($member);
+	confirm($option);
+	my $obstacle = PgQuorum::Cluster::Registry::shut_out($member, $name);
+	fail("the machine still has access, because $obstacle", 'Mend that, and repeat this command.')
+	  if defined $obstacle;
+	say_line('Its machine has no access any more.');
+	return;
+}
+
+# Has "revoke --member" nothing to do for this name?
+sub is_shut_out
+{
+	my ($member, $name) = @_;
+	my $is_member = any { $_->{name} eq $name || $_->{id} eq $name } current_members($member);
+	my @records = PgQuorum::Cluster::Registry::records($member);
+	return 0 if !PgQuorum::Cluster::Registry::are_enforced(@records);
+	return 0 if !has_former_machine($member, $name, @records);
+	return $is_member || !PgQuorum::Cluster::Registry::has_keys($name, @records);
 }
 
 # Does the target answer this machine, as a member that takes part in a cluster?
@@ -204,6 +274,7 @@ sub confirm_replacement
 	}
 	plan(   "Member \"$name\" $state. "
 		  . 'It will be removed from the cluster, so that a new one can join with its name.');
+	PgQuorum::Cluster::Registry::announce_enforcement($member);
 	confirm($option);
 	return;
 }
@@ -233,7 +304,7 @@ sub replace
 
 	say_line("Member \"$name\" is removed. "
 		  . 'If its machine is used again, run "pg_quorum destroy" there first.');
-	PgQuorum::Cluster::Lost::advise_revoke($member, $option, $name);
+	report_access($member, $name);
 	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
 	if ($urls ne '')
 	{
@@ -261,6 +332,7 @@ sub remove_local_member
 
 	my $assessment = PgQuorum::Cluster::Judge::require_safe($member, $option, 'remove');
 	plan($assessment->{cause}) if $assessment->{safe};
+	confirm($option) if PgQuorum::Cluster::Registry::announce_enforcement($member);
 	my $error = try_removal($member, $option, { id => $id });
 	if ($error && $member->role ne 'removed')
 	{
@@ -279,7 +351,7 @@ sub leave
 	remove_local_member($member, $option);
 	$member->stop;
 
-	# A new authority replaces all keys with which this machine could log in to the others.
+	# With the old authority's key, the machine could pose as a member to clients.
 	PgQuorum::Member::Certificates::make($member, authority => 1);
 	PgQuorum::Command::Departure::note($member);
 	say_line("Member \"$member->{name}\" has left the cluster. "

@@ -29,6 +29,7 @@ use PgQuorum::Cluster::Diagnosis;
 use PgQuorum::Cluster::Gateway;
 use PgQuorum::Cluster::Judge;
 use PgQuorum::Cluster::Peers;
+use PgQuorum::Cluster::Registry;
 use PgQuorum::Cluster::Trust;
 use PgQuorum::Command::Restart;
 use PgQuorum::Command::Serve;
@@ -480,6 +481,7 @@ sub renew_and_restart
 		authority => $option->{authority},
 		urls => $urls,
 		hosts => \@hosts);
+	PgQuorum::Cluster::Registry::check_own_key($member);
 
 	# Unlike a reload, a restart ends the sessions that began with other certificates.
 	$member->pause;

@@ -15,6 +15,7 @@
 #   founder     its name and conninfo, and the mark, cluster_id and role that it has reported
 #   followers   an array with the same for each follower
 #   missing     an array of names
+#   removed     an array with the names of those whose removal the founder has not applied yet
 #   has_all     1 if the founder has all acknowledged writes, else 0
 #
 # The founder forgets the old members.  So the plan is written to the file "recovery" before
@@ -194,6 +195,7 @@ sub refuse_on_removed_member
 	my $message = 'this member was removed from its cluster';
 	my $hint = 'Run "pg_quorum recover" on one of the members, or "pg_quorum rejoin" here.';
 	my $has_other_copy = any { $_->members && $_->reported('role') ne 'removed' } @others;
+	$has_other_copy ||= any { ($_->{reason} // '') eq 'machine_removed' } @others;
 	fail($message, $hint) if $has_other_copy;
 	refuse_unless_forced($option, $message, $hint);
 	return;
@@ -498,7 +500,8 @@ sub make_plan
 	my @others = $local->survey($local->members, former_members($local));
 	my @survivors = find_survivors($local, $option, @others);
 	my @removed_peers = grep { $_ != $local && is_removed($_, @survivors) } @survivors;
-	refuse_on_removed_member($option, @others) if is_removed($local, @survivors);
+	my $is_refused = any { ($_->{reason} // '') eq 'machine_removed' } @others;
+	refuse_on_removed_member($option, @others) if $is_refused || is_removed($local, @survivors);
 	refuse_if_cluster_works($local, $option, @survivors);
 	refuse_if_other_authority_answers($local, $option, @others);
 	refuse_if_log_is_unknown($option, @others);
@@ -521,10 +524,13 @@ sub make_plan
 
 	my ($followers, $missing, $removed_names) =
 	  classify_members($founder, \@survivors, \@removed_peers);
+	my %is_known_as_removed = map { ($_->{name} => 1) } @removed_peers;
 	my %plan = (
 		founder => plan_entry($founder),
 		followers => [ map { plan_entry($_) } @$followers ],
 		missing => [ map { $_->{name} } @$missing ],
+		removed =>
+		  [ grep { $founder->record_of($_) && !$is_known_as_removed{$_} } @$removed_names ],
 		has_all => has_all_writes($founder, @survivors));
 
 	my @lines = map { describe_survivor($_) } @survivors;
@@ -669,10 +675,8 @@ sub report_result
 	return if !@{ $plan->{missing} };
 
 	my $missing_names = join(', ', @{ $plan->{missing} });
-	say_line("The missing machines still have the authority's key. "
-		  . 'If none comes back, "pg_quorum renew --authority" shuts them all out. '
-		  . 'That cuts off clients with certificates; with --keep-clients it takes further steps.');
 	say_line("If one of $missing_names comes back, run \"pg_quorum rejoin\" there. "
+		  . 'If it is lost, "pg_quorum revoke --member NAME" ends its access. '
 		  . 'To add new machines, run "pg_quorum token".');
 	return;
 }
@@ -717,6 +721,13 @@ sub recover
 	{
 		fail("member \"$founder->{name}\" has founded the cluster, but has no leader now",
 			'See "pg_quorum doctor".');
+	}
+
+	# The founding has made the entries of their removals void.
+	for my $name (@{ $plan->{removed} // [] })
+	{
+		next if defined $founder->call('put_on_record', 'removal', $name);
+		warning("the machine of \"$name\" still has access; see \"pg_quorum revoke --member\"");
 	}
 	if (!@problems && !await_votes($founder, $plan))
 	{

@@ -2,7 +2,8 @@
 # copy of the data.
 #
 # The member may be quarantined, damaged, removed, or left behind by a recovery.  The extension
-# keeps the old data until a leader has taken the member in, so every step can be repeated.
+# keeps the old data until a leader has taken the member in, so every step can be repeated.  The
+# others refuse the key of a removed member, so that first gets a new one, with a token.
 #
 # After a recovery by mistake, the member's own cluster may work beside the one that it shall join.
 # Then its cluster is given up: all of its members join the other one, and this member last.
@@ -31,10 +32,12 @@ use PgQuorum::Base::Common;
 use PgQuorum::Cluster::Diagnosis;
 use PgQuorum::Cluster::Lineage qw(names lineage finding are_together are_related lost_writes_warning
   former_members members_of_ancestors has_other_authority move_into_cluster LOST_ACCESS);
-use PgQuorum::Cluster::Lost;
 use PgQuorum::Cluster::Peers;
 use PgQuorum::Cluster::Prefixes;
+use PgQuorum::Cluster::Trust;
+use PgQuorum::Command::Create;
 use PgQuorum::Member;
+use PgQuorum::Member::Certificates;
 
 # How long the cluster has for an election, and to reach the member
 use constant WAIT_SECONDS => 30;
@@ -123,6 +126,43 @@ sub record_of_argument
 	return { name => $address, conninfo => "host=$host port=$port" };
 }
 
+# Has the peer refused this machine's key?
+sub has_shut_out
+{
+	my ($peer) = @_;
+	return !$peer->{report} && any { $_ eq ($peer->{reason} // '') } qw(machine_removed unrecorded);
+}
+
+# Have the cluster of these peers, which refuse this machine, admit it with a token.  The member
+# restarts with a new key, and keeps its data for now.
+sub get_admitted
+{
+	my ($local, $option, @peers) = @_;
+	my $member = $local->{member};
+	plan(   "This machine was removed from the cluster of \"$peers[0]{name}\", and can come back "
+		  . 'only with a token. Its data will be replaced by a copy.');
+	confirm($option);
+	my $token = PgQuorum::Command::Create::ask_token($option);
+
+	# The server must not inherit the token.
+	delete $ENV{PG_QUORUM_TOKEN};
+	my $inviter =
+	  first { PgQuorum::Cluster::Trust::takes_token($member, $_->{server}, $token) } @peers;
+	$inviter //= $peers[0];
+	my $key = PgQuorum::Member::Certificates::new_key();
+	my $request = { token => $token, key => $key };
+	$request->{keeps_authority} = PgQuorum::Cluster::Trust::is_of_authority($member, $token);
+	my $admission =
+	  PgQuorum::Cluster::Trust::ask_admission($member, @$inviter{qw(host port)}, $request);
+	PgQuorum::Member::Certificates::make(
+		$member,
+		key => $key,
+		vouchers => $admission->{vouchers},
+		urls => $member->sql('SHOW pg_quorum.listen_client_urls'));
+	$member->pause;
+	return;
+}
+
 # The contact at the record that the user has named.  Returns undef if no working cluster answers
 # there, and the command may look for one itself.  Ends the command if it may not.
 sub find_named_contact
@@ -131,6 +171,7 @@ sub find_named_contact
 	my $peer = PgQuorum::Cluster::Peers->at($local->{member}, $named);
 	if (!$peer->ask)
 	{
+		return if has_shut_out($peer);
 		if (has_other_authority($peer))
 		{
 			fail(
@@ -668,7 +709,6 @@ sub join_cluster
 
 	PgQuorum::Cluster::Prefixes::take_missing($prefixes);
 
-	my $former_id = $local->reported('member_id');
 	progress('asking to join');
 	register_with_cluster($local, $contact, $listed, $is_learner);
 
@@ -689,9 +729,6 @@ sub join_cluster
 		}
 	}
 	await_data($local, $is_learner, $contact);
-
-	# The machine of a removed member was noted as lost.
-	PgQuorum::Cluster::Lost::remove_lost_note($member, $former_id) if !$listed;
 	return !@problems;
 }
 
@@ -701,7 +738,7 @@ sub join_cluster
 # member of its former cluster has not.
 sub rejoin
 {
-	my ($member, $option, $address) = @_;
+	my ($member, $option, $address, $is_admitted) = @_;
 	my $named = record_of_argument($address);
 	$member->start;
 	my $local = PgQuorum::Cluster::Peers->own($member);
@@ -715,6 +752,13 @@ sub rejoin
 	my @records = (known_members($local), former_members($local));
 	push(@records, $named) if $named;
 	my @others = $local->survey(@records);
+	my @refusing = $contact || $is_admitted ? () : grep { has_shut_out($_) } @others;
+	my $is_named_refusing = $named && any { $_->is_at($named->{conninfo}) } @refusing;
+	if ($is_named_refusing || (@refusing && !contacts_among($local, @others)))
+	{
+		get_admitted($local, $option, @refusing);
+		return rejoin($member, $option, $address, 1);
+	}
 
 	# A member that has just been started has yet to find its leader.
 	my $has_active_peer = any { $_->takes_part && are_together($local, $_) } @others;

@@ -1,6 +1,6 @@
 # PgQuorum::Command::Revoke - the command "revoke", and the serial numbers of clients' certificates.
 #
-# Nobody has a list of the certificates that were issued, so they are revoked by the client's
+# The registry lacks the certificates of other authorities, so all are revoked by the client's
 # name.  Each revocation has a "stamp", a time in microseconds since 1970 that is higher than that
 # of the revocation before.  The members refuse a certificate whose stamp is lower
 # (src/member/trust/revocations.c).
@@ -23,6 +23,7 @@ use PgQuorum::Cluster::Access;
 use PgQuorum::Cluster::Connected;
 use PgQuorum::Cluster::Majority;
 use PgQuorum::Command::Authority;
+use PgQuorum::Command::Membership;
 use PgQuorum::Command::Roles;
 
 # How such a serial number begins, in hexadecimal
@@ -133,8 +134,13 @@ sub command
 		  if defined($name // $option->{member});
 		return PgQuorum::Command::Authority::revoke_earlier($member, $option);
 	}
-	return PgQuorum::Command::Authority::revoke($member, $option, $name)
-	  if defined $option->{member};
+	if (defined $option->{member})
+	{
+		fail('name a client or --member, but not both') if defined $name;
+		fail("\"$option->{member}\" is not the name of a member")
+		  if $option->{member} !~ /\A[\w.-]+\z/a;
+		return PgQuorum::Command::Membership::revoke($member, $option);
+	}
 	$member->must_run;
 	return list_revocations($member) if !defined $name;
 	return revoke_client($member, $option, $name);

@@ -28,7 +28,8 @@ package PgQuorum::Member::Certificates;
 
 use strict;
 use warnings;
-use List::Util qw(any uniq);
+use Digest::SHA qw(sha256_hex);
+use List::Util qw(any head uniq);
 use PgQuorum::Base::Address;
 use PgQuorum::Base::Common;
 use PgQuorum::Base::Lock;
@@ -48,6 +49,9 @@ use constant VALID_FROM => '000101000000Z';
 # This command prints a new key.  openssl does not notice if it cannot write a file.
 use constant NEW_KEY => qw(openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256);
 
+# So many vouchers of a certificate count; see src/authority/credential.c.
+use constant VOUCHERS => 8;
+
 # Java searches for a way through so many authorities at most.
 use constant JAVA_PATH_LENGTH => 5;
 
@@ -58,7 +62,7 @@ use constant JAVA_PATH_LENGTH => 5;
 #   successor   the same, signed by the authority before it
 #   retired     an old authority that vouches for clients only, and not for the role of members
 #   client      a client
-#   member      a member.  It must be the last, since begin_work() appends the hosts.
+#   member      a member.  It must be the last, since the hosts and the vouchers are appended.
 my $CONFIG = <<'CONFIG';
 [ca]
 default_ca = signing
@@ -152,6 +156,44 @@ sub install
 }
 
 # ---------------------------------------------------------------------------
+# Keys of members.  Other members know a key by its digest, or by the "vouchers" in its certificate:
+# signatures of keys that they know (src/member/registry/README.md).
+
+sub new_key
+{
+	return run(undef, undef, NEW_KEY);
+}
+
+# Returns the SHA-256 of a key's public part, in hexadecimal.
+sub key_digest
+{
+	my ($key) = @_;
+	return sha256_hex(run(undef, $key, qw(openssl pkey -pubout -outform DER)));
+}
+
+# Sign for a new key with the member's present one.  Returns that voucher, and then those of the
+# present key; nothing if that cannot be read.
+sub vouch
+{
+	my ($member, $key) = @_;
+	my $user = $member->{user};
+	my $own_key = $member->file('tls/member.key');
+	my @read = (qw(openssl pkey -pubout -outform DER -passin pass: -in), $own_key);
+	my ($status, $public_key) = capture($user, undef, @read);
+	return if $status != 0;
+
+	my $statement = 'pg_quorum member key ' . pack('H*', key_digest($key));
+	($status, my $signature) = capture($user, $statement, qw(openssl dgst -sha256 -sign), $own_key);
+	return if $status != 0;
+
+	my @print = (qw(openssl x509 -noout -ext nsComment -in), $member->file('tls/member.crt'));
+	my (undef, $comment) = capture($user, undef, @print);
+	my ($earlier) = $comment =~ /^ +vouched (.*)/m;
+	return (join('.', map { unpack('H*', $_) } $public_key, $signature),
+		split(' ', $earlier // ''));
+}
+
+# ---------------------------------------------------------------------------
 # The folder "work"
 
 sub work_folder
@@ -219,14 +261,13 @@ sub signer_options
 	return ('-cert', "$name.crt", '-keyfile', "$name.key");
 }
 
-# Make NAME.key in "work", and a request for a certificate of it.  Returns the key.
+# Write a key to NAME.key in "work", and make a request for a certificate of it.
 sub make_request
 {
-	my ($member, $name, $common_name) = @_;
-	my $key = run(undef, undef, NEW_KEY);
+	my ($member, $name, $common_name, $key) = @_;
 	write_work_file($member, "$name.key", $key);
 	run_openssl($member, qw(req -new -out request -subj), "/CN=$common_name", '-key', "$name.key");
-	return $key;
+	return;
 }
 
 # Sign the last request, with the extensions in a section of $CONFIG.  Returns the certificate.
@@ -247,18 +288,26 @@ sub issue_authority
 
 	# Each has its own name, since clients look for the signer of a certificate by that.
 	my $name = sprintf('%s %08x', PgQuorum::Base::Pem::AUTHORITY, rand(2**32));
-	my $key = make_request($member, 'ca', $name);
+	my $key = new_key();
+	make_request($member, 'ca', $name, $key);
 	my $root = sign_request($member, 'authority', qw(-selfsign -keyfile ca.key));
 	return { root => $root, key => $key };
 }
 
-# Returns a new certificate for a member, and its key, which is also in member.key of "work".
+# Returns a new certificate for a member's key, which is written to member.key of "work".
 sub issue_member_certificate
 {
-	my ($member, $signer_name) = @_;
-	my $key = make_request($member, 'member', 'quorum_peer');
-	my $certificate = sign_request($member, 'member', signer_options($signer_name));
-	return ($certificate, $key);
+	my ($member, $signer_name, $key, @vouchers) = @_;
+	make_request($member, 'member', 'quorum_peer', $key);
+
+	# They may come from another machine, and go into openssl's configuration.
+	my $list = join(' ', head(VOUCHERS, grep { /\A[\da-f]+\.[\da-f]+\z/a } @vouchers));
+	if ($list ne '')
+	{
+		my $config = read_file(work_folder($member) . '/config', $member->{user});
+		write_work_file($member, 'config', $config . "nsComment = vouched $list\n");
+	}
+	return sign_request($member, 'member', signer_options($signer_name));
 }
 
 # ---------------------------------------------------------------------------
@@ -292,6 +341,8 @@ sub chain_text
 #   authority   make a new authority first
 #   hosts       a reference to those for which it is valid, in place of the member's address
 #   urls        of the gateway, for whose hosts it is valid too
+#   key, vouchers
+#               for a member that joins: its key, and a reference to those that it has got
 sub make
 {
 	my ($member, %with) = @_;
@@ -314,7 +365,9 @@ sub make
 		$ca = 'work/ca';
 	}
 
-	my ($certificate) = issue_member_certificate($member, "../$ca");
+	my $key = $with{key} // new_key();
+	my @vouchers = $with{key} ? @{ $with{vouchers} } : vouch($member, $key);
+	my $certificate = issue_member_certificate($member, "../$ca", $key, @vouchers);
 	my $notes = notes_of(read_tls_file($member, "$ca.key"));
 	my @trusted = certificates_of(read_tls_file($member, "$ca.crt"));
 	write_work_file($member, 'member.crt', chain_text($certificate, $notes, @trusted));
@@ -356,18 +409,18 @@ sub make_successor
 	return ($new_authority, $cross_signed, certificates_of($retired_pem));
 }
 
-# Returns a certificate of this authority for the hosts of a member's old certificate, and its key.
-# The caller must call end_work().
+# Returns a certificate of this authority for a new key, and for the hosts of a member's old
+# certificate.  The caller must call end_work().
 sub reissue
 {
-	my ($member, $authority, $old_certificate) = @_;
+	my ($member, $authority, $old_certificate, $key, @vouchers) = @_;
 	my $names = run(undef, as_pem($old_certificate), qw(openssl x509 -noout -ext subjectAltName));
 	my @printed_hosts = $names =~ /(?:DNS|IP Address):([\w.:*-]+)/ag;
 
 	# alternative_names() must recognize the loopback, or it would add that a second time.
 	my @hosts = map { $_ eq '0:0:0:0:0:0:0:1' ? '::1' : $_ } @printed_hosts;
 	begin_work_with_signer($member, $authority, @hosts);
-	return issue_member_certificate($member, 'signer');
+	return issue_member_certificate($member, 'signer', $key, @vouchers);
 }
 
 # Returns a secret, encrypted for the owner of a certificate, as CMS in DER.
@@ -443,7 +496,7 @@ sub self_signed
 	# The old certificate goes first, so that no interruption leaves it beside the new key.
 	make_folder($folder, oct(700));
 	remove_file($certificate_path);
-	my $key = run(undef, undef, NEW_KEY);
+	my $key = new_key();
 	write_file($key_path, $key, oct(600));
 	my @options = ('-days', $days, '-key', $key_path, '-addext', alternative_names(@hosts));
 	my $pem = run(undef, undef, qw(openssl req -x509 -new -subj /O=etcd), @options);

@@ -180,7 +180,7 @@ SQL
 	}
 	return (
 		"member \"$self->{name}\" was removed from its cluster, and still has its old data",
-		'Run "pg_quorum rejoin", which replaces the data. ' . $self->AFTER_LEAVE);
+		'Run "pg_quorum rejoin", which needs a token and replaces the data. ' . $self->AFTER_LEAVE);
 }
 
 # Wait until the member knows a leader.  Ends the command after $seconds, or as soon as there is

@@ -36,6 +36,7 @@
 #include "gateway/transport/timer.h"
 #include "gateway/transport/tls.h"
 #include "member/process/launcher.h"
+#include "member/registry/registry.h"
 #include "member/trust/client_identity.h"
 #include "member/trust/crl.h"
 #include "member/trust/revocations.h"
@@ -65,6 +66,7 @@
 #define CAUSES_PER_MINUTE	8
 
 static List *revocations = NIL;
+static const Quorum__Registry *registry = NULL;
 static CrlFile *crl_file;		/* in etcd's place; else OpenSSL has the lists */
 static SSL_CTX *context;
 static KnownClient refused;		/* by the present step of a handshake */
@@ -202,9 +204,19 @@ has_allowed_host(X509 *certificate)
 }
 
 void
-tls_set_revocations(List *list)
+tls_set_revocations(List *list, const Quorum__Registry *records)
 {
 	revocations = list;
+	registry = records;
+}
+
+static RegistryVerdict
+consult_registry(const STACK_OF(X509) *chain)
+{
+	Credential	credential = credential_of_chain(chain);
+
+	return registry != NULL ? registry_judge(registry, &credential) :
+		REGISTRY_ACCEPTS;
 }
 
 static bool
@@ -222,17 +234,26 @@ tls_is_revoked(const Tls *tls)
 	bool		revoked = is_revoked(certificate);
 
 	X509_free(certificate);
-	return revoked;
+	return revoked ||
+		consult_registry(SSL_get0_verified_chain(ssl_of(tls))) != REGISTRY_ACCEPTS;
 }
 
-static bool
-chain_is_revoked(X509_STORE_CTX *ctx)
+/* Why we refuse a chain that OpenSSL has verified, or X509_V_OK */
+static int
+objection_to_chain(X509_STORE_CTX *ctx)
 {
-	if (is_revoked(X509_STORE_CTX_get0_cert(ctx)))
-		return true;
-	return crl_file != NULL &&
-		crl_revokes(crl_file, X509_STORE_CTX_get0_chain(ctx),
-					X509_STORE_CTX_get0_untrusted(ctx));
+	RegistryVerdict verdict = consult_registry(X509_STORE_CTX_get0_chain(ctx));
+
+	if (verdict == REGISTRY_REMOVED ||
+		is_revoked(X509_STORE_CTX_get0_cert(ctx)) ||
+		(crl_file != NULL &&
+		 crl_revokes(crl_file, X509_STORE_CTX_get0_chain(ctx),
+					 X509_STORE_CTX_get0_untrusted(ctx))))
+		return X509_V_ERR_CERT_REVOKED;
+	if (verdict == REGISTRY_UNRECORDED)
+		return X509_V_ERR_APPLICATION_VERIFICATION;
+	return has_allowed_host(X509_STORE_CTX_get0_cert(ctx)) ? X509_V_OK :
+		X509_V_ERR_HOSTNAME_MISMATCH;
 }
 
 /*
@@ -243,17 +264,13 @@ judge_chain(int ok, X509_STORE_CTX *ctx)
 {
 	int			depth = X509_STORE_CTX_get_error_depth(ctx);
 
-	if (ok && depth == 0 && chain_is_revoked(ctx))
-	{
-		X509_STORE_CTX_set_error(ctx, X509_V_ERR_CERT_REVOKED);
-		return 0;
-	}
 	if (ok)
 	{
-		if (depth > 0 || has_allowed_host(X509_STORE_CTX_get0_cert(ctx)))
-			return 1;
-		X509_STORE_CTX_set_error(ctx, X509_V_ERR_HOSTNAME_MISMATCH);
-		return 0;
+		int			objection = depth > 0 ? X509_V_OK : objection_to_chain(ctx);
+
+		if (objection != X509_V_OK)
+			X509_STORE_CTX_set_error(ctx, objection);
+		return objection == X509_V_OK;
 	}
 	switch (X509_STORE_CTX_get_error(ctx))
 	{
@@ -661,6 +678,8 @@ refusal_of(long verdict, unsigned long error)
 			return REFUSAL_NOT_YET_VALID;
 		case X509_V_ERR_CERT_REVOKED:
 			return REFUSAL_REVOKED;
+		case X509_V_ERR_APPLICATION_VERIFICATION:
+			return REFUSAL_UNRECORDED;
 		case X509_V_ERR_CERT_SIGNATURE_FAILURE:
 		case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 		case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
@@ -686,6 +705,8 @@ report_handshake(SSL *ssl)
 
 	if (refusal != REFUSAL_NONE)
 		clients_refuse(&client, refusal);
+	if (refusal == REFUSAL_UNRECORDED)
+		cause = "the cluster has no record of this certificate";
 #ifdef SSL_R_UNEXPECTED_EOF_WHILE_READING
 	if (ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
 		return;

@@ -13,6 +13,7 @@
 #ifndef PGQ_GATEWAY_TLS_H
 #define PGQ_GATEWAY_TLS_H
 
+#include "command.pb-c.h"
 #include "member/shmem/clients.h"
 
 typedef struct Tls Tls;
@@ -48,8 +49,8 @@ extern const char *tls_problem(void);
  */
 extern const char *tls_trial(bool as_old_client);
 
-/* Refuse handshakes by these revocations, which the caller must keep */
-extern void tls_set_revocations(List *list);
+/* Refuse handshakes by these revocations and records; the caller keeps them */
+extern void tls_set_revocations(List *list, const Quorum__Registry *records);
 
 /* Would they refuse the certificate that this client has shown? */
 extern bool tls_is_revoked(const Tls *tls);

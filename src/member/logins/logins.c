@@ -232,6 +232,7 @@ read_wanted(void)
 
 		wanted.logins = policy_read_logins(store);
 		wanted.file.revocations = policy_read_revocations(store);
+		wanted.file.registry = policy_read_registry(store);
 		has_notes = logins_applied_read(&wanted.applied);
 		if (!has_notes)
 			wanted.applied = role_notes_assume(wanted.logins, wanted.file.roles,

@@ -29,6 +29,7 @@
 #include "utils/builtins.h"
 
 #include "member/logins/logins_file.h"
+#include "member/registry/registry_file.h"
 #include "store/policy.h"
 
 #define LOGINS_FILE		"pg_quorum.logins"
@@ -125,6 +126,7 @@ logins_file_is(const LoginsFile *contents)
 	LoginsFile	present = logins_file_read();
 
 	return !present.damaged &&
+		(contents->registry == NULL || registry_file_is(contents->registry)) &&
 		strcmp(as_lines(&present), as_lines(contents)) == 0;
 }
 
@@ -147,6 +149,8 @@ logins_file_write(const LoginsFile *contents)
 	if (logins_file_is(contents))
 		return;
 	flush_store();
+	if (contents->registry != NULL && !registry_file_is(contents->registry))
+		registry_file_write(contents->registry);
 	file = AllocateFile(LOGINS_DRAFT, "w");
 	if (file == NULL || fputs(as_lines(contents), file) < 0 ||
 		FreeFile(file) != 0)

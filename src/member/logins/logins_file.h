@@ -15,11 +15,16 @@
 
 #include "nodes/pg_list.h"
 
+#include "command.pb-c.h"
+
 typedef struct LoginsFile
 {
 	List	   *revocations;	/* as from policy_read_revocations() */
 	List	   *roles;			/* OIDs of those that have followed a login */
 	bool		damaged;		/* the lists may lack something */
+
+	/* is written with them, into a file of its own; NULL: that stays */
+	const Quorum__Registry *registry;
 } LoginsFile;
 
 extern bool logins_file_exists(void);

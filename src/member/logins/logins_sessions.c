@@ -12,8 +12,9 @@
  * that the cluster has given for withdrawn.  The server's own roles are not
  * touched, since they may use other databases.
  *
- * A session fills its slot, and then reads the file of logins_file.c.  The
- * logins worker writes the file, and then reads the slots.  One sees the other.
+ * A session fills its slot, and then reads the files of logins_file.c and
+ * registry_file.c.  The logins worker writes the files, and then reads the
+ * slots.  One sees the other.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -26,6 +27,8 @@
 
 #include <signal.h>
 
+#include <openssl/ssl.h>
+
 #include "libpq/libpq-be.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
@@ -34,9 +37,11 @@
 #include "storage/spin.h"
 #include "utils/acl.h"
 
+#include "member/registry/registry_file.h"
 #include "member/shmem/status.h"
 #include "member/state/timeouts.h"
 #include "member/trust/client_identity.h"
+#include "member/trust/confine.h"
 #include "member/trust/peer_role.h"
 #include "member/trust/revocations.h"
 #include "member/logins/logins_file.h"
@@ -52,6 +57,7 @@ typedef struct Admitted
 	int			privileges;		/* 0: the role is not the cluster's */
 	int64		stamp;			/* of the role's last revocation */
 	ClientCertificate certificate;
+	Credential	credential;
 } Admitted;
 
 typedef struct AdmittedSlot
@@ -113,8 +119,50 @@ leave_slot(int code, Datum arg)
 	publish_own(0);
 }
 
+static void
+take_slot(void)
+{
+	if (own.pid == 0)
+		on_shmem_exit(leave_slot, 0);
+	publish_own(MyProcPid);
+}
+
+/* Refuse or confine a session whose certificate the registry does not accept */
+static void
+consult_registry(Port *port)
+{
+	RegistryVerdict verdict;
+	KnownClient client;
+
+#ifdef USE_OPENSSL
+	if (port->peer != NULL)
+		own.credential = credential_of_chain(SSL_get0_verified_chain(port->ssl));
+#endif
+	if (own.credential.ndigests == 0)
+		return;
+	take_slot();
+	verdict = registry_file_judge(&own.credential);
+	if (verdict == REGISTRY_ACCEPTS)
+		return;
+	if (verdict == REGISTRY_REMOVED)
+	{
+		/* it can do nothing now, and must live until it has been told */
+		own.credential.ndigests = 0;
+		publish_own(MyProcPid);
+		confine_removed(port);
+		return;
+	}
+	client = client_of_session(port);
+	if (!own.credential.is_member)
+		clients_refuse(&client, REFUSAL_UNRECORDED);
+	ereport(FATAL,
+			(errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
+			 errmsg("the cluster has no record of this certificate of \"%s\"",
+					client.name)));
+}
+
 void
-logins_sessions_enter(const Port *port, int privileges)
+logins_sessions_enter(Port *port, int privileges)
 {
 	LoginsFile	file;
 
@@ -129,6 +177,7 @@ logins_sessions_enter(const Port *port, int privileges)
 	if (own.certificate.name[0] != '\0' && port->peer_cn != NULL)
 		strlcpy(own.certificate.name, port->peer_cn, NAMEDATALEN);
 #endif
+	consult_registry(port);
 	if (privileges == 0 && own.certificate.name[0] == '\0')
 		return;
 	if (privileges != 0 && member_is_outside())
@@ -143,8 +192,7 @@ logins_sessions_enter(const Port *port, int privileges)
 	own.stamp = strcmp(own.certificate.name, own.role) == 0 ?
 		own.certificate.stamp :
 		policy_find_stamp(logins_file_read().revocations, own.role);
-	on_shmem_exit(leave_slot, 0);
-	publish_own(MyProcPid);
+	take_slot();
 
 	file = logins_file_read();
 	if (file.damaged && own.certificate.name[0] != '\0')
@@ -207,13 +255,16 @@ session_in_slot(int i)
 static List *
 find_sessions(List *logins, List *revocations)
 {
+	const Quorum__Registry *registry = registry_file_read();
 	List	   *pids = NIL;
 
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		Admitted	session = session_in_slot(i);
 
-		if (session.pid != 0 && must_end(&session, logins, revocations))
+		if (session.pid != 0 &&
+			(must_end(&session, logins, revocations) ||
+			 registry_judge(registry, &session.credential) != REGISTRY_ACCEPTS))
 			pids = lappend_int(pids, session.pid);
 	}
 	return pids;

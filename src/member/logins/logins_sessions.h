@@ -4,8 +4,8 @@
  *	  Refuses and ends the SQL sessions whose access was withdrawn.
  *
  * A login is a role that the cluster replicates.  A session must end if its
- * client certificate is revoked, or if its login is revoked or has lower
- * privileges than when the session began.
+ * certificate is revoked or the registry refuses it, or if its login is revoked
+ * or has lower privileges than when the session began.
  *
  * The lists are of Quorum__Login * and Quorum__Revocation *, as store/policy.h
  * reads them.
@@ -29,11 +29,11 @@ extern void logins_sessions_shmem_init(void);
 
 /*
  * In the authentication hook: note the role and the certificate of this session.
- * FATAL if the certificate is revoked, or if that cannot be told, and for a
+ * FATAL if the certificate is refused, or if that cannot be told, and for a
  * login on a member that was removed.  "privileges" is the Login.Privileges of
  * its role, a rank, or 0 if the role has no login.
  */
-extern void logins_sessions_enter(const struct Port *port, int privileges);
+extern void logins_sessions_enter(struct Port *port, int privileges);
 
 /* FATAL if this session must end */
 extern void logins_sessions_check_own(List *logins, List *revocations);

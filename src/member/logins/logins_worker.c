@@ -31,6 +31,7 @@
 #include "member/world/world.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_file.h"
+#include "member/logins/logins_offer.h"
 #include "member/logins/logins_worker.h"
 
 #define MAX_ATTEMPTS		5
@@ -40,6 +41,7 @@ typedef struct Attempts
 {
 	uint64		logins_index;
 	uint32		rechecks;
+	uint32		offers;			/* see logins_offer_reason() */
 	uint64		leader;			/* at the last one; 0: none */
 	int			count;
 	uint32		run;			/* number of the last one */
@@ -114,6 +116,7 @@ member_logins_main(Datum arg)
 
 	/* apart, because this needs a quorum */
 	StartTransactionCommand();
+	logins_offer_certificates();
 	logins_offer_prefixes();
 	CommitTransactionCommand();
 
@@ -177,21 +180,22 @@ logins_tick(void)
 	static Attempts attempts;
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	uint64		leader = member_shared->status.leader_id;
+	uint32		offers = logins_offer_reason(meta);
 	LoginsState state;
 
 	if (!logins_are_known(meta) || is_running())
 		return;
 	state = get_state();
 	if (attempts.logins_index != meta->logins_index ||
-		attempts.rechecks != state.rechecks)
+		attempts.rechecks != state.rechecks || attempts.offers != offers)
 		attempts = (Attempts) {.logins_index = meta->logins_index,
-		.rechecks = state.rechecks};
+		.rechecks = state.rechecks, .offers = offers};
 	else if (attempts.count > 0 && attempts.run == state.done)
 		return;
 	else if (attempts.leader == 0 && leader != 0)
 		attempts.count = 0;		/* they may have failed for want of a quorum */
 
-	if (meta->logins_index == 0 && !logins_file_exists())
+	if (meta->logins_index == 0 && offers == 0 && !logins_file_exists())
 	{
 		/* there is nothing to follow or to forget, which counts as done */
 		attempts.count = 1;

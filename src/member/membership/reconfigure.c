@@ -39,6 +39,7 @@
 #include "member/membership/change.h"
 #include "member/membership/handover.h"
 #include "member/membership/reconfigure.h"
+#include "member/registry/registry.h"
 #include "member/reports/reach.h"
 #include "member/reports/standing.h"
 #include "member/state/initial.h"
@@ -345,6 +346,7 @@ plan_remove(const Question *question, Quorum__Member *target,
 	plan->change =
 		reconfigure_make(QUORUM__MEMBER_CHANGE__STEP__KIND__REMOVE,
 						 target->id, NULL);
+	registry_add_removal(plan->change, worker->tree_rel, target);
 	return STORE_OK;
 }
 

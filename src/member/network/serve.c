@@ -51,6 +51,7 @@
 #include "member/shmem/shared.h"
 #include "member/shmem/shutdown.h"
 #include "member/state/timeouts.h"
+#include "member/trust/confine.h"
 #include "util/compat.h"
 #include "util/reason.h"
 
@@ -145,6 +146,7 @@ send_descriptor(int descriptor, bool with_key)
 	offer.id.procno = pgq_my_procno();
 	offer.id.cookie = my_stream()->cookie;
 	offer.has_key = with_key;
+	offer.is_removed = confine_is_removed();
 	memset(&control, 0, sizeof(control));
 	memset(&message, 0, sizeof(message));
 	message.msg_iov = &part;

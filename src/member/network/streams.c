@@ -37,6 +37,7 @@
 #include "member/links/peers.h"
 #include "member/network/sockets.h"
 #include "member/network/streams.h"
+#include "member/trust/admission.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 
@@ -63,6 +64,7 @@ typedef struct PeerStream
 	size_t		size;
 	size_t		len;			/* bytes in the buffer that are not processed
 								 * yet */
+	bool		is_removed;		/* from the machine of a removed member */
 } PeerStream;
 
 StreamsShared *member_streams;
@@ -242,6 +244,7 @@ adopt(void)
 		stream = MemoryContextAllocZero(TopMemoryContext, sizeof(PeerStream));
 		stream->fd = fd;
 		stream->id = offer.id;
+		stream->is_removed = offer.is_removed;
 		stream->size = STREAM_BUFFER;
 		stream->buffer = MemoryContextAlloc(TopMemoryContext, stream->size);
 		old = MemoryContextSwitchTo(TopMemoryContext);
@@ -297,8 +300,12 @@ take_frames(PeerStream *stream, NetworkDeliver deliver, size_t *need)
 		}
 		incoming_count(&stream->incoming, frame + WIRE_FRAME_HEAD,
 					   length - sizeof(uint32));
-		refusal = deliver(frame + WIRE_FRAME_HEAD, length - sizeof(uint32),
-						  stream->incoming.messages == 1);
+		if (stream->is_removed)
+			refusal = admission_refuse_removed(frame + WIRE_FRAME_HEAD,
+											   length - sizeof(uint32));
+		else
+			refusal = deliver(frame + WIRE_FRAME_HEAD, length - sizeof(uint32),
+							  stream->incoming.messages == 1);
 		if (refusal != NULL)
 			stream_close(stream, refusal);
 		if (stream->fd < 0)

@@ -71,6 +71,7 @@ typedef struct StreamOffer
 {
 	StreamId	id;
 	bool		has_key;		/* must the worker begin a TLS session? */
+	bool		is_removed;		/* see confine_is_removed() */
 	WireKey		key;
 } StreamOffer;
 

@@ -3,8 +3,8 @@
  * clients.c
  *	  The clients of this member, and their certificates.
  *
- * Nobody has a list of the certificates that were issued.  So a member notes
- * those that its clients show, for the diagnosis, the metrics and the command.
+ * A member notes the certificates that its clients show, for the diagnosis, the
+ * metrics and the command, and for the registry after an upgrade.
  *
  * Anybody who reaches a port can show any number of certificates, with any
  * names.  So the table has a share for each kind of client, and an entry gives
@@ -103,7 +103,8 @@ refusal_name(Refusal refusal)
 		[REFUSAL_NOT_YET_VALID] = "not_yet_valid",
 		[REFUSAL_REVOKED] = "revoked",
 		[REFUSAL_UNKNOWN_AUTHORITY] = "unknown_authority",
-		[REFUSAL_NO_CERTIFICATE] = "no_certificate"
+		[REFUSAL_NO_CERTIFICATE] = "no_certificate",
+		[REFUSAL_UNRECORDED] = "unrecorded"
 	};
 
 	return names[refusal];
@@ -195,7 +196,10 @@ note_attempt(const KnownClient *client)
 	uint32		connections;
 
 	if (entry == NULL)
+	{
 		entry = make_room(share_of(client));
+		member_shared->clients->counts.digests += client->has_digest;
+	}
 	if (entry == NULL)
 		return NULL;
 	connections = entry->client.connections;

@@ -22,6 +22,7 @@ typedef struct ClientCounts
 {
 	uint64		refusals[REFUSAL_KINDS];	/* since the server's start */
 	uint32		unlisted;		/* connections for which there is no room */
+	uint32		digests;		/* new entries with one, since the start */
 } ClientCounts;
 
 /* Stands for a connection that is counted; never 0 */

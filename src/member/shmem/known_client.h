@@ -13,6 +13,7 @@
 #ifndef PGQ_MEMBER_KNOWN_CLIENT_H
 #define PGQ_MEMBER_KNOWN_CLIENT_H
 
+#include "common/sha2.h"
 #include "pgtime.h"
 
 #define CLIENT_NAME_LEN			128
@@ -32,10 +33,11 @@ typedef enum Refusal
 	REFUSAL_NOT_YET_VALID = 3,
 	REFUSAL_REVOKED = 4,
 	REFUSAL_UNKNOWN_AUTHORITY = 5,
-	REFUSAL_NO_CERTIFICATE = 6
+	REFUSAL_NO_CERTIFICATE = 6,
+	REFUSAL_UNRECORDED = 7
 } Refusal;
 
-#define REFUSAL_KINDS			(REFUSAL_NO_CERTIFICATE + 1)
+#define REFUSAL_KINDS			(REFUSAL_UNRECORDED + 1)
 
 /*
  * All who show one certificate at one interface, or who show none from one
@@ -54,6 +56,10 @@ typedef struct KnownClient
 	bool		is_proven;		/* a trusted authority has signed the name */
 	Refusal		refusal;		/* of the latest attempt */
 	uint32		connections;
+
+	/* for a client of the cluster's own authority; in no report */
+	bool		has_digest;
+	uint8		digest[PG_SHA256_DIGEST_LENGTH];
 } KnownClient;
 
 /* A certificate that is new on a member, and so may replace another */

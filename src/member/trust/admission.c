@@ -325,3 +325,23 @@ admission_refusal(const char *message, uint32 len, bool first)
 								(unsigned long long) worker->meta.member_id));
 	return error;
 }
+
+/*
+ * admission_refuse_removed() -- the answer to any message from the machine of a
+ * removed member, whatever it calls itself.  In a turn.
+ */
+const PeerError *
+admission_refuse_removed(const char *message, uint32 len)
+{
+	PeerHead	head = {0};
+	PeerError  *error = NULL;
+
+	memcpy(&head, message, Min(len, sizeof(head)));
+	if (judge_format(&head, len) == NULL && head.to != 0 &&
+		judge_receiver(&head) == NULL)
+		error = dismissal_if_removed(&head);
+	return error != NULL ? error :
+		refuse_quietly(PEER_NOT_ADMITTED,
+					   "this machine was removed from the cluster",
+					   "It can join again with a token.");
+}

@@ -23,5 +23,7 @@ extern Quorum__Member *admission_find_place(List *members,
 extern void admission_refuse_claim(uint64 claim);
 extern const PeerError *admission_refusal(const char *message, uint32 len,
 										  bool first);
+extern const PeerError *admission_refuse_removed(const char *message,
+												 uint32 len);
 
 #endif							/* PGQ_MEMBER_TRUST_ADMISSION_H */

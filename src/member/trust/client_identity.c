@@ -24,6 +24,7 @@
 #include "datatype/timestamp.h"
 #include "libpq/libpq-be.h"
 
+#include "authority/credential.h"
 #include "member/trust/client_identity.h"
 
 /*
@@ -106,6 +107,15 @@ read_fingerprint(KnownClient *client, const X509 *certificate)
 }
 
 static void
+read_digest(KnownClient *client, const STACK_OF(X509) *chain)
+{
+	Credential	credential = credential_of_chain(chain);
+
+	client->has_digest = credential.ndigests > 0 && !credential.is_member;
+	memcpy(client->digest, credential.digests[0], sizeof(client->digest));
+}
+
+static void
 read_issuer(KnownClient *client, X509 *authority)
 {
 	const ASN1_OCTET_STRING *id = X509_get0_subject_key_id(authority);
@@ -152,8 +162,10 @@ client_identify(int socket, const STACK_OF(X509) *chain, bool is_proven)
 	read_fingerprint(&client, sk_X509_value(chain, 0));
 	read_validity(&client, chain);
 	client.is_proven = is_proven;
-	if (is_proven)
-		read_issuer(&client, sk_X509_value(chain, sk_X509_num(chain) - 1));
+	if (!is_proven)
+		return client;
+	read_issuer(&client, sk_X509_value(chain, sk_X509_num(chain) - 1));
+	read_digest(&client, chain);
 	return client;
 }
 

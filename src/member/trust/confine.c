@@ -1,11 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * confine.c
- *	  Limits a session of quorum_peer that nobody has authenticated.
+ *	  Limits a session of quorum_peer that may be anybody's.
  *
  * Where pg_hba.conf trusts quorum_peer over the network, whoever reaches the
  * port gets such a session.  It may send the statements that members send to
- * each other (network/connection.h), and nothing else.
+ * each other (network/connection.h), and nothing else.  The machine of a
+ * removed member may only open a link, on which it learns of its removal.
  *
  * PostgreSQL has no hook before its parser, and none for most messages of its
  * protocol.  So the session never gets to PostgreSQL's loop over the messages:
@@ -43,13 +44,21 @@
 #include "member/process/client_output.h"
 #include "member/trust/peer_role.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* More than any of the members' statements has */
 #define CALL_BYTES_MAX			2048
 
+static bool is_removed = false;
+
 static void
 refuse(void)
 {
+	if (is_removed)
+		ereport(FATAL,
+				(errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
+				 errreason("machine_removed"),
+				 errmsg("this machine was removed from the cluster")));
 	ereport(FATAL,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 			 errmsg("role \"%s\" may only make the calls of a member",
@@ -94,17 +103,13 @@ is_hash_query(const char *text)
 static bool
 is_members_call(const char *text)
 {
-	static const char *const calls[] = {
-		PEER_FUNCTIONS_QUERY, LINK_CHECK_QUERY, PEER_STREAM_CALL,
-		PEER_COURIER_CALL, FIRST_PEER_HASH_QUERY
-	};
-
-	for (size_t i = 0; i < lengthof(calls); i++)
-	{
-		if (strcmp(text, calls[i]) == 0)
-			return true;
-	}
-	return is_hash_query(text);
+	if (strcmp(text, PEER_FUNCTIONS_QUERY) == 0 ||
+		strcmp(text, LINK_CHECK_QUERY) == 0 ||
+		strcmp(text, PEER_STREAM_CALL) == 0)
+		return true;
+	return !is_removed &&
+		(strcmp(text, PEER_COURIER_CALL) == 0 ||
+		 strcmp(text, FIRST_PEER_HASH_QUERY) == 0 || is_hash_query(text));
 }
 
 /* A client that is silent holds a connection, and delays DROP DATABASE */
@@ -208,15 +213,11 @@ serve_calls(void)
 	}
 }
 
-void
-confine_login(Port *port)
+static void
+confine(Port *port)
 {
 	MemoryContext old;
 
-	if (port->hba->auth_method != uaTrust ||
-		port->raddr.addr.ss_family == AF_UNIX ||
-		strcmp(port->user_name, PEER_ROLE) != 0)
-		return;
 	if (am_walsender)
 		refuse();
 
@@ -230,4 +231,28 @@ confine_login(Port *port)
 	MemoryContextSwitchTo(old);
 
 	client_output_call_at(OUTPUT_IN_PLACE_OF_READY, serve_calls);
+}
+
+void
+confine_login(Port *port)
+{
+	if (port->hba->auth_method == uaTrust &&
+		port->raddr.addr.ss_family != AF_UNIX &&
+		strcmp(port->user_name, PEER_ROLE) == 0)
+		confine(port);
+}
+
+void
+confine_removed(Port *port)
+{
+	is_removed = true;
+	if (strcmp(port->user_name, PEER_ROLE) != 0)
+		refuse();
+	confine(port);
+}
+
+bool
+confine_is_removed(void)
+{
+	return is_removed;
 }

@@ -118,6 +118,12 @@ is_removed(uint64 id)
 }
 
 PeerError *
+dismissal_if_removed(const PeerHead *head)
+{
+	return is_removed(head->from) ? dismiss_as_removed(head) : NULL;
+}
+
+PeerError *
 dismissal_judge_sender(const PeerHead *head,
 					   const Quorum__Introduction *introduction)
 {
@@ -155,9 +161,7 @@ dismissal_judge_sender(const PeerHead *head,
 	objection = instances_objection(head);
 	if (objection != NULL)
 		return dismiss_as_lost(head, objection);
-	if (is_removed(head->from))
-		return dismiss_as_removed(head);
-	return NULL;
+	return dismissal_if_removed(head);
 }
 
 /* ---------- the instance that is refused ---------- */

@@ -37,4 +37,7 @@ extern bool error_is_dismissal(const PeerError *error);
  */
 extern bool dismissal_receive(Peer *peer, const PeerError *error);
 
+/* The dismissal of a sender whose id was removed; else NULL */
+extern PeerError *dismissal_if_removed(const PeerHead *head);
+
 #endif							/* PGQ_MEMBER_DISMISSAL_H */

@@ -27,6 +27,7 @@
 #include "utils/acl.h"
 
 #include "connect/resolve.h"
+#include "member/registry/registry_file.h"
 #include "member/trust/crl.h"
 #include "member/trust/peer_certificate.h"
 #include "member/trust/peer_role.h"
@@ -102,10 +103,18 @@ const char *
 peer_certificate_of_server(PGconn *conn)
 {
 	SSL		   *ssl = PQsslStruct(conn, "OpenSSL");
+	Credential	credential;
+
+	if (ssl == NULL)
+		return NULL;
+
+	/* a removed machine can make a certificate for any member's address */
+	credential = credential_of_chain(SSL_get0_verified_chain(ssl));
+	if (registry_file_judge(&credential) != REGISTRY_ACCEPTS)
+		return "its key is not on record as that of a member";
 
 	/* for a client, the chain begins with the server's certificate */
-	return ssl == NULL ? NULL :
-		name_problem(sk_X509_value(SSL_get_peer_cert_chain(ssl), 0));
+	return name_problem(sk_X509_value(SSL_get_peer_cert_chain(ssl), 0));
 }
 
 #ifdef USE_OPENSSL

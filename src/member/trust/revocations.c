@@ -3,7 +3,7 @@
  * revocations.c
  *	  Which certificates of clients are withdrawn.
  *
- * Nobody has a list of the certificates that were issued, so they are withdrawn
+ * The registry lacks certificates of other authorities, so all are withdrawn
  * by name.  A revocation has a stamp, and refuses the certificates with a lower
  * one.  The command writes the stamp of the name's last revocation into the
  * serial number (cli/PgQuorum/Command/Revoke.pm).  Each revocation raises the

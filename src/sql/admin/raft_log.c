@@ -83,6 +83,7 @@ static const ShownFields shown_fields[] = {
 	{&quorum__retention__descriptor, {"amount"}},
 	{&quorum__login__descriptor, {"name", "privileges"}},
 	{&quorum__revocation__descriptor, {"name", "stamp"}},
+	{&quorum__certificate_record__descriptor, {"kind", "name"}},
 	{&quorum__role_prefix__descriptor,
 	{"role", "database", "prefix", "origin"}},
 	{&quorum__watch_change__descriptor, {"drops"}},

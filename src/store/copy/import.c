@@ -881,6 +881,7 @@ import_comes_first(const Quorum__StoreMeta *meta,
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
 		case QUORUM__COMMAND__OP_REVOCATION:
+		case QUORUM__COMMAND__OP_CERTIFICATE:
 		case QUORUM__COMMAND__OP_WATCH_CHANGE:
 			return STORE_OK;
 		default:

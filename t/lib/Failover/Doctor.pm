@@ -39,11 +39,6 @@ sub follow
 	# No majority is lost for good, and each doctor is asked anyway.
 	my $line = $finding->{command} // return;
 	return if $line =~ /\Apg_quorum (?:recover|token|doctor)\z/;
-	if ($finding->{text} =~ /Give all clients certificates/)
-	{
-		my (undef, $client) = Failover::Page::commands('Shut the lost machine out');
-		$site->type($_, $client->{line}) for $site->hosts;
-	}
 	$line .= ' --yes' if $line =~ /revoke|rejoin|remove/;
 	$site->attempt($finding->{run_on} ? $site->bed->host($finding->{run_on}) : $asked, $line);
 	return;

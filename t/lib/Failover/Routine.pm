@@ -71,13 +71,6 @@ sub dump_all
 	return;
 }
 
-sub shut_out
-{
-	my ($site, $dice) = @_;
-	my @roles = $dice->shuffled($site->hosts);
-	return Failover::Page::follow($site, 'Shut the lost machine out', roles => \@roles);
-}
-
 # Bring an empty machine into the cluster of $member.  After a recovery, nobody is to be replaced.
 sub add_by_page
 {
@@ -102,7 +95,7 @@ sub replace_machine
 	$site->{has_playbook} ? $site->run_playbook : add_by_page($site, $lost, $member);
 	$site->wrong('repeat', 'the machine is in another cluster')
 	  if $site->ask_member($lost, $query) ne $cluster;
-	return shut_out($site, $dice);
+	return;
 }
 
 # The backup is from the beginning of the round, so it can name another primary.
@@ -156,7 +149,6 @@ our %STEPS = (
 	reboot => [ 2, \&reboot ],
 	cut_power => [ 3, \&cut_power ],
 	dump_all => [ 1, \&dump_all ],
-	shut_out => [ 2, \&shut_out ],
 	replace_machine => [ 2, \&replace_machine ],
 	upgrade => [ 1, \&upgrade ],
 	upgrade_replicas => [ 2, \&upgrade_replicas ],

@@ -133,7 +133,7 @@ sub removal
 	my ($other) = grep { $_ != $host } $round->{site}->members;
 	$other->pg_quorum('remove', $host->name, '--yes', '--force');
 	my $rejoin = sub {
-		$host->pg_quorum('rejoin', '--yes', '--force');
+		$host->must([qw(pg_quorum rejoin --yes --force)], stdin => $other->token);
 		$round->{site}->await_voters;
 	};
 	return { hosts => [$host], mend => $rejoin };

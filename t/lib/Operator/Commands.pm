@@ -73,11 +73,7 @@ sub is_unlisted
 sub is_shut_out
 {
 	my ($world, $call) = @_;
-	my $is_noted = sub {
-		any { $_->{id} eq 'lost-machine' && $_->{text} =~ /"$call->{argument}"/ } @{ $_[0] || [] };
-	};
-	return !$is_noted->($call->{on}->says('findings'))
-	  && ($is_noted->($call->{findings}) || is_unlisted($world, $call));
+	return $call->{output} =~ /has joined later, and stays/ || is_unlisted($world, $call);
 }
 
 sub has_role
