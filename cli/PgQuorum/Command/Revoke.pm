@@ -105,7 +105,7 @@ sub revoke_client
 	if (!$is_known_client && !$may_be_connected)
 	{
 		plan(
-			'No role or user has this name, and the cluster keeps no list of certificates, so check the spelling.'
+			'No role or user has this name, so check the spelling.'
 		);
 	}
 	confirm($option);
