@@ -296,6 +296,7 @@ read_wanted(void)
 	{
 		wanted.logins = policy_read_logins(store);
 		wanted.file.revocations = policy_read_revocations(store);
+		wanted.file.registry = policy_read_registry(store);
 		wanted.notes = role_notes_for(wanted.logins, wanted.file.roles,
 									  store_read_meta(store));
 		drop_forgotten(&wanted);
