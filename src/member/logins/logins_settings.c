@@ -211,6 +211,7 @@ write_catalog(Oid role, const Quorum__RoleSetting *setting)
 	if (!logins_setting_is_shared(setting->name))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errreason("not_supported"),
 				 errmsg("this member does not take the setting \"%s\" from the cluster",
 						setting->name),
 				 errhint("Reset it with ALTER ROLE on a member that has it.")));

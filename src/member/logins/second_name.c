@@ -49,6 +49,7 @@ second_name_require(const char *name)
 	if (strlen(second) >= NAMEDATALEN)
 		ereport(ERROR,
 				(errcode(ERRCODE_NAME_TOO_LONG),
+				 errreason("not_supported"),
 				 errmsg("the name of role \"%s\" is too long for a planned change of its password",
 						name),
 				 errdetail("The role needs the second name \"%s\".", second)));
@@ -145,6 +146,7 @@ second_name_enter(Port *port)
 	if (has_expired(first))
 		ereport(FATAL,
 				(errcode(ERRCODE_INVALID_PASSWORD),
+				 errreason("auth_failed"),
 				 errmsg("the password of role \"%s\" has expired on this member",
 						first)));
 
