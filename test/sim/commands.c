@@ -82,6 +82,8 @@ draw_bytes(const char *field)
 		return psprintf("%d", (int) sim_between(0, 9));
 	if (strcmp(field, "range_end") == 0)
 		return sim_one_in(3) ? "s" : "";
+	if (strcmp(field, "digest") == 0)
+		return sim_one_in(2) ? "" : psprintf("%032d", (int) sim_between(1, 3));
 	return psprintf("r/%d", (int) sim_between(1, 3));
 }
 
