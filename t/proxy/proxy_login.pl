@@ -27,7 +27,8 @@ sub store { my ($sql) = @_; return $cluster->sql(1, $sql) }
 store(
 	q{CREATE ROLE shop LOGIN IN ROLE quorum_writer; ALTER ROLE shop SET quorum.prefix = 'shop/';
 	SELECT quorum.put('k', 'root'), quorum.put('shop/k', 'shop'), quorum.put('shop/in/k', 'inner')});
-my $proxy = $cluster->start_proxy("${conf}pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=shop'");
+my $proxy =
+  $cluster->start_proxy("${conf}pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=shop'");
 
 # Results and errors of statements
 sub on
@@ -46,12 +47,15 @@ sub px { my ($sql) = @_; return on($proxy, 'postgres', $sql) }
 
 subtest 'the prefix of the login' => sub {
 	is(px('SELECT key FROM quorum.keys ORDER BY key'), "in/k\nk", 'a session sees only that');
-	is(px("SET quorum.prefix = 'in/'; SELECT quorum.get('k'); RESET quorum.prefix; SELECT quorum.get('k')"),
-		"inner\nshop", 'its own prefix lies below');
+	is( px( "SET quorum.prefix = 'in/'; SELECT quorum.get('k'); RESET quorum.prefix; SELECT quorum.get('k')"
+		),
+		"inner\nshop",
+		'its own prefix lies below');
 
 	my $session = $cluster->session_on($proxy);
 	$cluster->send_to($session,
-		"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT value FROM quorum.keys WHERE key = 'k';\n\\echo read");
+		"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT value FROM quorum.keys WHERE key = 'k';\n\\echo read"
+	);
 	$cluster->hear($session, qr/read/);
 	store("SELECT quorum.put('shop/k', 'shop')");
 	$cluster->send_to($session,
@@ -64,7 +68,9 @@ subtest 'the prefix of the login' => sub {
 	my @watchers = map { Watchers->new($proxy->connstr('postgres'), 1, $_) }
 	  "SELECT quorum.watch('', prefix => true)", "SET quorum.prefix = 'in/'; LISTEN named";
 	is(px("SELECT key FROM quorum.watches WHERE channel = 'named'"), 'in/w', 'the view of watches');
-	store("SELECT quorum.put('in/w', ''); SELECT quorum.put('w', ''); SELECT quorum.put('shop/in/w', '')");
+	store(
+		"SELECT quorum.put('in/w', ''); SELECT quorum.put('w', ''); SELECT quorum.put('shop/in/w', '')"
+	);
 	for my $key ('in/w', 'w')
 	{
 		my $watcher = shift @watchers;
@@ -72,14 +78,22 @@ subtest 'the prefix of the login' => sub {
 		is(join(' ', map { $_->{key} } $watcher->events), $key, "a watch hears only $key");
 		$watcher->finish;
 	}
-	like(px("SET quorum.prefix = 'other/'; LISTEN named"), qr/permission denied to listen/,
+	like(
+		px("SET quorum.prefix = 'other/'; LISTEN named"),
+		qr/permission denied to listen/,
 		'not that of another prefix');
 };
 
 subtest 'set-ups in which a prefix took the place of the login\'s' => sub {
-	like(px("SET quorum.prefix = 'shop/'; SELECT quorum.get('k')"), qr/repeats that of/, 'the same twice');
+	like(
+		px("SET quorum.prefix = 'shop/'; SELECT quorum.get('k')"),
+		qr/repeats that of/,
+		'the same twice');
 	store('GRANT SET ON PARAMETER quorum.prefix TO shop');
-	like(px("SET quorum.prefix = 'in/'; SELECT quorum.get('k')"), qr/may choose any other/, 'the privilege');
+	like(
+		px("SET quorum.prefix = 'in/'; SELECT quorum.get('k')"),
+		qr/may choose any other/,
+		'the privilege');
 	is(px("SELECT quorum.get('k')"), 'shop', 'which is harmless without a second prefix');
 	store('REVOKE SET ON PARAMETER quorum.prefix FROM shop');
 };
@@ -96,18 +110,23 @@ subtest 'a client that poses as a proxy' => sub {
 		my ($name, $sql) = @_;
 		my $conninfo = $cluster->conninfo(1) . " user=shop application_name='$name'";
 		my ($out, $err) =
-		  run_command([ qw(psql -XAtq -d), $conninfo, -c => "SET pg_quorum.proxy_lock_timeout = 0; $sql" ]);
+		  run_command(
+			[ qw(psql -XAtq -d), $conninfo, -c => "SET pg_quorum.proxy_lock_timeout = 0; $sql" ]);
 		return $err =~ /ERROR:  (.*)/ ? $1 : $out;
 	};
 	my $set = "SET pg_quorum.proxy_prefix = 'in/';";
 	my $posing = sub { $as->('pg_quorum proxy', @_) };
 	is($posing->("$set SELECT quorum.get('k')"), 'inner', 'can go below its prefix');
-	is($posing->('TABLE flag; SELECT flag(); TABLE secret'), "shop\nshop", 'and use views without that');
+	is($posing->('TABLE flag; SELECT flag(); TABLE secret'),
+		"shop\nshop", 'and use views without that');
 	like($posing->($_), qr/only for the calls of a proxy/, $_)
-	  for "$set TABLE flag", "$set SELECT flag()", "$set TABLE secret", "$set COPY secret TO STDOUT",
+	  for "$set TABLE flag", "$set SELECT flag()", "$set TABLE secret",
+	  "$set COPY secret TO STDOUT",
 	  "BEGIN; DECLARE c CURSOR FOR TABLE secret; $set FETCH c";
-	like($as->('psql', "SET application_name = 'pg_quorum proxy'; $set"),
-		qr/permission denied to set/, 'the name of the login counts');
+	like(
+		$as->('psql', "SET application_name = 'pg_quorum proxy'; $set"),
+		qr/permission denied to set/,
+		'the name of the login counts');
 	like($posing->("SET quorum.prefix = ''"), qr/permission denied to set/, 'its own prefix stays');
 
 	# A PullRequest whose field "check" has a key; the response has field 11, an error, or not.
@@ -129,10 +148,14 @@ subtest 'the member learns who calls' => sub {
 		$cluster->send_to($session, "$sql; SELECT quorum.get('k');\n\\echo call$calls");
 		$cluster->hear($session, qr/call$calls/);
 		return store(
-			"SELECT application_name FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy .* billing'");
+			"SELECT application_name FROM pg_stat_activity WHERE application_name ~ '^pg_quorum proxy .* billing'"
+		);
 	};
-	is($name_after->(''), 'pg_quorum proxy ' . $cluster->superuser . '@postgres billing', 'at first');
-	is($name_after->('SET ROLE "wé b"'), 'pg_quorum proxy w%C3%A9%20b@postgres billing', 'after SET ROLE');
+	is($name_after->(''), 'pg_quorum proxy ' . $cluster->superuser . '@postgres billing',
+		'at first');
+	is( $name_after->('SET ROLE "wé b"'),
+		'pg_quorum proxy w%C3%A9%20b@postgres billing',
+		'after SET ROLE');
 	is( $name_after->(
 			"RESET ROLE; BEGIN; SELECT quorum.put('x', ''); SET application_name = billing2; SELECT quorum.get('x'); "
 			  . 'ROLLBACK; SET application_name = billing2'),
@@ -150,7 +173,10 @@ subtest 'the member learns who calls' => sub {
 	$cluster->send_to($session, "SELECT quorum.get('k');");
 	ok( $cluster->wait_until(
 			'the end of the session',
-			sub { slurp_file($proxy->logfile) =~ /FATAL: .*another prefix than when this session began/ }),
+			sub {
+				slurp_file($proxy->logfile) =~
+				  /FATAL: .*another prefix than when this session began/;
+			}),
 		'a session never changes the prefix of its login');
 	$cluster->close_session($session);
 };

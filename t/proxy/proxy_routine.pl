@@ -98,18 +98,30 @@ subtest 'the steps of the page' => sub {
 	$primary->safe_psql('app', $first_put);
 	is($members->sql(n1 => "SELECT quorum.get('shop/color')"), 'green', 'the first put');
 	is(shell($run, $primary), "The proxy has the new settings.\n", 'the script can be run again');
-	is($primary->safe_psql('app', 'SHOW shared_preload_libraries'), 'plpgsql, pg_quorum', 'other libraries stay');
-	like($primary->safe_psql('app', 'SHOW pg_quorum.proxy_for'), qr/sslmode=verify-full/, 'TLS is verified');
+	is( $primary->safe_psql('app', 'SHOW shared_preload_libraries'),
+		'plpgsql, pg_quorum',
+		'other libraries stay');
+	like($primary->safe_psql('app', 'SHOW pg_quorum.proxy_for'),
+		qr/sslmode=verify-full/, 'TLS is verified');
 	shell('pg_dump -Fp app > app.sql', $primary);
-	is(index(join('', map { slurp_file($_) } $primary->logfile, "$folder/app.sql", $primary->data_dir . '/postgresql.auto.conf'),
-			$password), -1, 'the password is in no log, dump or setting');
+	is( index(
+			join('',
+				map { slurp_file($_) } $primary->logfile,
+				"$folder/app.sql",
+				$primary->data_dir . '/postgresql.auto.conf'),
+			$password),
+		-1,
+		'the password is in no log, dump or setting');
 	$primary->safe_psql('app', "SELECT quorum.acquire('payroll', 'first', '1h')");
 
-	my $watcher = Watchers->new($primary->connstr('app'), 1, "SELECT quorum.lock('l'), quorum.watch('', prefix => true)");
-	is( on($primary, 'app',
+	my $watcher = Watchers->new($primary->connstr('app'),
+		1, "SELECT quorum.lock('l'), quorum.watch('', prefix => true)");
+	is( on( $primary,
+			'app',
 			"BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO quorum.keys (key, value) SELECT 'n', count(*) FROM quorum.keys; COMMIT; "
 			  . 'SELECT name FROM quorum.locks ORDER BY 1'),
-		"l\npayroll", 'the permissions of the role suffice for transactions and locks');
+		"l\npayroll",
+		'the permissions of the role suffice for transactions and locks');
 	$watcher->heard_until(sub { $watcher->payloads >= 1 });
 	is(join(' ', map { $_->{key} } $watcher->events), 'n', 'and for watches');
 	$watcher->finish;
@@ -120,26 +132,38 @@ subtest 'a second database' => sub {
 	shell('psql -Xq -v ON_ERROR_STOP=1 -f app.sql staging', $primary);
 	my $as_web = sub {
 		my ($database, $sql) = @_;
-		my ($out, $err) = run_command([ qw(psql -XAtq -U web -d), $primary->connstr($database), -c => $sql ]);
+		my ($out, $err) =
+		  run_command([ qw(psql -XAtq -U web -d), $primary->connstr($database), -c => $sql ]);
 		return $out . $err;
 	};
 	for my $prefix ('', 'web/')
 	{
 		$primary->safe_psql('app', "ALTER ROLE web SET quorum.prefix = '$prefix'");
-		like($as_web->(@$_), qr/has no keys of its own/, "with the role's prefix '$prefix', $_->[0] cannot $_->[1]")
+		like(
+			$as_web->(@$_),
+			qr/has no keys of its own/,
+			"with the role's prefix '$prefix', $_->[0] cannot $_->[1]")
 		  for [ copy => 'DELETE FROM quorum.keys' ], [ copy => "SELECT quorum.watch('color')" ],
 		  [ staging => "SELECT quorum.get('color')" ];
 	}
 	$primary->safe_psql('app', "ALTER DATABASE copy SET quorum.prefix = 'copy/'");
-	like($as_web->(copy => 'TABLE quorum.keys'), qr/no keys of its own/, "nor with one that the role's hides");
+	like(
+		$as_web->(copy => 'TABLE quorum.keys'),
+		qr/no keys of its own/,
+		"nor with one that the role's hides");
 	$primary->safe_psql('app', $test_prefix);
-	$as_web->($_ => "DELETE FROM quorum.keys; SELECT quorum.put('color', '$_')") for qw(copy staging);
-	is( $members->sql(n1 => "SELECT string_agg(key || '=' || value, ' ' ORDER BY key) FROM quorum.keys WHERE key ~ 'color'"),
+	$as_web->($_ => "DELETE FROM quorum.keys; SELECT quorum.put('color', '$_')")
+	  for qw(copy staging);
+	is( $members->sql(
+			n1 =>
+			  "SELECT string_agg(key || '=' || value, ' ' ORDER BY key) FROM quorum.keys WHERE key ~ 'color'"
+		),
 		'shop/color=green shop/test/copy/color=copy shop/test/staging/color=staging',
 		'with the prefixes of the page, each has its own keys');
 	is($as_web->(app => "SELECT quorum.get('color')"), 'green', 'and the live one keeps them');
 	$primary->safe_psql('app', "ALTER DATABASE staging SET quorum.prefix = ''");
-	is(on($primary, 'staging', "SELECT quorum.get('color')"), 'green', 'a database can be told to share them');
+	is(on($primary, 'staging', "SELECT quorum.get('color')"),
+		'green', 'a database can be told to share them');
 };
 
 subtest 'a database that has lost its mark' => sub {
@@ -156,11 +180,14 @@ subtest 'a standby without the settings is promoted' => sub {
 	$forgotten->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'");
 	$forgotten->restart;
 	refuses($forgotten, 'with the library');
-	like(on($forgotten, 'app', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')"), qr/is a proxy/, 'with a prefix');
+	like(on($forgotten, 'app', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')"),
+		qr/is a proxy/, 'with a prefix');
 	$forgotten->append_conf('postgresql.conf', 'pg_quorum.database = app');
 	$forgotten->restart;
-	ok( $forgotten->poll_query_until('app',
-			"SELECT count(*) = 1 FROM pg_stat_activity WHERE application_name = 'pg_quorum raft' AND wait_event IS NOT NULL"),
+	ok( $forgotten->poll_query_until(
+			'app',
+			"SELECT count(*) = 1 FROM pg_stat_activity WHERE application_name = 'pg_quorum raft' AND wait_event IS NOT NULL"
+		),
 		'the raft worker has had a turn');
 	refuses($forgotten, 'as the database of a store');
 	unlike(slurp_file($forgotten->logfile), qr/found a cluster/, 'it founds no cluster');
@@ -173,17 +200,23 @@ subtest 'a standby without the settings is promoted' => sub {
 subtest 'a dump is restored on a server without the settings' => sub {
 	my $restored = QuorumNode->new('restored');
 	$restored->init;
-	$restored->append_conf('postgresql.conf', "shared_preload_libraries = 'pg_quorum'\npg_quorum.database = app\nfsync = on");
+	$restored->append_conf('postgresql.conf',
+		"shared_preload_libraries = 'pg_quorum'\npg_quorum.database = app\nfsync = on");
 	$restored->start;
 	$restored->safe_psql('postgres', 'CREATE DATABASE app; CREATE ROLE web');
 	shell('psql -Xq -v ON_ERROR_STOP=1 -f app.sql app', $restored);
 	refuses($restored, 'the database knows');
 	$restored->safe_psql('app', 'DELETE FROM quorum.proxy');
-	ok($restored->poll_query_until('app', "SELECT quorum.put('color', 'own') > 0"), 'until it is cut loose');
+	ok($restored->poll_query_until('app', "SELECT quorum.put('color', 'own') > 0"),
+		'until it is cut loose');
 	my $row = "INSERT INTO information_schema.pg_quorum_store VALUES ('proxy')";
-	like(on($restored, 'app', "SET ROLE web; $row"), qr/permission denied/, 'not any role can mark it');
+	like(
+		on($restored, 'app', "SET ROLE web; $row"),
+		qr/permission denied/,
+		'not any role can mark it');
 	on($restored, 'app', $row);
-	is(on($restored, 'app', "SELECT quorum.get('color')"), 'own', 'and a store in use stays in service');
+	is(on($restored, 'app', "SELECT quorum.get('color')"),
+		'own', 'and a store in use stays in service');
 	$restored->stop;
 };
 
@@ -195,7 +228,8 @@ subtest 'all members are replaced' => sub {
 	like($members->command(qw(n1 leave)), qr/\A0: /, 'the first leaves');
 	$standby->promote;
 	reads($standby, 'the promoted standby works');
-	is(on($standby, 'app', "SELECT quorum.acquire('payroll', 'second') IS NULL"), 't', 'and the lock is held');
+	is(on($standby, 'app', "SELECT quorum.acquire('payroll', 'second') IS NULL"),
+		't', 'and the lock is held');
 	$standby->restart;
 	reads($standby, 'also after a restart');
 };
@@ -215,7 +249,10 @@ SQL
 	};
 	my $direct = $old =~ s/port=\K\d+/$members->port('n2')/er;
 	like($session->($direct), qr/\Agreen\s+green\z/, 'gives an open session other members');
-	like($session->(''), qr/\Agreen\s+"pg_quorum.proxy_for" names no member\z/, 'but makes no member of a proxy');
+	like(
+		$session->(''),
+		qr/\Agreen\s+"pg_quorum.proxy_for" names no member\z/,
+		'but makes no member of a proxy');
 };
 
 $standby->stop;

@@ -435,7 +435,8 @@ is(on($proxy, 'postgres', "SET quorum.prefix = 'a/'; SELECT quorum.get('k')"),
 # The prefix of the login comes first
 store("ALTER ROLE plain SET quorum.prefix = 'login/{database}/'");
 $proxy->safe_psql('postgres', 'CREATE ROLE bare LOGIN SUPERUSER');
-for my $place ([ as_app($proxy, 'test/app'), 'proxy/test%2Fapp/' ],
+for my $place (
+	[ as_app($proxy, 'test/app'), 'proxy/test%2Fapp/' ],
 	[ $proxy->connstr('postgres') . ' user=bare', '' ])
 {
 	my ($conninfo, $prefix) = ($place->[0], "login/postgres/$place->[1]");

@@ -67,7 +67,8 @@ for my $server (@servers)
 	@$server{qw(user lapses lapses_told notified)} = ($cluster->superuser, 0, 0, 0);
 	$server->{node}->safe_psql('postgres', 'CREATE DATABASE other');
 	$server->{node}->safe_psql('other', 'CREATE EXTENSION pg_quorum');
-	$server->{node}->safe_psql('other', "ALTER DATABASE other SET quorum.prefix = ''") if $server == $proxy;
+	$server->{node}->safe_psql('other', "ALTER DATABASE other SET quorum.prefix = ''")
+	  if $server == $proxy;
 	$server->{sessions}{$_} = patient_session($server, $_) for qw(postgres other);
 	$server->{writer} = patient_session($server, 'postgres');
 	$server->{writer}->sql('SET pg_quorum.commit_mode = immediate');

@@ -105,7 +105,8 @@ sub text
 	my ($login, $authority) = @_;
 	my $name = $login->{name};
 	my ($options, @files) = credentials($login);
-	my @members = map { quoted("host=$_->{host} port=$_->{port} ") . '"$login"' } @{ $login->{servers} };
+	my @members =
+	  map { quoted("host=$_->{host} port=$_->{port} ") . '"$login"' } @{ $login->{servers} };
 	return join('',
 		$ARGUMENTS,
 		@files,

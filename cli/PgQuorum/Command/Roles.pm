@@ -340,7 +340,8 @@ sub show_connection_string
 	if (is_proxy($driver))
 	{
 		my %login = (name => $name, method => $method, password => $stored_password);
-		return PgQuorum::Command::ProxyScript::show($member, { %login, servers => [ servers($member) ] });
+		return PgQuorum::Command::ProxyScript::show($member,
+			{ %login, servers => [ servers($member) ] });
 	}
 	my @notes =
 	  defined $driver
