@@ -2223,6 +2223,23 @@ GRANT EXECUTE ON FUNCTION
 	quorum.assert_token(bytea, bigint, bigint)
 TO quorum_reader, quorum_writer, quorum_admin;
 
+CREATE FUNCTION quorum.assert_inserted_token()
+RETURNS trigger
+AS 'MODULE_PATHNAME', 'quorum_assert_inserted_token'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.assert_inserted_token
+IS 'trigger of the view quorum.fence';
+
+CREATE VIEW quorum.fence AS
+SELECT NULL::text AS name, NULL::bigint AS token WHERE false;
+COMMENT ON VIEW quorum.fence IS 'for postgres_fdw: an INSERT calls quorum.assert_token()';
+COMMENT ON COLUMN quorum.fence.name IS 'name of the lock';
+COMMENT ON COLUMN quorum.fence.token IS 'fencing token of its holder';
+GRANT SELECT, INSERT ON quorum.fence TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE TRIGGER assert_inserted_token INSTEAD OF INSERT ON quorum.fence
+	FOR EACH ROW EXECUTE FUNCTION quorum.assert_inserted_token();
+
 CREATE FUNCTION quorum.acquire(
 	name text,
 	holder text,

@@ -26,6 +26,7 @@ const Declaration declarations[] = {
 	{"quorum_apply_logins() bool", FN_LOCAL},
 	{"quorum_as_jsonb(bytea) jsonb strict", FN_LOCAL},
 	{"quorum_as_text(bytea) text strict", FN_LOCAL},
+	{"quorum_assert_inserted_token() trigger", FN_LOCAL},
 	{"quorum_assert_token(bytea, int8, int8) int8", FN_FENCE},
 	{"quorum_assert_token(text, int8, int8) int8", FN_FENCE},
 	{"quorum_assess(text, text) jsonb", FN_READ},
