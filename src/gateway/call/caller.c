@@ -135,6 +135,19 @@ caller_require_user(const Call *call)
 }
 
 bool
+caller_end_token(const Call *call)
+{
+	StoreCaller caller;
+	bool		enabled;
+
+	/* a token that was not checked must not take the place of a real one */
+	if (call->token == NULL ||
+		find_caller(call, &caller, &enabled) != STORE_OK || !enabled)
+		return true;
+	return token_end(without_scheme(call->token));
+}
+
+bool
 caller_has_user_certificate(const Call *call)
 {
 	StoreCaller caller = {.user = call->peer_user};

@@ -64,6 +64,9 @@ extern StoreError caller_name_command(const Call *call,
 extern StoreError caller_require_user(const Call *call);
 extern StoreError caller_require_admin(const Call *call);
 
+/* End the call's token, if it has a valid one.  False: that stays valid. */
+extern bool caller_end_token(const Call *call);
+
 /* Would the certificate alone pass caller_require_user() in gRPC? */
 extern bool caller_has_user_certificate(const Call *call);
 
