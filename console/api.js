@@ -61,6 +61,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
 
 // Longer than the gateway usually waits for a leader, so that its own error arrives first
 const TIMEOUT_MS = 30000;
+const LOGOUT_MS = 10000;
 
 /** @type {[RegExp, string, string][]} */
 const REFUSALS = [
@@ -101,7 +102,7 @@ function unreachable() {
 
 // The token is in no cookie, so no other page can have the browser send it.  It ends with the tab.
 export const userName = () => sessionStorage.getItem('user');
-export const logOut = () => sessionStorage.clear();
+export const forgetLogin = () => sessionStorage.clear();
 
 /** @param {string} path @param {object} request @param {AbortSignal} signal */
 async function post(path, request, signal) {
@@ -310,11 +311,18 @@ export async function timeToLive(id, withKeys) {
 
 /** @param {string} name @param {string} password */
 export async function logIn(name, password) {
-  logOut();
+  forgetLogin();
   /** @type {{token: string}} */
   const { token } = await call('auth/authenticate', { name, password });
   sessionStorage.setItem('token', token);
   sessionStorage.setItem('user', name);
+}
+
+/** Ends the token on all members.  Returns false for a JSON Web Token, which stays valid. */
+export async function logOut() {
+  /** @type {{ended: boolean}} */
+  const { ended } = await call('pg_quorum/logout', {}, LOGOUT_MS);
+  return ended;
 }
 
 export async function authIsOn() {

@@ -29,6 +29,7 @@ const part = selector => /** @type {HTMLElement} */ (document.querySelector(sele
 
 /** @type {'starting' | 'login' | 'views'} */
 let phase = 'starting';
+const isLoggedOut = () => phase === 'login';
 let shown = new AbortController();
 /** @type {Awaited<ReturnType<typeof api.clientUrls>>} */
 let consoles = [];
@@ -59,13 +60,28 @@ function showView() {
   showBanner();
 }
 
-function showLogin() {
-  if (phase === 'login') return;
-  const expired = api.userName() !== null;
+/** Stops the views and the polls, and returns an empty root. @param {string} title */
+function leaveViews(title) {
   phase = 'login';
-  api.logOut();
   for (const selector of ['nav', '#who', '#banner']) fill(part(selector));
-  loginView(clear('Log in'), expired, () => location.reload());
+  return clear(title);
+}
+
+/** @param {string} remark */
+function showLogin(remark) {
+  api.forgetLogin();
+  loginView(leaveViews('Log in'), remark, () => location.reload());
+}
+
+async function logOut() {
+  leaveViews('Log out');
+  const stays = 'You are logged out here, but your token stays valid until it expires';
+  showLogin(
+    await api.logOut().then(
+      ended => (ended ? 'You are logged out.' : `${stays}: a JSON Web Token cannot be ended.`),
+      () => `${stays}: the member has not ended it.`,
+    ),
+  );
 }
 
 /** Warns if the member does not answer, or has no leader. */
@@ -113,17 +129,13 @@ function showWho() {
     h('span', {}, 'on ', h('strong', {}, name(state.diagnosis?.member ?? location.host))),
     badge(state.edit ? 'editing on' : 'read only'),
     user !== null && h('span', {}, name(user)),
-    user !== null &&
-      button('Log out', () => {
-        api.logOut();
-        location.reload();
-      }),
+    user !== null && button('Log out', () => void logOut()),
   );
 }
 
 /** Fetches the diagnosis and tells the views.  The first success shows a view. */
 async function poll() {
-  if (phase === 'login') return;
+  if (isLoggedOut()) return;
   try {
     const [diagnosis, mode] = await Promise.all([api.diagnose(SILENCE_MS), api.page('mode')]);
     Object.assign(state, { diagnosis, edit: mode === 'edit', trouble: null });
@@ -139,8 +151,13 @@ async function poll() {
     await takeSample();
     consoles = await api.clientUrls().catch(() => consoles);
   } catch (error) {
+    if (isLoggedOut()) return;
     if (api.isError(error, 'login')) {
-      showLogin();
+      showLogin(
+        api.userName() === null
+          ? 'Use the same name and password as with psql or etcdctl.'
+          : 'Your login has expired.',
+      );
       return;
     }
     state.trouble = error instanceof Error ? error.message : String(error);
@@ -149,6 +166,7 @@ async function poll() {
       return;
     }
   }
+  if (isLoggedOut()) return;
   showWho();
   showBanner();
   updates.dispatchEvent(new Event('news'));

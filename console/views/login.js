@@ -3,8 +3,8 @@
 import * as api from '../api.js';
 import { field, form, h, input, load, note } from '../dom.js';
 
-/** @param {HTMLElement} root @param {boolean} expired @param {() => void} done */
-export function loginView(root, expired, done) {
+/** @param {HTMLElement} root @param {string} remark @param {() => void} done */
+export function loginView(root, remark, done) {
   const user = input({ autocomplete: 'username', required: true });
   const password = input({ type: 'password', autocomplete: 'current-password' });
   const outcome = h('div');
@@ -21,7 +21,7 @@ export function loginView(root, expired, done) {
       'card login',
       submit,
       h('h2', {}, `Log in to ${location.host}`),
-      note(expired ? 'Your login has expired.' : 'Use the same user and password as with etcdctl.'),
+      note(remark),
       field('User', user),
       field('Password', password),
       h('button', { class: 'primary' }, 'Log in'),

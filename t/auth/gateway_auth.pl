@@ -378,6 +378,7 @@ is($claims->{username}, 'root', 'a JWT says whose it is');
 is($claims->{revision}, done('status', 1, '/auth/status')->{authRevision}, 'and of which revision');
 ok($claims->{exp} >= $asked + 300 && $claims->{exp} <= time_of_day() + 300, 'and until when');
 done("it is good on n$_", $_, '/auth/user/list', {}, $jwt) for @members;
+ok(!done('a logout', 1, '/pg_quorum/logout', {}, $jwt)->{ended}, 'says that a JWT stays valid');
 my $secret = 'a secret that the members share';
 my %good   = (username => 'root', revision => $claims->{revision}, exp => int(time_of_day()) + 1000);
 done('one that was made elsewhere', 2, '/auth/user/list', {}, hs256({ alg => 'HS256', typ => 'JWT' }, \%good, $secret));

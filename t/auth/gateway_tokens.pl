@@ -348,6 +348,30 @@ $token = login(1, 'root', 'secret-of-root');
 $cluster->sql(1, "SELECT quorum.user_add('app', 'secret-of-app')");
 $cluster->sql(1, "SELECT quorum.user_grant_role('app', 'root')");
 my $app = login(1, 'app', 'secret-of-app');
+
+# n3 is cut off, and uses the token again after the logout.
+{
+	my $leaving = login(1, 'app', 'secret-of-app');
+	my $status_on_n3 = sub { (call(3, '/maintenance/status', {}, $leaving))[0] };
+	is(read_with($_, $leaving), 'value', "a second token is in use on n$_") for @members;
+	$cluster->set_links('cut', $cluster->links_between([3], [ 1, 2 ]));
+	ok((call(1, '/pg_quorum/logout', {}, $leaving))[1]{ended}, 'its client logs out');
+	$cluster->leader(among => [ 1, 2 ]);
+	is(read_with(1, $leaving), INVALID, 'which ends it at once on that member');
+	ok($cluster->wait_until('the end on n2', sub { read_with(2, $leaving) eq INVALID }), 'and soon on another');
+	advance_time_of_day(TTL / 10);
+	is($status_on_n3->(), 0, 'a member that is cut off does not know');
+	$cluster->heal;
+	ok($cluster->wait_until('the end on n3', sub { $status_on_n3->() != 0 }), 'until it is back');
+	$cluster->node(1)->stop;
+	$cluster->start_member(1);
+	$cluster->agreed;
+	$cluster->await_gateways;
+	is(read_with($_, $leaving), INVALID, "neither that use nor a restart revives it on n$_") for @members;
+	is(read_with($_, $app), 'value', "the user's other token is good on n$_") for @members;
+	ok((call(2, '/pg_quorum/logout', {}, $_))[1]{ended}, 'a logout without a valid token has nothing to end')
+	  for $leaving, 'nonsense', undef;
+}
 $cluster->sql(2, "SELECT quorum.user_change_password('app', 'new-secret')");
 $cluster->sql($_, 'SELECT quorum.read_barrier()') for @members;
 is(read_with($_, $app), INVALID, "a new password ends the user's tokens on n$_") for @members;

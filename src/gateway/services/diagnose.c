@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * diagnose.c
- *	  What the console shows besides etcd's API: the diagnosis and the logins.
+ *	  What the console needs besides etcd's API: diagnosis, logins and logout.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -86,6 +86,13 @@ logins_message(Call *call, const ProtobufCMessage *message)
 	reply_json(call, psprintf("{\"logins\":[%s]}", rows.data));
 }
 
+static void
+logout_message(Call *call, const ProtobufCMessage *message)
+{
+	reply_json(call, psprintf("{\"ended\":%s}",
+							  caller_end_token(call) ? "true" : "false"));
+}
+
 const Method diagnose_methods[] = {
 	{
 		.path = "/quorum.Health/Diagnose",
@@ -101,6 +108,13 @@ const Method diagnose_methods[] = {
 		.request = &quorum__logins_request__descriptor,
 		.response = &quorum__document__descriptor,
 		.message = logins_message
+	},
+	{
+		.path = "/quorum.Health/Logout",
+		.json_paths = {"/pg_quorum/logout"},
+		.request = &quorum__logout_request__descriptor,
+		.response = &quorum__document__descriptor,
+		.message = logout_message
 	},
 	{.path = NULL}
 };

@@ -13,7 +13,7 @@
  * table of limited size.  If the table is full, the token that has not been
  * used for the longest time is removed.  The table saves checks of the
  * signature, as long as neither the auth revision nor the key for signing
- * changes.
+ * changes, and no client logs out.
  *
  * As in etcd, a simple token stays valid when users and roles change, because
  * the permissions of its user are looked up for each request.  A JWT is valid
@@ -60,6 +60,7 @@ typedef struct Accepted
 	char	   *user;
 	uint64		checked_at;		/* auth revision when last verified */
 	uint64		key_number;		/* simple token: the key at that time */
+	uint64		ends;			/* and member_token_ends() */
 	uint64		revision;		/* JWT: the claim "revision"; else 0 */
 	TimestampTz good_until;
 	TimestampTz reported;		/* simple token: when a use was last reported */
@@ -237,14 +238,16 @@ accept_simple(Relation store, const char *token, size_t len,
 {
 	const int64 ttl = (int64) setting_auth_token_ttl * USECS_PER_SEC;
 	uint64		key_number = member_token_key_number();
+	uint64		ends = member_token_ends();
 
 	if (entry == NULL || entry->checked_at != auth_revision ||
-		entry->key_number != key_number)
+		entry->key_number != key_number || entry->ends != ends)
 	{
 		char	   *user;
 		TimestampTz issued;
 
-		if (!simple_check(store, token, len, &user, &issued))
+		if (member_token_has_ended(digest) ||
+			!simple_check(store, token, len, &user, &issued))
 		{
 			if (entry != NULL)
 				forget(entry);
@@ -264,6 +267,7 @@ accept_simple(Relation store, const char *token, size_t len,
 		}
 		entry->checked_at = auth_revision;
 		entry->key_number = key_number;
+		entry->ends = ends;
 	}
 	entry->good_until = now + ttl;
 	if (entry->reported + ttl / REPORTS_PER_TTL <= now || entry->reported > now)
@@ -362,6 +366,18 @@ token_check(Relation store, const char *token, uint64 auth_revision,
 		return accept_jwt(token, digest, entry, now, bearer);
 	return accept_simple(store, token, len, digest, entry, auth_revision, now,
 						 bearer);
+}
+
+bool
+token_end(const char *token)
+{
+	uint8		digest[DIGEST_BYTES];
+
+	if (setting.method != NULL)
+		return false;
+	digest_of(token, strlen(token), digest);
+	member_token_end(digest, GetCurrentTimestamp());
+	return true;
 }
 
 char *

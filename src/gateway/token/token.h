@@ -48,6 +48,12 @@ extern bool token_check(Relation store, const char *token, uint64 auth_revision,
 						TokenBearer *bearer);
 
 /*
+ * End a token that token_check() has accepted, on all members.  Returns false
+ * for a JWT, which outlasts the members' memory, and so cannot be ended.
+ */
+extern bool token_end(const char *token);
+
+/*
  * Issue a token for a user who has authenticated with the password that
  * belongs to this verifier.  It is palloc'd.  NULL if tokens are only verified
  * here, not issued.

@@ -21,6 +21,9 @@
  * an earlier one.  So a member that has restarted knows them when it begins to
  * accept tokens.
  *
+ * The end of a token, when its client logs out, is recorded and sent like a
+ * use.  No later use undoes it, since a member that was cut off may report one.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -42,13 +45,17 @@
 #define USES_PER_SET	8
 #define SETS			(TOKEN_USES_MAX / USES_PER_SET)
 
-/* In a batch: the digest, and the time in network byte order */
+/*
+ * In a batch: the digest, and the time in network byte order.  The time of an
+ * end is negated, so that a member of 1.4.0 does not take it for a use.
+ */
 #define RECORD_BYTES	(TOKEN_USE_DIGEST + sizeof(uint64))
 
 typedef struct TokenUse
 {
 	uint8		digest[TOKEN_USE_DIGEST];
 	TimestampTz used;			/* 0: free */
+	bool		ended;			/* at the time in "used" */
 	uint64		number;			/* of the report by this member's gateway; 0:
 								 * reported by another member */
 } TokenUse;
@@ -63,6 +70,7 @@ typedef struct TokenUses
 {
 	Gauge		last_number;
 	Gauge		any;			/* is there any use in the table? */
+	Gauge		ends;			/* that were ever recorded */
 	TokenUseSet sets[SETS];
 } TokenUses;
 
@@ -89,6 +97,7 @@ token_uses_shmem_init(void)
 	memset(token_uses, 0, sizeof(TokenUses));
 	gauge_init(&token_uses->last_number, 0);
 	gauge_init(&token_uses->any, 0);
+	gauge_init(&token_uses->ends, 0);
 	for (i = 0; i < SETS; i++)
 		SpinLockInit(&token_uses->sets[i].mutex);
 }
@@ -104,62 +113,119 @@ set_of(const uint8 *digest)
 	return &member_shared->token_uses->sets[hash % SETS];
 }
 
-/*
- * Record a use, unless a later one is known.  own: this member's gateway has
- * seen it.
- */
-static void
-record_use(const uint8 *digest, TimestampTz used, bool own)
+static int64
+token_ttl(void)
 {
-	TokenUseSet *set = set_of(digest);
-	TokenUse   *entry = &set->uses[0];
-	int			i;
+	return (int64) setting_auth_token_ttl * USECS_PER_SEC;
+}
 
-	SpinLockAcquire(&set->mutex);
-	for (i = 0; i < USES_PER_SET; i++)
+/*
+ * In a full set, the entry with the lowest rank is replaced.  Uses must not
+ * replace an end while its token would still be valid without it.
+ */
+static TimestampTz
+rank_of(const TokenUse *use)
+{
+	return use->ended ? use->used + token_ttl() : use->used;
+}
+
+/* The entry of a token, or NULL.  The caller holds the mutex of the set. */
+static TokenUse *
+find_in(TokenUseSet *set, const uint8 *digest)
+{
+	for (int i = 0; i < USES_PER_SET; i++)
 	{
-		TokenUse   *use = &set->uses[i];
-
-		if (memcmp(use->digest, digest, TOKEN_USE_DIGEST) == 0)
-		{
-			entry = use;
-			break;
-		}
-		if (use->used < entry->used)
-			entry = use;
+		if (memcmp(set->uses[i].digest, digest, TOKEN_USE_DIGEST) == 0)
+			return &set->uses[i];
 	}
-	if (entry->used < used)
+	return NULL;
+}
+
+/* The entry that this use or end may overwrite, or NULL */
+static TokenUse *
+place_for(TokenUseSet *set, const TokenUse *news)
+{
+	TokenUse   *entry = find_in(set, news->digest);
+
+	if (entry != NULL)
+		return !entry->ended && (news->ended || entry->used < news->used) ?
+			entry : NULL;
+	entry = &set->uses[0];
+	for (int i = 1; i < USES_PER_SET; i++)
 	{
-		memcpy(entry->digest, digest, TOKEN_USE_DIGEST);
-		entry->used = used;
-		entry->number = own ?
-			gauge_add(&member_shared->token_uses->last_number, 1) : 0;
+		if (rank_of(&set->uses[i]) < rank_of(entry))
+			entry = &set->uses[i];
+	}
+	return rank_of(entry) < rank_of(news) ? entry : NULL;
+}
+
+/* Record a use or an end.  own: this member's gateway has seen it. */
+static void
+record_use(const uint8 *digest, TimestampTz used, bool ended, bool own)
+{
+	TokenUses  *uses = member_shared->token_uses;
+	TokenUseSet *set = set_of(digest);
+	TokenUse	news = {.used = used, .ended = ended};
+	TokenUse   *entry;
+
+	memcpy(news.digest, digest, TOKEN_USE_DIGEST);
+	SpinLockAcquire(&set->mutex);
+	entry = place_for(set, &news);
+	if (entry != NULL)
+	{
+		news.number = own ? gauge_add(&uses->last_number, 1) : 0;
+		*entry = news;
 	}
 	SpinLockRelease(&set->mutex);
-	gauge_set(&member_shared->token_uses->any, 1);
+	gauge_set(&uses->any, 1);
+	if (entry != NULL && ended)
+		(void) gauge_add(&uses->ends, 1);
+}
+
+/* A copy of the entry of a token; zeroed if there is none */
+static TokenUse
+look_up(const uint8 *digest)
+{
+	TokenUseSet *set = set_of(digest);
+	TokenUse	copy = {0};
+	const TokenUse *entry;
+
+	SpinLockAcquire(&set->mutex);
+	entry = find_in(set, digest);
+	if (entry != NULL)
+		copy = *entry;
+	SpinLockRelease(&set->mutex);
+	return copy;
 }
 
 void
 member_token_used(const uint8 *digest, TimestampTz now)
 {
-	record_use(digest, now, true);
+	record_use(digest, now, false, true);
 }
 
 TimestampTz
 member_token_last_use(const uint8 *digest)
 {
-	TokenUseSet *set = set_of(digest);
-	TimestampTz used = 0;
-	int			i;
+	return look_up(digest).used;
+}
 
-	SpinLockAcquire(&set->mutex);
-	for (i = 0; i < USES_PER_SET; i++)
-	{
-		if (memcmp(set->uses[i].digest, digest, TOKEN_USE_DIGEST) == 0)
-			used = set->uses[i].used;
-	}
-	SpinLockRelease(&set->mutex);
-	return used;
+void
+member_token_end(const uint8 *digest, TimestampTz now)
+{
+	record_use(digest, now, true, true);
+}
+
+bool
+member_token_has_ended(const uint8 *digest)
+{
+	return look_up(digest).ended;
+}
+
+uint64
+member_token_ends(void)
+{
+	return gauge_get(&member_shared->token_uses->ends);
 }
 
 /* ---------- between the members ---------- */
@@ -200,8 +266,7 @@ token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 	bool		all = needs_all(peer);
 	TokenUses  *uses = member_shared->token_uses;
 	uint64		last_number = gauge_get(&uses->last_number);
-	TimestampTz expired = GetCurrentTimestamp() -
-		(int64) setting_auth_token_ttl * USECS_PER_SEC;
+	TimestampTz expired = GetCurrentTimestamp() - token_ttl();
 	uint8	   *records;
 	size_t		len = 0;
 	int			i;
@@ -218,9 +283,11 @@ token_uses_attach(Peer *peer, Quorum__PeerBatch *batch)
 		for (k = 0; k < USES_PER_SET; k++)
 		{
 			const TokenUse *use = &set->uses[k];
-			uint64		used = pg_hton64((uint64) use->used);
+			int64		time = use->ended ? -use->used : use->used;
+			uint64		used = pg_hton64((uint64) time);
 
-			if (use->used <= expired ||
+			/* a peer that was cut off may have kept an ended token in use */
+			if ((use->used <= expired && !use->ended) ||
 				(!all && use->number <= peer->uses_sent))
 				continue;
 			memcpy(records + len, use->digest, TOKEN_USE_DIGEST);
@@ -254,8 +321,13 @@ token_uses_receive(const Quorum__PeerBatch *batch)
 	{
 		const uint8 *record = batch->token_uses.data + at;
 		uint64		used;
+		int64		time;
 
 		memcpy(&used, record + TOKEN_USE_DIGEST, sizeof(used));
-		record_use(record, Min((TimestampTz) pg_ntoh64(used), now), false);
+		time = (int64) pg_ntoh64(used);
+		if (time < 0)
+			record_use(record, -Max(time, -now), true, false);
+		else
+			record_use(record, Min(time, now), false, false);
 	}
 }

@@ -35,6 +35,13 @@ extern void member_token_used(const uint8 *digest, TimestampTz now);
 /* For the gateway: the last use that this member knows of; 0 if none */
 extern TimestampTz member_token_last_use(const uint8 *digest);
 
+/* For the gateway: end a valid token, and tell the other members */
+extern void member_token_end(const uint8 *digest, TimestampTz now);
+extern bool member_token_has_ended(const uint8 *digest);
+
+/* Grows with each token that ends.  Reads shared memory without a lock. */
+extern uint64 member_token_ends(void);
+
 /* For the raft worker */
 struct Peer;
 

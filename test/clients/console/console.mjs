@@ -7,82 +7,28 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { createInterface } from 'node:readline';
-import { Client, PATIENCE_MS, base64, launch, until } from './setup.mjs';
+import { base64, until } from './setup.mjs';
+import {
+  ask,
+  browser,
+  clients,
+  finish,
+  logIn,
+  names,
+  open,
+  openKey,
+  page,
+  press,
+  region,
+  see,
+  settles,
+  shownValue,
+  test,
+} from './steps.mjs';
 
-const [endpoints, sqlToken] = process.argv.slice(2);
-const clients = endpoints.split(',').map(endpoint => new Client(endpoint));
+const sqlToken = process.argv[3];
 const [client] = clients;
-const answers = createInterface({ input: process.stdin });
-const browser = await launch();
-const page = await browser.newPage();
-page.setDefaultTimeout(PATIENCE_MS);
-
-const mishaps = [];
-page.on('pageerror', error => mishaps.push(error.message));
-page.on('dialog', dialog => {
-  mishaps.push('a dialog');
-  void dialog.dismiss();
-});
-page.on('console', message => {
-  if (/Content Security Policy|Trusted/.test(message.text())) mishaps.push(message.text());
-});
-page.on('request', request => {
-  if (!clients.some(({ url }) => request.url().includes(`${url}/`))) mishaps.push(request.url());
-});
-
-let count = 0;
-
-/** Later tests build on earlier ones, so the first failure is the last. */
-async function test(name, body) {
-  try {
-    await body();
-    assert.deepEqual(mishaps, []);
-    console.log(`ok ${++count} - ${name}`);
-  } catch (error) {
-    console.log(
-      `not ok ${++count} - ${name}\n${error.stack}\n${(await page.locator('body').innerText()).slice(0, 3000)}`,
-    );
-    await browser.close();
-    process.exit(1);
-  }
-}
-
-const ask = line =>
-  new Promise(resolve => {
-    answers.once('line', resolve);
-    console.log(line);
-  });
-const see = (text, within = 'body') => page.locator(within).getByText(text).first().waitFor();
-const press = name => page.getByRole('button', { name, exact: true }).click();
-const region = name => page.getByRole('region', { name, exact: true });
-const names = () => page.locator('.tree :is(a, summary):visible').allInnerTexts();
-const settles = (read, expected) =>
-  until(async () => {
-    assert.deepEqual(await read(), expected);
-    return true;
-  });
-const shownValue = () => page.locator('.value:not(.diff)').textContent();
 const diagnose = member => clients[member].call('pg_quorum/diagnose');
-
-/** Goes to a view, anew if it is the present one. */
-async function open(view, member = 0) {
-  const url = `${clients[member].url}/console/#${view}`;
-  const old = await page.$('main > div');
-  await (page.url() === url ? page.reload() : page.goto(url));
-  await until(
-    async () => !(await old?.evaluate(element => element.isConnected).catch(() => false)),
-  );
-  await page.locator('nav [aria-current]').waitFor();
-}
-
-const openKey = (key, member) => open(`keys?key=${encodeURIComponent(key)}`, member);
-
-async function logIn(user, password = `${user} password`) {
-  await page.getByLabel('User', { exact: true }).fill(user);
-  await page.getByLabel('Password').fill(password);
-  await page.keyboard.press('Enter');
-}
 
 const sample = await client.addSample();
 const MARKUP = '<img src=x onerror=alert(1)><script>alert(2)</script>';
@@ -594,6 +540,7 @@ await test('without a quorum one can log in, and every view works and says so', 
   await ask('stop 3');
   await see('No quorum', '#banner');
   await press('Log out');
+  await see('You are logged out.');
   await logIn('root');
   await see('No quorum', '#banner');
   await open('cluster');
@@ -617,6 +564,4 @@ await test('the page notices when the quorum is back', async () => {
   await page.locator('#banner p').waitFor({ state: 'detached' });
 });
 
-console.log(`1..${count}`);
-answers.close();
-await browser.close();
+await finish();
