@@ -97,11 +97,11 @@ groups:
       - alert: QuorumClientCertificateExpires
         expr: pg_quorum_client_certificate_expiry_timestamp_seconds{job="pg_quorum"} > 0
         labels: {severity: warning}
-        annotations: {summary: "The certificate of client {{ $labels.name }} expires at {{ $value | humanizeTimestamp }}."}
+        annotations: {summary: "The certificate of a client expires at {{ $value | humanizeTimestamp }}. pg_quorum doctor names it."}
       - alert: QuorumClientRefused
         expr: pg_quorum_client_certificate_refused{job="pg_quorum",reason!="revoked"} == 1
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} refuses the certificate of client {{ $labels.name }}: {{ $labels.reason }}."}
+        annotations: {summary: "{{ $labels.instance }} refuses the certificate of a client: {{ $labels.reason }}. pg_quorum doctor names it."}
       - alert: QuorumCertificatesRefused
         expr: increase(pg_quorum_client_certificate_refusals_total{job="pg_quorum"}[5m]) > 0
         for: 15m

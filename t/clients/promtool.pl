@@ -337,8 +337,8 @@ evaluate(
 
 my $certificate = 'pg_quorum_client_certificate';
 my %certificate_series = (
-	QuorumClientCertificateExpires => "${certificate}_expiry_timestamp_seconds{name=\"a\"}",
-	QuorumClientRefused => "${certificate}_refused{name=\"a\",reason=\"expired\"}");
+	QuorumClientCertificateExpires => "${certificate}_expiry_timestamp_seconds",
+	QuorumClientRefused => "${certificate}_refused{reason=\"expired\"}");
 for my $alert (sort keys %certificate_series)
 {
 	my $state = { %$healthy, $certificate_series{$alert} => 1 };

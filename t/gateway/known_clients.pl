@@ -195,7 +195,7 @@ sub samples
 {
 	my ($word) = @_;
 	my $page = metrics();
-	return [ sort $page =~ /^pg_quorum_client_certificate_${word}[a-z_]*(\{.*)/mg ];
+	return [ sort $page =~ /^pg_quorum_client_certificate_${word}[a-z_]* ?(.*)/mg ];
 }
 
 sub forget_all
@@ -220,7 +220,8 @@ like(
 	causes('client-certificate', sub { diagnosis($far) })->{text},
 	qr/"patroni" at 127\.0\.0\.1 expires at $tomorrow\..*"n$near"/,
 	'another member names the client, its end and its member');
-is_deeply(samples('expiry'), [ '{name="patroni"} ' . ($now + DAY) ], 'so do the metrics');
+is_deeply(samples('expiry'), [ $now + DAY ], 'the metrics have the end');
+unlike(metrics(), qr/patroni/, 'but no name');
 is( join(' ', map { @$_{qw(name interface connections)} } listed()),
 	'patroni etcd 2',
 	'no member and no reader of metrics is listed');
@@ -247,8 +248,8 @@ for my $i (1 .. 16)
 my $many = stay(@files);
 is_deeply(
 	samples('expiry'),
-	[ sort map { "{name=\"$_\"} $end_of{$_}" } keys %end_of ],
-	'the metrics have the drawn certificates whose end is near');
+	[ min(values %end_of) ],
+	'the metrics have the first end of the drawn certificates');
 my $more = keys(%end_of) - REPORTED;
 like(causes('more-clients', diagnosis($near))->{text}, qr/: $more\./, 'a finding counts the rest');
 is_deeply(
@@ -268,11 +269,7 @@ $cluster->await_gateways;
 my $odd = stay(certificates("a\"} 1\n\\\e[2J\xC3\xA9", -3000, 1));
 my $printable = 'a\x22} 1\x0a\x5c\x1b[2J\xc3\xa9';
 is_found(qr/client "\Q$printable\E" at/, 'a name is printable in a finding');
-is_deeply(
-	samples('expiry'),
-	[ '{name="' . ($printable =~ s/\\/\\\\/gr) . '"} ' . ($now + DAY) ],
-	'and one label in the metrics');
-prometheus_reads('which Prometheus reads');
+prometheus_reads('Prometheus reads the metrics meanwhile');
 stop($odd);
 forget_all();
 
@@ -305,19 +302,14 @@ eventually(
 	'one is revoked',
 	sub {
 		outcome(client(0, $fired));
-		grep { /fired/ } @{ samples('refused') };
+		grep { /revoked/ } @{ samples('refused') };
 	});
 is_found(qr/^advice: Client "fired" .* is revoked/, 'which is no fault');
 are_refused('-');
 is_deeply(
 	samples('refused'),
-	[
-		'{name="early",reason="not_yet_valid"} 1',
-		'{name="fired",reason="revoked"} 1',
-		'{name="late",reason="expired"} 1',
-		'{name="orphan",reason="unknown_authority"} 1'
-	],
-	'the metrics name no stranger');
+	[ map { "{reason=\"$_\"} 1" } qw(expired not_yet_valid revoked unknown_authority) ],
+	'the metrics have the reasons, but not those of strangers');
 is_deeply(
 	{ map { /"(\w+)"\} (\d+)/ } @{ samples('refusals') } },
 	{
