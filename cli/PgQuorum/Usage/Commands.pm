@@ -401,7 +401,7 @@ our @COMMANDS = (
 		options => [qw(privileges password new-password certificate driver drop yes if-needed)],
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
-		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
+		  'Make users with "etcdctl user add". For SQL, see "Get SQL for applications" in the manual.',
 		looks => \&has_no_arguments,
 		run => 'Command::Roles::command',
 	},
