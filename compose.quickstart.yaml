@@ -1,7 +1,8 @@
-# Three members for a first try, with the ports of README.md.  They ask for no password, so the
-# ports are on the loopback only.  compose.yaml has a cluster that is closed.
+# Three members for a first try, with the ports of README.md.  etcd's API has no TLS here, so
+# the ports are on the loopback only.  compose.yaml has a cluster without published ports.
 #
 #   docker compose -f compose.quickstart.yaml up --wait
+#   . scripts/quickstart-env                                     # gets the random password
 #   docker compose -f compose.quickstart.yaml down --volumes     # removes it with its data
 
 name: pg_quorum-quickstart
@@ -14,7 +15,7 @@ services:
     # Otherwise each "down" would leave volumes of the image behind, which have no data.
     tmpfs: [/etc/pg_quorum, /run/postgresql, /var/lib/postgresql]
     healthcheck:
-      test: psql -h 127.0.0.1 -p 5440 -U postgres -w -c 'SELECT quorum.read_barrier()'
+      test: PGPASSWORD=$$(cat /run/pg_quorum/password) psql -h 127.0.0.1 -p 5440 -U postgres -w -c 'SELECT quorum.read_barrier()'
       interval: 3s
       start_period: 5m
     hostname: n1

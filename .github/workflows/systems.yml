@@ -23,7 +23,7 @@ jobs:
         with:
           persist-credentials: false
       - run: docker compose -f compose.quickstart.yaml up --wait
-      - run: docker compose -f compose.quickstart.yaml exec n1 etcdctl put app/color green
+      - run: docker compose -f compose.quickstart.yaml exec n1 sh -c 'etcdctl --user "admin:$(cat /run/pg_quorum/password)" put app/color green'
       - run: docker compose -f compose.quickstart.yaml exec n2 pg_quorum doctor
       - run: curl --fail --silent --show-error --output /dev/null http://127.0.0.1:2379/console/
       - if: failure()

@@ -73,8 +73,24 @@ pg_quorum_run_script()
 	fi
 }
 
+# Every account can read this script.  Only the members' user can read the password, and so all
+# who may act as that user.
 env_script()
 {
+	local file
+	file=$(quoted "${1%/*}/.password")
+	cat <<-SCRIPT
+		if [ -r $file ]; then
+		  PGPASSWORD=\$(cat $file)
+		else
+		  PGPASSWORD=\$(sudo -u $(quoted "$PGQ_OS_USER") cat $file)
+		fi || {
+		  unset PGPASSWORD
+		  echo 'could not read the password of the cluster' >&2
+		  return 1
+		}
+		export PGPASSWORD ETCDCTL_USER="admin:\$PGPASSWORD"
+	SCRIPT
 	say "export PATH=$(quoted "$1/bin")"':"$PATH"'
 	say "export PYTHONPATH=$(quoted "$REPO/clients/python/src")"'"${PYTHONPATH:+:$PYTHONPATH}"'
 	say "export PGHOST=127.0.0.1 PGPORT=$2 PGUSER=postgres PGDATABASE=postgres"

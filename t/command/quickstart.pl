@@ -39,9 +39,9 @@ sub quickstart
 sub on_port
 {
 	my ($port, $sql) = @_;
-	return $host->sql(
-		"SET pg_quorum.request_timeout = '2min'; $sql",
-		on => "host=127.0.0.1 port=$port user=postgres");
+	my $password = $host->must("cat $folder/.password");
+	return $host->sql("SET pg_quorum.request_timeout = '2min'; $sql",
+		on => "host=127.0.0.1 port=$port user=postgres password=$password");
 }
 
 my $shown = quickstart('up');
@@ -65,6 +65,44 @@ is(in_shell(q{pg_quorum psql --name=n2 -Atc 'SHOW pg_quorum.member_name'}),
 like(in_shell("pg_quorum $_"), qr/\Apg_quorum /, "and \"$_\", which takes none")
   for '--version', 'help';
 is(in_shell(q{/usr/bin/python3 -Bc 'import pg_quorum'}), '', 'Python finds the library');
+
+# Another account tries each door, also after it has sourced the file for the shell.
+sub shuts_others_out
+{
+	my ($when) = @_;
+	my $as_other = sub {
+		my $line = "cd /; . $folder/.shell/env; $_[0]";
+		return join(' ', $host->run([ qw(bash -c), $line ], user => 'nobody'));
+	};
+	like(
+		$as_other->("psql -w -h 127.0.0.1 -p $_ -U postgres -c 'SELECT 1'"),
+		qr/\A2 .*no password supplied/s,
+		"$when, another account gets no session on port $_") for 5441 .. 5443;
+	like(
+		$as_other->(qq{curl -s -d '{"key": "aGVsbG8="}' http://127.0.0.1:$_/v3/kv/range}),
+		qr/user name is empty/,
+		"and no key on port $_") for 2379, 22379, 32379;
+
+	# The search would find the password in its own command line, so it comes from a file.
+	$host->must("install -m 600 -o nobody $folder/.password /srv/pattern");
+	is( $as_other->("grep -rlsFf /srv/pattern $folder /proc/[0-9]*/cmdline") =~
+		  s/\A\d+ (\S*).*/$1/sr,
+		'',
+		'nor can it read the password anywhere');
+	$host->must('rm /srv/pattern');
+	return;
+}
+shuts_others_out('after the first run');
+my $first_password = $host->must("cat $folder/.password");
+unlike($shown, qr/$first_password/, 'the password is not printed');
+
+# As release 1.4.0 has left its members
+$host->must(
+	"sed -i '1a host     all       all          127.0.0.1/32  trust' $folder/n?/data/pg_hba.conf");
+on_port($_, 'ALTER ROLE postgres PASSWORD NULL; SELECT pg_reload_conf()') for 5441 .. 5443;
+$shown = quickstart('up');
+shuts_others_out('after a run on an open cluster');
+is($host->must("cat $folder/.password"), $first_password, 'a second run keeps the password');
 
 # The status without what differs between runs: who leads, ids, measurements and the widths of columns
 sub comparable
@@ -114,6 +152,9 @@ my ($psql) = text_of('README.md') =~ /^ {4}(psql .*)/m;
 my ($script, $printed) = readme_session();
 my $session = in_shell("$psql -X -v ON_ERROR_STOP=1 2>&1 <<'END'\n${script}END\n:");
 ok(fits($session, $printed), 'the examples of README.md print what it shows') or diag($session);
+my ($etcdctl_of_readme) = text_of('README.md') =~ /^ {4}(etcdctl .*)/m;
+is(in_shell("$etcdctl_of_readme --dial-timeout=2m --command-timeout=2m"),
+	"state/web1\ndraining", 'and so does its etcdctl');
 like(in_shell('pg_isready'), qr/no response/, 'the first member is dead');
 quickstart('start');
 is(on_port(5441, "SELECT quorum.get('state/web1')"), 'draining', 'and comes back');
@@ -163,13 +204,13 @@ like(
 	'it says which default ports are in use');
 my ($psql, $etcdctl, $workers) = $shown =~ /^  (psql [^#]*).*^  (etcdctl \N*)\n([^#]*)/ms
   or die "no commands in: $shown";
-is($host->must(qq{$psql -Atc 'SHOW pg_quorum.member_name'}),
+isnt($host->must("cat $folder/.password"), $first_password, 'a new cluster has another password');
+is(in_shell(qq{$psql -Atc 'SHOW pg_quorum.member_name'}),
 	'n1', 'the psql that it prints reaches the member');
-is($host->must("$etcdctl --dial-timeout=2m --command-timeout=2m"),
+is(in_shell("$etcdctl --dial-timeout=2m --command-timeout=2m"),
 	"hello\nworld", 'and so does its etcdctl');
-ok( $bed->wait_until(
-		'the flag', sub { ($host->run("$workers flag format pdf", user => 'nobody'))[0] == 0 }),
-	'and its example, for any user');
+ok($bed->wait_until('the flag', sub { ($host->run("$workers flag format pdf"))[0] == 0 }),
+	'and its example');
 
 quickstart('stop');
 push @sockets, occupy(22379);

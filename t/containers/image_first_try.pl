@@ -1,5 +1,5 @@
 # README's first screen, word for word, on the host of compose.quickstart.yaml, in Docker and Podman.
-# Nothing of it is open beyond the loopback, and compose.yaml stays closed.
+# Nothing of it is open beyond the loopback or without the password, and compose.yaml stays closed.
 #
 # Tier: all
 # Needs: image
@@ -33,7 +33,15 @@ sub type
 	return join(' ', on_host(qw(env -C /engine/present sh -c), $line));
 }
 
-sub sql { my ($port, $sql) = @_; return type("$psql -Atw -p $port -c \"$sql\"") }
+# The same in a shell that has got the password
+sub type_with_password
+{
+	my ($line) = @_;
+	my ($source) = $screen =~ /^ {4}(\. \S+)/m;
+	return type("$source && $line");
+}
+
+sub sql { my ($port, $sql) = @_; return type_with_password("$psql -Atw -p $port -c \"$sql\"") }
 
 sub all_read
 {
@@ -44,19 +52,32 @@ sub all_read
 sub follow_screen
 {
 	my ($script, $printed) = readme_session();
-	my $session = type("$psql -w -v ON_ERROR_STOP=1 <<'END'\n${script}END");
+	my $session = type_with_password("$psql -w -v ON_ERROR_STOP=1 <<'END'\n${script}END");
 	ok(fits($session, $printed), 'the examples print what is shown') or diag($session);
 	eventually('the killed member is back, and each port of SQL has the key',
 		sub { all_read('draining') });
-	like(type($etcdctl =~ s/22379/$_/r), qr/^0 state\/web1\ndraining$/m, "and so has port $_")
-	  for @etcd_ports;
-	like(type('etcdctl endpoint health --cluster'),
+	like(
+		type_with_password($etcdctl =~ s/22379/$_/r),
+		qr/^0 state\/web1\ndraining$/m,
+		"and so has port $_") for @etcd_ports;
+	like(type_with_password('etcdctl endpoint health --cluster'),
 		qr/^0 /, 'the members tell addresses that the host reaches');
 	like(type("curl -sSf $console"), qr/^0 .*<title>pg_quorum/s, 'the console is there');
 	my ($site) = $console =~ m{(http://[^/]+)};
 	my $headers = "-H 'Origin: $site' -H 'pg-quorum-console: 1'";
 	my $txn = '{"success": [{"request_put": {"key": "YQ=="}}]}';
-	like(type("curl -sSf $headers -d '$txn' $site/v3/kv/txn"), qr/^0 /, 'and may write');
+	like(
+		type("curl -s $headers -d '$txn' $site/v3/kv/txn"),
+		qr/user name is empty/,
+		'and asks for a login');
+	my ($password) = type_with_password('printenv PGPASSWORD') =~ /^0 (\w+)/;
+	my $login = qq({"name": "admin", "password": "$password"});
+	my ($token) =
+	  type("curl -sSf $headers -d '$login' $site/v3/auth/authenticate") =~ /"token":"(.*?)"/;
+	like(type("curl -sSf $headers -H 'Authorization: $token' -d '$txn' $site/v3/kv/txn"),
+		qr/^0 /, 'with which it may write');
+	like(type("$psql -wl -p $_"), qr/^2 .*no password supplied/s, "port $_ asks for the password")
+	  for @sql_ports;
 
 	my @addresses =
 	  map { /-> (\S+):\d+$/mg } map { docker('port', $_) } split(' ', docker(qw(ps -q)));
@@ -74,7 +95,9 @@ follow_screen();
 
 my ($compose) = $up =~ /(.*) up/;
 like(type("$compose exec n1 pg_quorum doctor"), qr/^0 /, 'the doctor is content');
-like(type("$compose exec n1 etcdctl get state/web1"), qr/^draining$/m, 'the host needs no etcdctl');
+my $user = '--user "admin:$(cat /run/pg_quorum/password)"';
+like(type("$compose exec n1 sh -c 'etcdctl $user get state/web1'"),
+	qr/^draining$/m, 'the host needs no etcdctl');
 like(type("$compose stop n1"), qr/^0 /, 'a member stops');
 eventually('the others take a write',
 	sub { sql(5442, "SELECT quorum.put('state/web1', 'red')") =~ /^0 / });

@@ -34,9 +34,13 @@ $host->must(
 		PG_CONFIG => Hosts::Member::bin() . '/pg_config'
 	});
 
-sub sql { my ($sql) = @_; return $host->sql($sql, on => 'host=127.0.0.1 port=5441 user=postgres') }
+my $n1 =
+  'host=127.0.0.1 port=5441 user=postgres password=' . $host->must('cat /srv/quickstart/.password');
+my @run = (qw(env PGQ_QUICKSTART_DIR=/srv/quickstart), $run);
 
-my $workers = $host->start([$run], merge => 1);
+sub sql { my ($sql) = @_; return $host->sql($sql, on => $n1) }
+
+my $workers = $host->start(\@run, merge => 1);
 
 ok($workers->hear(qr/a report as text$/m, LONG), 'a worker leads') or die $workers->output;
 
@@ -44,7 +48,7 @@ ok($workers->hear(qr/a report as text$/m, LONG), 'a worker leads') or die $worke
 sub report_as
 {
 	my ($format) = @_;
-	$bed->wait_until('the flag', sub { ($host->run([ $run, 'flag', 'format', $format ]))[0] == 0 },
+	$bed->wait_until('the flag', sub { ($host->run([ @run, 'flag', 'format', $format ]))[0] == 0 },
 		LONG);
 	$workers->hear(qr/a report as $format$/m, LONG);
 	my ($process, $token) =
@@ -63,8 +67,7 @@ cmp_ok($next_token, '>', $token, 'with a greater token');
 ok( $bed->wait_until(
 		'n2 leads',
 		sub {
-			$host->try_sql(q{SELECT quorum.move_leader('n2')},
-				on => 'host=127.0.0.1 port=5441 user=postgres');
+			$host->try_sql(q{SELECT quorum.move_leader('n2')}, on => $n1);
 			sql(q{SELECT count(*), max(name) FILTER (WHERE is_leader) FROM quorum.members WHERE NOT is_learner}
 			) eq '3|n2';
 		},

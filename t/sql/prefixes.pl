@@ -100,6 +100,7 @@ SELECT quorum.put('leased', 'v', :l) > 0, quorum.lease_keepalive(:l), quorum.lea
 SELECT id = :l, keys FROM quorum.leases;
 SELECT quorum.lease_revoke(quorum.lease_grant(3600));
 SELECT quorum.acquire('job', 'me', '1h') AS t \gset
+INSERT INTO quorum.fence VALUES ('job', :t);
 SELECT quorum.assert_token('job', :t) = :t, quorum.renew('job', :t) > '0', quorum.release('short', quorum.acquire('short', 'me', '1h'));
 SELECT quorum.once('mail'), quorum.confirm('topic', 'me', 1, '1h');
 DO $$ DECLARE a jsonb; BEGIN

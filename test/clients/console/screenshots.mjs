@@ -1,6 +1,8 @@
 // Makes the pictures of docs/operate/console.md.  scripts/console-screenshots runs it.
 //
 //   node screenshots.mjs FOLDER ENDPOINT,ENDPOINT,ENDPOINT healthy|degraded
+//
+// PGPASSWORD has the password of the role admin.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, PATIENCE_MS, launch, until } from './setup.mjs';
@@ -10,9 +12,18 @@ const clients = endpoints.split(',').map(endpoint => new Client(endpoint));
 const [client] = clients;
 const browser = await launch();
 
+// With the console's header, a login needs no quorum.
+client.headers = { 'pg-quorum-console': '1' };
+const { token } = await client.call('auth/authenticate', {
+  name: 'admin',
+  password: process.env.PGPASSWORD,
+});
+for (const each of clients) each.headers = { authorization: token };
+
 async function open(view, { width = 1180, height = 720, colorScheme = 'light' } = {}) {
   const page = await browser.newPage({ viewport: { width, height }, colorScheme });
   page.setDefaultTimeout(PATIENCE_MS);
+  await page.addInitScript(login => Object.assign(sessionStorage, login), { token, user: 'admin' });
   await page.goto(`${client.url}/console/#${view}`);
   return page;
 }
