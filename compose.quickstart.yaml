@@ -15,7 +15,9 @@ services:
     # Otherwise each "down" would leave volumes of the image behind, which have no data.
     tmpfs: [/etc/pg_quorum, /run/postgresql, /var/lib/postgresql]
     healthcheck:
-      test: PGPASSWORD=$$(cat /run/pg_quorum/password) psql -h 127.0.0.1 -p 5440 -U postgres -w -c 'SELECT quorum.read_barrier()'
+      test: >-
+        PGPASSWORD=$$(cat /run/pg_quorum/password)
+        psql -h 127.0.0.1 -p 5440 -U postgres -w -c 'SELECT quorum.read_barrier()'
       interval: 3s
       start_period: 5m
     hostname: n1

@@ -21,7 +21,7 @@ use Test::More;
 
 my $compose = text_of('compose.quickstart.yaml');
 my %command_of = $compose =~ /hostname: (\w+)\n +command: (.*)/g;
-my $health_check = ($compose =~ /test: (.*)/)[0] =~ s/\$\$/\$/gr;
+my $health_check = join(' ', $compose =~ /test: >-\n(.*)\n(.*)/) =~ s/\$\$/\$/gr;
 
 my $bed = Hosts->new;
 my @hosts = map { $bed->add($_) } sort keys %command_of;
