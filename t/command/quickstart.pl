@@ -96,14 +96,6 @@ shuts_others_out('after the first run');
 my $first_password = $host->must("cat $folder/.password");
 unlike($shown, qr/$first_password/, 'the password is not printed');
 
-# As release 1.4.0 has left its members
-$host->must(
-	"sed -i '1a host     all       all          127.0.0.1/32  trust' $folder/n?/data/pg_hba.conf");
-on_port($_, 'ALTER ROLE postgres PASSWORD NULL; SELECT pg_reload_conf()') for 5441 .. 5443;
-$shown = quickstart('up');
-shuts_others_out('after a run on an open cluster');
-is($host->must("cat $folder/.password"), $first_password, 'a second run keeps the password');
-
 # The status without what differs between runs: who leads, ids, measurements and the widths of columns
 sub comparable
 {
@@ -126,6 +118,17 @@ ok( $bed->wait_until(
 			return index(comparable($status), comparable($tour->[1] =~ s/^advice: .*//mr)) == 0;
 		}),
 	'the status is as the tour shows it');
+
+# As release 1.4.0 has left its members
+$host->must(
+	"sed -i '1a host     all       all          127.0.0.1/32  trust' $folder/n?/data/pg_hba.conf");
+in_shell("psql -p $_ -c 'ALTER ROLE postgres PASSWORD NULL; SELECT pg_reload_conf()'")
+  for 5441 .. 5443;
+like($host->must('psql -w -h 127.0.0.1 -p 5441 -U postgres -l'), qr/postgres/, 'an older cluster is open');
+$shown = quickstart('up');
+shuts_others_out('after a run on an open cluster');
+is($host->must("cat $folder/.password"), $first_password, 'a second run keeps the password');
+
 is(in_shell($run), 'I have the lock', 'pg_quorum_run is at hand');
 like(
 	in_shell('cd / && pg_quorum backup store.snapshot'),

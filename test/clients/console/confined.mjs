@@ -63,7 +63,7 @@ async function visitAllViews() {
 await test('a role logs in with its password, and has only its keys', async () => {
   await enter('shop');
   await open('keys');
-  await settles(names, ['shop/']);
+  await settles(names, ['shop/', 'color', 'till/']);
   await openKey('shop/color');
   await settles(shownValue, 'green');
 });
