@@ -124,7 +124,8 @@ $host->must(
 	"sed -i '1a host     all       all          127.0.0.1/32  trust' $folder/n?/data/pg_hba.conf");
 in_shell("psql -p $_ -c 'ALTER ROLE postgres PASSWORD NULL; SELECT pg_reload_conf()'")
   for 5441 .. 5443;
-like($host->must('psql -w -h 127.0.0.1 -p 5441 -U postgres -l'), qr/postgres/, 'an older cluster is open');
+like($host->must('psql -w -h 127.0.0.1 -p 5441 -U postgres -l'),
+	qr/postgres/, 'an older cluster is open');
 $shown = quickstart('up');
 shuts_others_out('after a run on an open cluster');
 is($host->must("cat $folder/.password"), $first_password, 'a second run keeps the password');
