@@ -411,7 +411,7 @@ our @COMMANDS = (
 		help => { prefix => 'confine the role to the keys below this, such as shop/' },
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
-		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
+		  'Make users with "etcdctl user add". For SQL, see "Get SQL for applications" in the manual.',
 		looks => \&has_no_arguments,
 		run => 'Command::Roles::command',
 	},
