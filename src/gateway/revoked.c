@@ -23,6 +23,7 @@
 #include "gateway/call/turn.h"
 #include "gateway/revoked.h"
 #include "gateway/transport/conn.h"
+#include "gateway/transport/stats.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_file.h"
 #include "member/registry/registry_file.h"
@@ -32,6 +33,9 @@
 static MemoryContext context;
 static uint64 logins_index = PG_UINT64_MAX;
 static uint32 generation;
+
+/* transport_stats.accepted when the store was last asked */
+static uint64 accepted;
 
 /* Read them from the store, or with NULL from the file */
 static void
@@ -89,8 +93,15 @@ follow(Relation store)
 }
 
 bool
+revoked_is_due(void)
+{
+	return accepted != transport_stats.accepted && tls_is_loaded();
+}
+
+bool
 revoked_follow_store(void)
 {
+	accepted = transport_stats.accepted;
 	if (!tls_is_loaded())
 		return true;
 	MemoryContextSwitchTo(handler_context);

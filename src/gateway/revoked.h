@@ -22,4 +22,10 @@ extern void revoked_init(void);
  */
 extern bool revoked_follow_store(void);
 
+/*
+ * Has a client connected since then?  Its handshake is in the next turn, and would
+ * fail for a certificate that is newer than the records in use.
+ */
+extern bool revoked_is_due(void);
+
 #endif							/* PGQ_GATEWAY_REVOKED_H */

@@ -136,7 +136,7 @@ static void
 run_handlers(void)
 {
 	bool		works = calls_runnable() || watch_hub_has_work() ||
-		gateway_now >= background_at;
+		gateway_now >= background_at || revoked_is_due();
 
 	if (!works)
 	{

@@ -199,6 +199,7 @@ sub check_upgraded
 	is(outcome("$bin/psql", '-XwAtc', "SELECT quorum.get('saved')", $login),
 		"0: yes\n", 'which an upgraded member accepts');
 	works('a certificate is renewed', on(qw(n2 renew)));
+	works('the cluster is closed', on(qw(n1 auth on --yes)));
 
 	# "renew" does not wait until the others reach the member again.
 	my $advice = qr/, and survives.*^advice: All members run on this machine/ms;

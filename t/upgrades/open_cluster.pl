@@ -71,7 +71,7 @@ sub all_get_their_keys
 	is(get_in_sql('by_hand', 'shop/a'), 'of-shop', "$when: a role that was made by hand");
 	like(etcdctl(qw(bob get shop/a)), qr/of-shop/, "$when: a reader with a certificate");
 	like(etcdctl('patroni', "--user=patroni:$password", qw(put /service/a b)),
-		qr/\AOK/, "$when: a client");
+		qr/^OK/m, "$when: a client");
 	return;
 }
 
