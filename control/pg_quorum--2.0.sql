@@ -2223,6 +2223,23 @@ GRANT EXECUTE ON FUNCTION
 	quorum.assert_token(bytea, bigint, bigint)
 TO quorum_reader, quorum_writer, quorum_admin;
 
+CREATE FUNCTION quorum.assert_inserted_token()
+RETURNS trigger
+AS 'MODULE_PATHNAME', 'quorum_assert_inserted_token'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.assert_inserted_token
+IS 'trigger of the view quorum.fence';
+
+CREATE VIEW quorum.fence AS
+SELECT NULL::text AS name, NULL::bigint AS token WHERE false;
+COMMENT ON VIEW quorum.fence IS 'for postgres_fdw: an INSERT calls quorum.assert_token()';
+COMMENT ON COLUMN quorum.fence.name IS 'name of the lock';
+COMMENT ON COLUMN quorum.fence.token IS 'fencing token of its holder';
+GRANT SELECT, INSERT ON quorum.fence TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE TRIGGER assert_inserted_token INSTEAD OF INSERT ON quorum.fence
+	FOR EACH ROW EXECUTE FUNCTION quorum.assert_inserted_token();
+
 CREATE FUNCTION quorum.acquire(
 	name text,
 	holder text,
@@ -3314,6 +3331,19 @@ CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_st
 	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
 ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;
 
+-- See src/member/process/proxy_mark.c.  No policy lets pg_write_all_data in.
+CREATE TABLE quorum.proxy (since timestamptz NOT NULL);
+COMMENT ON TABLE quorum.proxy IS 'has a row if this database is a proxy, so that it never founds a cluster';
+COMMENT ON COLUMN quorum.proxy.since IS 'when the row was made';
+ALTER TABLE quorum.proxy ENABLE ROW LEVEL SECURITY, REPLICA IDENTITY FULL;
+
+CREATE TRIGGER skip_replicated_row BEFORE INSERT OR UPDATE OR DELETE ON quorum.proxy
+	FOR EACH ROW EXECUTE FUNCTION quorum.skip_replicated_row();
+ALTER TABLE quorum.proxy ENABLE REPLICA TRIGGER skip_replicated_row;
+
+INSERT INTO quorum.proxy
+SELECT now() WHERE current_setting('pg_quorum.proxy_for') <> '';
+
 CREATE FUNCTION quorum.import_from_etcd(
 	endpoint text,
 	username text DEFAULT NULL,
@@ -3603,6 +3633,28 @@ AS 'MODULE_PATHNAME', 'quorum_login_set'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.login_set(name, text, text, boolean, text)
 IS 'the same, and confine the role to a prefix';
+
+CREATE FUNCTION quorum.login_rotate(
+	name name,
+	step text,
+	verifier text DEFAULT NULL
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_rotate'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_rotate
+IS 'start or finish a planned change of a role''s password, during which both work';
+
+CREATE FUNCTION quorum.login_user_names(
+	OUT name text,
+	OUT user_name text,
+	OUT next_user_name text
+)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_user_names'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_user_names
+IS 'the user names with which the present and the next password of each role log in';
 
 CREATE FUNCTION quorum.login_drop(name name)
 RETURNS boolean

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * revoked.c
- *	  Keeps clients with revoked certificates out of the gateway.
+ *	  Keeps clients with revoked or unrecorded certificates out of the gateway.
  *
  * The store is asked in each turn, before any call runs.  So a member that
  * catches up does not first show such a client what it has missed.
@@ -23,14 +23,19 @@
 #include "gateway/call/turn.h"
 #include "gateway/revoked.h"
 #include "gateway/transport/conn.h"
+#include "gateway/transport/stats.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_file.h"
+#include "member/registry/registry_file.h"
 #include "store/read/meta.h"
 
 /* Of the revocations in use */
 static MemoryContext context;
 static uint64 logins_index = PG_UINT64_MAX;
 static uint32 generation;
+
+/* transport_stats.accepted when the store was last asked */
+static uint64 accepted;
 
 /* Read them from the store, or with NULL from the file */
 static void
@@ -41,8 +46,12 @@ load(Relation store)
 												ALLOCSET_SMALL_SIZES);
 	MemoryContext old_context = MemoryContextSwitchTo(fresh);
 
-	tls_set_revocations(store != NULL ? policy_read_revocations(store) :
-						logins_file_read().revocations);
+	if (store != NULL)
+		tls_set_revocations(policy_read_revocations(store),
+							policy_read_registry(store));
+	else
+		tls_set_revocations(logins_file_read().revocations,
+							registry_file_read());
 	MemoryContextSwitchTo(old_context);
 	MemoryContextSetParent(fresh, gateway_context);
 	if (context != NULL)
@@ -84,8 +93,15 @@ follow(Relation store)
 }
 
 bool
+revoked_is_due(void)
+{
+	return accepted != transport_stats.accepted && tls_is_loaded();
+}
+
+bool
 revoked_follow_store(void)
 {
+	accepted = transport_stats.accepted;
 	if (!tls_is_loaded())
 		return true;
 	MemoryContextSwitchTo(handler_context);

@@ -16,9 +16,11 @@ use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Carp 'croak';
 use Dice;
+use Digest::SHA 'sha256_hex';
 use FaultSeed 'fault_seed';
 use Input 'input';
 use IPC::Run;
+use MIME::Base64 'decode_base64';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Psql;
@@ -281,10 +283,9 @@ sub role
 	my ($name, $level, $way) = @_;
 	my $output = change('role', $name, '--privileges', $level, $way);
 	my $password = password_in($output);
-	like($output, qr/open sessions .* go on/, 'it says what a new password leaves')
-	  if $password && $roles{$name};
-	like($output, qr/hold in SQL only/, 'it says what else a reader can do')
-	  if !$password && $level eq 'reader';
+	like($output, qr/open sessions go on/, 'it says what a new password leaves')
+	  if $password && $roles{$name} && $roles{$name}{password};
+	withdraw($name) if $password && $roles{$name} && !$roles{$name}{password};
 	give_out(name => $name, password => $password) if $password;
 	set_role($name, { level => $level, password => $password });
 	delete $is_dropped{$name};
@@ -296,6 +297,12 @@ sub certificate
 	my ($name) = @_;
 	on($dice->one_of(running()), 'client-certificate', $name, '--out', "$folder/$count");
 	give_out(name => $name, path => "$folder/$count/$name");
+	if (!$roles{$name} && !$has_authentication)
+	{
+		await_followers();
+		set_role($name, { level => 'writer' });
+		delete $is_dropped{$name};
+	}
 	return check($name);
 }
 
@@ -304,6 +311,8 @@ sub revoke
 	my ($name) = @_;
 	change('revoke', $name, '--yes');
 	withdraw($name);
+	set_role($name, { %{ $roles{$name} }, password => 'unknown', is_imported => 0 })
+	  if $roles{$name} && $roles{$name}{password};
 	return check($name);
 }
 
@@ -335,9 +344,7 @@ sub restore
 {
 	my ($backup) = @_;
 	my $output = change(qw(restore --replace --everything --yes), $backup->{file});
-	is( scalar($output =~ /has switched authentication off/),
-		!!($has_authentication && !$backup->{has_authentication}),
-		'what it says of authentication');
+	unlike($output, qr/has switched authentication off/, 'a restore leaves the cluster closed');
 	$has_authentication = $backup->{has_authentication};
 	$_->{must_end} = 1 for grep { !$_->{is_sql} } @connections;
 	for my $name (grep { $roles{$_} ? $roles{$_}{is_imported} : !$is_dropped{$_} } qw(ann bob cy))
@@ -404,10 +411,10 @@ sub place
 on('other', 'create', place('other'), '--anonymous');
 give_out(name => 'cy', password => password_in(on(qw(other role cy --privileges admin))));
 backup('other', cy => { level => 'admin', password => $keys[0]{password} });
-sql('other', q{CREATE TABLE t (); ALTER TABLE t OWNER TO cy; SELECT quorum.user_add('cy')});
+sql('other', q{CREATE TABLE t (); ALTER TABLE t OWNER TO cy});
 like(
 	output_of('', $program, qw(role cy --drop --yes --name other)),
-	qr/"cy" cannot log in, but stays on member "other".*neither a certificate nor a password on other.*user "cy" too/s,
+	qr/"cy" cannot log in, but stays on member "other".*neither a certificate nor a password on other/s,
 	'a drop names what it has not ended');
 is(level_in_sql($keys[0], 'other'), '', 'a role that owns a table is out');
 like(
@@ -432,6 +439,9 @@ output_of(
 	<<'PERL', "$folder/old");
 write_file("$ARGV[0].$_", $pem //= join('', PgQuorum::Member::Certificates::for_client(PgQuorum::Member->find('n1'), 'bob', 9, '7F' x 20)), 0600) for qw(crt key)
 PERL
+my ($old) = slurp_file("$folder/old.crt") =~ /CERTIFICATE-----(.*?)-----/s;
+my $digest = sha256_hex(decode_base64($old));
+sql('n1', "SELECT quorum_move.put_on_record('client', 'bob', '$digest')");
 give_out(name => 'bob', path => "$folder/old");
 
 # The main kinds of steps once.  The first session has privileges for a while that it did not begin with.
@@ -471,7 +481,7 @@ if ($ENV{PGQ_SOAK})
 {
 	stop_or_start() if %is_down;
 
-	# A member that is behind makes certificates, but replaces no better one.
+	# A member that is down makes no certificate.
 	stop('n3');
 	await_followers();
 	like(output_of('', $program, qw(serve --yes off --name n1)),
@@ -483,16 +493,14 @@ if ($ENV{PGQ_SOAK})
 	my $good = slurp_file("$folder/dee/dee.crt");
 	like(
 		output_of('', $program, qw(client-certificate dee --name n3 --out), "$folder/dee"),
-		qr/revocation that this member does not know/,
-		'a stale certificate is refused');
-	on(qw(n3 client-certificate bob --out), "$folder/offline");
-	give_out(name => 'bob', path => "$folder/offline/bob");
+		qr/is not running/,
+		'a certificate needs a running member');
+	on(qw(n1 client-certificate dee --out), "$folder/dee");
+	is(slurp_file("$folder/dee/dee.crt.old"), $good, 'a certificate that is replaced is kept');
 
 	# A recovery keeps what its survivor knew.  A member that rejoins loses the roles that it did not.
 	role(qw(lost admin --new-password));
 	stop(qw(n1 n2));
-	on(qw(n1 client-certificate dee --out), "$folder/dee");
-	is(slurp_file("$folder/dee/dee.crt.old"), $good, 'a certificate that is replaced is kept');
 	set_role('lost', undef);
 	bring_back(qw(n3 recover --yes));
 	bring_back(qw(n1 rejoin --yes));

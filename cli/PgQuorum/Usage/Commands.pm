@@ -102,12 +102,17 @@ our %OPTIONS = (
 	},
 	password => { help => 'ask for the password, or read it from the standard input' },
 	'new-password' => { help => 'replace the password by a random one, and print it' },
+	rotate => {
+		value => 'STEP',
+		choices => [qw(start finish)],
+		help => 'add a new password that works beside the old one, or end the old one'
+	},
 	certificate =>
 	  { help => 'log in with a certificate of "client-certificate" in place of a password' },
 	driver => {
 		value => 'DRIVER',
-		choices => [qw(libpq jdbc pgx asyncpg node-postgres)],
-		help => 'print the connection string for this driver'
+		choices => [qw(libpq jdbc pgx asyncpg node-postgres proxy)],
+		help => 'print the connection string for this driver, or the script that sets up a proxy'
 	},
 	drop => { help => 'drop the role, end its sessions, and revoke its certificates' },
 
@@ -400,12 +405,13 @@ our @COMMANDS = (
 		  . 'password, unless an option says otherwise. '
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
-		options =>
-		  [qw(prefix privileges password new-password certificate driver drop yes if-needed)],
+		options => [
+			qw(prefix privileges password new-password rotate certificate driver drop yes if-needed)
+		],
 		help => { prefix => 'confine the role to the keys below this, such as shop/' },
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
-		  'Applications cannot log in to its PostgreSQL. Make users with "etcdctl user add".',
+		  'Make users with "etcdctl user add". For SQL, see "Get SQL for applications" in the manual.',
 		looks => \&has_no_arguments,
 		run => 'Command::Roles::command',
 	},
@@ -444,7 +450,7 @@ our @COMMANDS = (
 		about => 'Makes what is missing, and prints the section "etcd3" for the configuration '
 		  . 'of Patroni. Other clients of etcd take the same values.',
 		arguments => ['NAME'],
-		options => [qw(prefix out user days new-password yes if-needed)],
+		options => [qw(prefix out user days new-password rotate yes if-needed)],
 		not_etcd => 'Make users with "etcdctl user add".',
 		run => 'Command::Client::command',
 	},
@@ -471,8 +477,7 @@ our @COMMANDS = (
 			[ \&revokes_earlier_authorities, 'with --earlier-authorities', qw(member force) ]
 		],
 		help => {
-			force => 'go on even if NAME is that of a member; with --member, even if that is '
-			  . 'alive or others are down'
+			force => 'go on even if NAME is that of a member; with --member, even if that is alive'
 		},
 		not_etcd => 'Use its flag --client-crl-file.',
 		looks => \&only_lists_revocations,
@@ -499,7 +504,7 @@ our @COMMANDS = (
 	{
 		name => 'leave',
 		summary => 'take the member out of the cluster, and stop it',
-		options => [qw(force if-needed)],
+		options => [qw(yes force if-needed)],
 		not_etcd => 'Remove it with "etcdctl member remove".',
 		acts_here => 1,
 		run => 'Command::Membership::leave',
@@ -524,6 +529,7 @@ our @COMMANDS = (
 		name => 'rejoin',
 		summary => 'get the member back into its cluster, with a fresh copy of the data',
 		about => 'For a member that is quarantined, removed, or left behind by a recovery. '
+		  . 'A removed one asks for a token, as "join" does. '
 		  . 'ADDRESS is that of a running member; it is needed if all that this one knows '
 		  . 'have gone. If a recovery has left two clusters, all running members of this one '
 		  . 'join the cluster at ADDRESS.',

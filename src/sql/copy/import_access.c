@@ -98,16 +98,32 @@ changed_name(const Quorum__Command *command, List *known, bool is_first)
 	return NULL;
 }
 
+/* A member of the release before would not follow all of such a login */
+static void
+require_version_for(const Quorum__Login *login, const Quorum__StoreMeta *meta)
+{
+	if (login != NULL && meta->format < APPLICATION_CLUSTER_VERSION &&
+		(login->n_settings > 0 || login->uses_second_name ||
+		 login->next_verifier[0] != '\0'))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("import_scope"),
+				 errmsg("role \"%s\" cannot be imported until all members are upgraded",
+						login->name),
+				 errdetail("The cluster version is %u.", meta->format)));
+}
+
 void
 import_check_logins(List *commands, bool is_first)
 {
-	List	   *known = read_logins().logins;
+	ClusterLogins cluster = read_logins();
 	ListCell   *cell;
 
 	foreach(cell, commands)
 	{
-		const char *name = changed_name(lfirst(cell), known, is_first);
+		const char *name = changed_name(lfirst(cell), cluster.logins, is_first);
 
+		require_version_for(login_in(lfirst(cell)), cluster.meta);
 		if (name != NULL && !superuser())
 			ereport(ERROR,
 					(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -141,7 +157,9 @@ static bool
 are_alike(const Quorum__Login *a, const Quorum__Login *b)
 {
 	return a->privileges == b->privileges &&
-		strcmp(a->verifier, b->verifier) == 0;
+		strcmp(a->verifier, b->verifier) == 0 &&
+		strcmp(a->next_verifier, b->next_verifier) == 0 &&
+		a->uses_second_name == b->uses_second_name;
 }
 
 /* The wanted login as a command that leaves no prefix of the known one */
@@ -185,6 +203,7 @@ try_login(const Quorum__Login *wanted)
 	ClusterLogins cluster = read_logins();
 	Quorum__Login *known = policy_find_login(cluster.logins, wanted->name);
 	Quorum__Login none = QUORUM__LOGIN__INIT;
+	Quorum__UserForLogin *user = NULL;
 	Quorum__Command *command;
 
 	if (known != NULL && are_alike(known, wanted))
@@ -197,7 +216,11 @@ try_login(const Quorum__Login *wanted)
 	}
 	command = replacement(wanted, known != NULL ? known : &none);
 	command->login->imported = true;
-	if (!sql_change_login(command->login, NULL, cluster.meta))
+	/* with etcd's authentication, the backup has the users that were meant */
+	if (cluster.meta->is_closed && !cluster.meta->auth_enabled &&
+		wanted->privileges != LOGIN_DROPPED)
+		user = sql_user_for_login();
+	if (!sql_change_login(command->login, user, cluster.meta))
 		return false;
 	if (wanted->privileges == LOGIN_DROPPED)
 		ereport(NOTICE,
@@ -272,6 +295,14 @@ has_user(const ImportUsers *users, const char *name)
 	return false;
 }
 
+/* Such a user gets in only with its login, which has a notice of its own */
+static bool
+follows_login(const StoreAuthItem *item)
+{
+	return ((Authpb__User *) auth_unpack(&authpb__user__descriptor, item->value,
+										 item->value_len))->application != NULL;
+}
+
 /* The name of a user can have any bytes */
 static char *
 printable(const char *name)
@@ -291,8 +322,8 @@ import_report_users(const ImportUsers *before)
 {
 	const ImportUsers *after;
 
-	/* until now, nobody was kept out */
-	if (!store_checks_callers(before->meta))
+	/* until now, nobody was kept out, or nobody was served */
+	if (!store_checks_callers(before->meta) || before->meta->awaits_contents)
 		return;
 	after = import_read_users();
 	if (!store_checks_callers(after->meta))
@@ -306,7 +337,8 @@ import_report_users(const ImportUsers *before)
 	{
 		const TreeKey *key = &after->items[i].key;
 
-		if (key->space == SPACE_USER && !has_user(before, key->data))
+		if (key->space == SPACE_USER && !has_user(before, key->data) &&
+			!follows_login(&after->items[i]))
 			ereport(NOTICE,
 					(errmsg("user \"%s\" of the backup can now log in",
 							printable(key->data))));
