@@ -178,14 +178,17 @@ for my $round (1 .. $option{rounds})
 }
 
 my $highest = 0;
-print "| call | with auth off | added by the checks | % | lowest and highest |\n";
+print "| call | without the checks | added by the checks | % | lowest and highest |\n";
 print "|---|---|---|---|---|\n";
 for my $row (@rows)
 {
 	my ($open, $closed) = @{ $counted{$row} };
 	my @added = map { $closed->[$_]{checks} - $open->[$_]{checks} } 0 .. $#$open;
-	my @percent = map { 100 * $added[$_] / $open->[$_]{all} } 0 .. $#$open;
-	printf "| %s | %.0f | %.0f | %.1f | %.1f to %.1f |\n", $row, median(map { $_->{all} } @$open),
+
+	# The workers' idle turns raise a total on a busy machine, so the lower one counts.
+	my @base = map { min($open->[$_]{all}, $closed->[$_]{all} - $added[$_]) } 0 .. $#$open;
+	my @percent = map { 100 * $added[$_] / $base[$_] } 0 .. $#$open;
+	printf "| %s | %.0f | %.0f | %.1f | %.1f to %.1f |\n", $row, median(@base),
 	  median(@added), median(@percent), min(@percent), max(@percent);
 	$highest = max($highest, median(@percent));
 }
