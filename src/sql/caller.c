@@ -23,10 +23,12 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/relation.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "member/member.h"
 #include "settings/prefix.h"
@@ -42,6 +44,9 @@ static enum
 	AUTH_OFF,
 	AUTH_ON
 }			auth_seen = AUTH_UNKNOWN;
+
+/* The relation in which it has looked */
+static Oid	store_seen = InvalidOid;
 
 /* Strings that commands point to; they must outlive each command */
 static char caller_role[NAMEDATALEN];
@@ -92,8 +97,29 @@ is_named(const Quorum__Command *command)
 		command->role[0] != '\0';
 }
 
+/* Returns false if that relation is gone */
+static bool
+name_caller_for(Oid store, Quorum__Command *command)
+{
+	HeapTuple	row = SearchSysCache1(RELOID, ObjectIdGetDatum(store));
+	StoreCaller caller;
+
+	if (!HeapTupleIsValid(row))
+		return false;
+	find_caller(GetUserId(), ((Form_pg_class) GETSTRUCT(row))->relowner, &caller);
+	ReleaseSysCache(row);
+	if (caller.user != NULL)
+		command->user = caller_root;
+	else
+		command->role = caller_role;
+	return true;
+}
+
 /*
  * sql_name_caller() -- see sql.h.
+ *
+ * A name does no harm if authentication has been turned off since.  So a session
+ * that has seen it on does not open the store again for each write.
  */
 void
 sql_name_caller(Quorum__Command *command)
@@ -101,21 +127,16 @@ sql_name_caller(Quorum__Command *command)
 	Relation	store;
 	uint64		auth_revision;
 
-	if (likely(auth_seen == AUTH_OFF) || is_named(command))
+	if (auth_seen == AUTH_OFF || is_named(command) ||
+		(auth_seen == AUTH_ON && name_caller_for(store_seen, command)))
 		return;
 	store = sql_open_store_if_any(false);
 	if (store == NULL)
 		return;
 	auth_seen = store_auth_enabled(store, &auth_revision) ? AUTH_ON : AUTH_OFF;
+	store_seen = RelationGetRelid(store);
 	if (auth_seen == AUTH_ON)
-	{
-		const StoreCaller *caller = sql_caller(store);
-
-		if (caller->user != NULL)
-			command->user = caller_root;
-		else
-			command->role = caller_role;
-	}
+		(void) name_caller_for(store_seen, command);
 	relation_close(store, AccessShareLock);
 }
 
