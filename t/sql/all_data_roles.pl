@@ -59,10 +59,12 @@ ALTER VIEW by_reader OWNER TO reader;
 ALTER VIEW by_everything OWNER TO everything;
 CREATE TABLE keys AS SELECT 'ordinary' AS value;
 SQL
+
+	# The three that are left out show no keys.
 	my $relations = $node->safe_psql(
 		'postgres',
 		"SELECT oid::regclass FROM pg_class WHERE relnamespace = 'quorum'::regnamespace
-		 AND relkind IN ('r', 'f', 'v') AND relname <> 'named_watch' ORDER BY relname");
+		 AND relkind IN ('r', 'f', 'v') AND relname NOT IN ('named_watch', 'proxy', 'fence') ORDER BY relname");
 	like($relations, qr/keys.*locks.*mvcc.*raft_log/s, "$name: the extension's relations");
 	my $one = "WHERE key = 'password'";
 	for (
@@ -74,6 +76,7 @@ SQL
 		[ everything => "UPDATE quorum.keys SET value = ''", 42501 ],
 		[ everything => "INSERT INTO quorum.keys (key, value) VALUES ('a', '')", 42501 ],
 		[ everything => "COPY quorum.keys (key, value) FROM STDIN;\n\\.\n", 42501 ],
+		[ everything => "INSERT INTO quorum.fence VALUES ('job', 1)", 42501 ],
 		[ everything => 'TABLE by_everything', 42501 ],
 		[ everything => 'TABLE by_invoker', 42501 ],
 		[ everything => 'DELETE FROM by_reader', 42501 ],
