@@ -197,6 +197,7 @@ my @with_token = (
 	'{"key": "c2hvcC9h"}',
 	"$plain/v3/kv/range");
 like(output_of(\@with_token), qr/"value"/, 'a token works');
+like(command(qw(revoke shpo --yes)), qr/\A1: .*spelling/s, 'a misspelt name is an error');
 my $events = '';
 my $watch = IPC::Run::start(
 	[ 'etcdctl', "--endpoints=$plain", '--user=shop:password-of-shop', qw(watch --rev 1 --prefix shop/) ],

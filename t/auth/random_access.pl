@@ -309,7 +309,7 @@ sub certificate
 sub revoke
 {
 	my ($name) = @_;
-	change('revoke', $name, '--yes');
+	change('revoke', $name, qw(--yes --force));
 	withdraw($name);
 	set_role($name, { %{ $roles{$name} }, password => 'unknown', is_imported => 0 })
 	  if $roles{$name} && $roles{$name}{password};
@@ -488,7 +488,7 @@ if ($ENV{PGQ_SOAK})
 		qr/majority.*--force/s, 'serve does not cost the majority');
 	like(slurp_file("$folder/home/n1/data/pg_quorum.conf"),
 		qr/\Q$api{n1}/, 'and then leaves the settings alone');
-	change(qw(revoke dee --yes));
+	change(qw(revoke dee --yes --force));
 	on(qw(n1 client-certificate dee --out), "$folder/dee");
 	my $good = slurp_file("$folder/dee/dee.crt");
 	like(

@@ -22,6 +22,7 @@ use PgQuorum::Base::Common;
 use PgQuorum::Cluster::Access;
 use PgQuorum::Cluster::Connected;
 use PgQuorum::Cluster::Majority;
+use PgQuorum::Cluster::Registry;
 use PgQuorum::Command::Authority;
 use PgQuorum::Command::Membership;
 use PgQuorum::Command::Roles;
@@ -74,7 +75,22 @@ SQL
 	return;
 }
 
-# Ask the user, and revoke all certificates that were made for the client $name so far.
+# For a name without a role or a user.  A misspelt one would leave the leak open, with status 0.
+sub doubt_name
+{
+	my ($member, $option, $name) = @_;
+	my @records = PgQuorum::Cluster::Registry::records($member);
+	return if any { $_->{kind} eq 'client' && $_->{name} eq $name } @records;
+	return if PgQuorum::Cluster::Access::enforced_stamp($member, $name);
+	if (PgQuorum::Cluster::Registry::are_enforced(@records) && !$option->{force})
+	{
+		fail("the cluster has no role, user or certificate \"$name\"",
+			'Check the spelling. For a certificate of your own authority, add --force.');
+	}
+	return plan('No role or user has this name, so check the spelling.');
+}
+
+# Ask the user, and end all credentials that the client $name has got so far.
 sub revoke_client
 {
 	my ($member, $option, $name) = @_;
@@ -102,12 +118,7 @@ sub revoke_client
 	my $may_be_connected =
 	  PgQuorum::Cluster::Connected::announce_name($member, $name,
 		'These clients will be shut out:');
-	if (!$is_known_client && !$may_be_connected)
-	{
-		plan(
-			'No role or user has this name, so check the spelling.'
-		);
-	}
+	doubt_name($member, $option, $name) if !$is_known_client && !$may_be_connected;
 	confirm($option);
 
 	PgQuorum::Cluster::Majority::change(
@@ -122,7 +133,7 @@ sub revoke_client
 	return;
 }
 
-# "pg_quorum revoke [NAME]": revoke the certificates of a client, or without a name list the
+# "pg_quorum revoke [NAME]": end the credentials of a client, or without a name list the
 # revocations.  Authorities are left to Authority.pm.  Ends the command if the member does not run,
 # or if the cluster does not take the change.
 sub command

@@ -112,7 +112,10 @@ find_caller(const Call *call, StoreCaller *caller, bool *enabled)
 
 		if (!call->json || !auth.is_strict ||
 			store_is_application(call_store(), &certified))
+		{
 			caller->user = pstrdup(call->peer_user);
+			caller->auth_revision = auth.revision;
+		}
 	}
 	return STORE_OK;
 }

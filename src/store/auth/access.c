@@ -286,8 +286,8 @@ caller_permissions(Relation tree, const StoreCaller *caller,
 	*permissions = NULL;
 	if (finding == NULL)
 		finding = find_out(tree, caller, &head);
-	if (caller->auth_revision != 0 &&
-		caller->auth_revision < head.auth_revision)
+	if (user_check_is_outdated(finding->permissions, caller->auth_revision,
+							   head.auth_revision))
 		return STORE_AUTH_OLD_REVISION;
 	*permissions = finding->permissions;
 	return finding->error;

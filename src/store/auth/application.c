@@ -193,8 +193,9 @@ save(Store *store, const char *name, Authpb__User *user)
 		user->application->is_for_sql = false;
 		auth_put(store, AUTH_ROLES, role_of(name), NULL);
 	}
-	auth_put(store, AUTH_USERS, name, &user->base);
 	auth_revise(store);
+	user->application->changed_at = store->meta->auth_revision;
+	auth_put(store, AUTH_USERS, name, &user->base);
 }
 
 static bool
@@ -438,8 +439,23 @@ application_apply_auth(Store *store, const Quorum__Command *command)
 		if (is_live(user) && has_derived_role(user, name))
 			return start_by_hand(store, user, command->auth_user_add);
 	}
-	return parts_from_login(store, command) ? STORE_FOLLOWS_LOGIN :
-		auth_apply(store, command);
+	if (parts_from_login(store, command))
+		return STORE_FOLLOWS_LOGIN;
+	if (command->op_case == QUORUM__COMMAND__OP_AUTH_USER_CHANGE_PASSWORD)
+	{
+		const char *name = command->auth_user_change_password->name;
+		Authpb__User *user = auth_get_user(store, name);
+
+		/* by save(), so that JSON Web Tokens of the old password end */
+		if (is_live(user))
+		{
+			user->password =
+				bytes_of_string(command->auth_user_change_password->hashedpassword);
+			save(store, name, user);
+			return STORE_OK;
+		}
+	}
+	return auth_apply(store, command);
 }
 
 /* ----------------------------------------------------------------

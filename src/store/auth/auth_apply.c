@@ -207,15 +207,11 @@ find_permissions(Store *store, const Quorum__Command *command,
 {
 	const char *name = command->user[0] != '\0' ? command->user : NULL;
 	bool		needs_user = store->meta->auth_enabled;
+	const StorePermissions *found;
 	AuthItem   *user;
 
 	if (name != NULL)
-	{
-		if (command->auth_revision != 0 &&
-			command->auth_revision < store->meta->auth_revision)
-			return STORE_AUTH_OLD_REVISION;
 		user = find_item(store, AUTH_USERS, name);
-	}
 	else if (command->role[0] != '\0')
 	{
 		AuthItem   *mapped = find_item(store, AUTH_MAP, command->role);
@@ -226,8 +222,11 @@ find_permissions(Store *store, const Quorum__Command *command,
 	}
 	else
 		return STORE_USER_EMPTY;
-	return user_judge(name, user != NULL ? permissions_of(store, user) : NULL,
-					  needs_user, permissions);
+	found = user != NULL ? permissions_of(store, user) : NULL;
+	if (name != NULL && user_check_is_outdated(found, command->auth_revision,
+											   store->meta->auth_revision))
+		return STORE_AUTH_OLD_REVISION;
+	return user_judge(name, found, needs_user, permissions);
 }
 
 static bool

@@ -38,6 +38,7 @@ struct StorePermissions
 	bool		everything;		/* the user has the role root */
 	bool		follows_login;
 	uint64		admitted_at;	/* see Application in authpb.proto */
+	uint64		changed_at;		/* likewise */
 	bool		only_reads;		/* not even a lease without keys is its own */
 	bool		is_for_sql;		/* likewise */
 	bool		is_suspended;	/* it waits for its login */

@@ -44,6 +44,7 @@ user_permissions(const Authpb__User *user, Authpb__Role *const *roles,
 		confine_to_reading(permissions);
 	permissions->follows_login = true;
 	permissions->admitted_at = application->admitted_at;
+	permissions->changed_at = application->changed_at;
 	permissions->is_for_sql = application->is_for_sql;
 	permissions->is_suspended =
 		application->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED;

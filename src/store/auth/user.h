@@ -32,4 +32,19 @@ extern StorePermissions *user_permissions(const Authpb__User *user,
 extern StoreError user_judge(const char *name, const StorePermissions *found,
 							 bool needs_user, const StorePermissions **result);
 
+/*
+ * Could the credentials of a caller have ended since this auth revision, at which
+ * they were checked?  etcd assumes so after each change.  For an application only
+ * its own count, or each new role would fail calls of all the others.
+ */
+static inline bool
+user_check_is_outdated(const StorePermissions *found, uint64 checked_at,
+					   uint64 auth_revision)
+{
+	if (checked_at == 0 || checked_at >= auth_revision)
+		return false;
+	return found == NULL || !found->follows_login ||
+		found->changed_at > checked_at;
+}
+
 #endif							/* PGQ_STORE_USER_H */
