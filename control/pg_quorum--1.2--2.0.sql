@@ -213,6 +213,24 @@ GRANT EXECUTE ON FUNCTION pg_catalog.quorum_dump_rows TO PUBLIC;
 SELECT pg_extension_config_dump('information_schema.pg_quorum_store',
 	'WHERE false UNION ALL SELECT pg_catalog.quorum_dump_rows()');
 
+CREATE FUNCTION quorum.assert_inserted_token()
+RETURNS trigger
+AS 'MODULE_PATHNAME', 'quorum_assert_inserted_token'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION quorum.assert_inserted_token
+IS 'trigger of the view quorum.fence';
+REVOKE ALL ON FUNCTION quorum.assert_inserted_token FROM PUBLIC;
+
+CREATE VIEW quorum.fence AS
+SELECT NULL::text AS name, NULL::bigint AS token WHERE false;
+COMMENT ON VIEW quorum.fence IS 'for postgres_fdw: an INSERT calls quorum.assert_token()';
+COMMENT ON COLUMN quorum.fence.name IS 'name of the lock';
+COMMENT ON COLUMN quorum.fence.token IS 'fencing token of its holder';
+GRANT SELECT, INSERT ON quorum.fence TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE TRIGGER assert_inserted_token INSTEAD OF INSERT ON quorum.fence
+	FOR EACH ROW EXECUTE FUNCTION quorum.assert_inserted_token();
+
 CREATE FUNCTION quorum.restore_dump_row()
 RETURNS trigger
 AS 'MODULE_PATHNAME', 'quorum_restore_dump_row'
@@ -224,6 +242,30 @@ REVOKE ALL ON FUNCTION quorum.restore_dump_row FROM PUBLIC;
 CREATE TRIGGER restore_dump_row BEFORE INSERT ON information_schema.pg_quorum_store
 	FOR EACH ROW EXECUTE FUNCTION quorum.restore_dump_row();
 ALTER TABLE information_schema.pg_quorum_store ENABLE ALWAYS TRIGGER restore_dump_row;
+
+CREATE FUNCTION quorum.login_rotate(
+	name name,
+	step text,
+	verifier text DEFAULT NULL
+)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_rotate'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_rotate
+IS 'start or finish a planned change of a role''s password, during which both work';
+REVOKE ALL ON FUNCTION quorum.login_rotate FROM PUBLIC;
+
+CREATE FUNCTION quorum.login_user_names(
+	OUT name text,
+	OUT user_name text,
+	OUT next_user_name text
+)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_user_names'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_user_names
+IS 'the user names with which the present and the next password of each role log in';
+REVOKE ALL ON FUNCTION quorum.login_user_names FROM PUBLIC;
 
 CREATE FUNCTION quorum.auth_close()
 RETURNS boolean

@@ -31,6 +31,7 @@
 #include "member/network/reserve.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_sessions.h"
+#include "member/logins/second_name.h"
 #include "member/volume/notify_queue.h"
 #include "sql/notify/notify.h"
 #include "proxy/proxy.h"
@@ -85,6 +86,7 @@ client_authentication(Port *port, int status)
 		next_authentication(port, status);
 	if (status != STATUS_OK)
 		return;
+	second_name_enter(port);
 	authority_check_login(port);
 	peer_certificate_check_login(port);
 	confine_login(port);
@@ -112,7 +114,7 @@ plan_query(Query *query, const char *text, int options, ParamListInfo params
 	reads_ahead = proxy_is_on() && keys_may_read_ahead(query);
 	statement = next_planner(query, text, options, params PGQ_SINCE_19(es));
 	if (reads_ahead)
-		keys_add_read_ahead(statement);
+		keys_add_read_ahead(statement, options);
 	keys_prepare_repeat(statement);
 	return statement;
 }
@@ -236,7 +238,6 @@ process_utility(UTILITY_PARAMETERS)
 		case T_CreateRoleStmt:
 		case T_DropRoleStmt:
 		case T_GrantRoleStmt:
-		case T_GrantStmt:
 		case T_RenameStmt:
 			run_on_roles(UTILITY_ARGUMENTS);
 			break;

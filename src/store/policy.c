@@ -13,7 +13,8 @@
  * a new password cannot undo a new prefix.
  *
  * Likewise each revocation is an item of its own, so none can undo another.
- * Its key, "\0name\0stamp", comes before all logins.
+ * Its key, "\0name\0stamp", comes before all logins.  So it is with the
+ * records of certificates, whose keys begin with two zero bytes.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -24,6 +25,7 @@
  */
 #include "postgres.h"
 
+#include "common/sha2.h"
 #include "lib/stringinfo.h"
 #include "utils/memutils.h"
 
@@ -33,6 +35,7 @@
 #include "util/pbmem.h"
 #include "store/policy.h"
 #include "store/policy_apply.h"
+#include "store/read/meta.h"
 
 #define DAY_MS				(INT64CONST(24) * 3600 * 1000)
 #define RETENTION_MAX_DAYS	366
@@ -41,6 +44,15 @@
 /* Not NAMEDATALEN: all members must refuse the same commands */
 #define LOGIN_NAME_BYTES	63
 #define VERIFIER_BYTES		1024
+#define RECORD_NAME_BYTES	255
+
+/* Where each kind of item begins in the keyspace */
+#define FIRST_RECORD		bytes_of("\0\0", 2)
+#define FIRST_REVOCATION	bytes_of("\0\1", 2)
+#define FIRST_LOGIN			bytes_of("\1", 1)
+
+/* The command allows no "~" in a name, and a URL needs no escape for it */
+#define SECOND_NAME_SUFFIX	"~2"
 
 typedef struct LoginEdit
 {
@@ -96,10 +108,27 @@ revocation_is_valid(const Quorum__Revocation *revocation)
 }
 
 static bool
+verifier_is_valid(const char *verifier)
+{
+	size_t		len = strlen(verifier);
+
+	return len == 0 ||
+		(len <= VERIFIER_BYTES && password_verifier_is_valid(verifier, len));
+}
+
+static bool
+certificate_is_valid(const Quorum__CertificateRecord *record)
+{
+	bool		has_digest = record->kind < RECORD_REMOVAL;
+
+	return (uint32) record->kind <= RECORD_ENFORCEMENT &&
+		strlen(record->name) <= RECORD_NAME_BYTES &&
+		record->digest.len == (has_digest ? PG_SHA256_DIGEST_LENGTH : 0);
+}
+
+static bool
 login_is_valid(const Quorum__Login *login)
 {
-	size_t		len = strlen(login->verifier);
-
 	for (size_t i = 0; i < login->n_prefixes; i++)
 	{
 		if (!role_prefix_is_valid(login->prefixes[i]) ||
@@ -108,8 +137,9 @@ login_is_valid(const Quorum__Login *login)
 	}
 	return login->name[0] != '\0' && strlen(login->name) <= LOGIN_NAME_BYTES &&
 		(uint32) login->privileges <= QUORUM__LOGIN__PRIVILEGES__ADMIN &&
-		(uint64) login->revocation < PG_INT64_MAX && len <= VERIFIER_BYTES &&
-		(len == 0 || password_verifier_is_valid(login->verifier, len));
+		(uint64) login->revocation < PG_INT64_MAX &&
+		verifier_is_valid(login->verifier) &&
+		verifier_is_valid(login->next_verifier);
 }
 
 bool
@@ -123,6 +153,8 @@ policy_is_valid(const Quorum__Command *command)
 		return role_prefix_is_valid(command->role_prefix);
 	if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 		return revocation_is_valid(command->revocation);
+	if (command->op_case == QUORUM__COMMAND__OP_CERTIFICATE)
+		return certificate_is_valid(command->certificate);
 	if (command->op_case == QUORUM__COMMAND__OP_WATCH_CHANGE)
 		return validate_watch_change(command->watch_change) == STORE_OK;
 	return command->op_case == QUORUM__COMMAND__OP_LOGIN &&
@@ -191,6 +223,41 @@ record_revocation(Store *store, char *name, int64 stamp)
 	store->meta->logins_index = store->meta->applied_index;
 }
 
+void
+policy_record_certificate(Store *store, const Quorum__CertificateRecord *record)
+{
+	Quorum__CertificateRecord item = *record;
+	StringInfoData key;
+
+	if (!certificate_is_valid(record))
+		return;
+	store->meta->logins_index = store->meta->applied_index;
+	if (record->kind == RECORD_ENFORCEMENT)
+	{
+		store->meta->only_recorded = true;
+		return;
+	}
+	initStringInfo(&key);
+	appendBinaryStringInfo(&key, (char *) FIRST_RECORD.data,
+						   (int) FIRST_RECORD.len);
+	if (record->kind == RECORD_REMOVAL)
+	{
+		item.index = store->meta->applied_index;
+
+		/*
+		 * that machine may have the key for tokens; no auth revision is so
+		 * high
+		 */
+		store->meta->auth_enabled_at = (UINT64CONST(1) << 63) | item.index;
+		appendStringInfo(&key, "%016llx", (unsigned long long) item.index);
+	}
+	else
+		appendBinaryStringInfo(&key, (char *) record->digest.data,
+							   (int) record->digest.len);
+	record_item(store, bytes_of(key.data, key.len), &item.base);
+	pfree(key.data);
+}
+
 static void
 record_login(Store *store, const Quorum__Login *login)
 {
@@ -224,6 +291,8 @@ policy_apply(Store *store, const Quorum__Command *command)
 	else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 		record_revocation(store, command->revocation->name,
 						  command->revocation->stamp);
+	else if (command->op_case == QUORUM__COMMAND__OP_CERTIFICATE)
+		policy_record_certificate(store, command->certificate);
 	else if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
 		record_prefix(store, command->role_prefix);
 	else
@@ -268,6 +337,41 @@ policy_find_login(List *logins, const char *name)
 	return NULL;
 }
 
+char *
+policy_second_name(const char *name)
+{
+	return psprintf("%s" SECOND_NAME_SUFFIX, name);
+}
+
+char *
+policy_first_name(const char *second_name)
+{
+	size_t		len = strlen(second_name);
+	size_t		suffix = strlen(SECOND_NAME_SUFFIX);
+
+	if (len <= suffix ||
+		strcmp(second_name + len - suffix, SECOND_NAME_SUFFIX) != 0)
+		return NULL;
+	return pnstrdup(second_name, len - suffix);
+}
+
+/* The next verifier may be followed by a hash for etcd's snapshots */
+char *
+policy_verifier_for(const Quorum__Login *login, bool second_name)
+{
+	if ((login->uses_second_name != 0) == second_name)
+		return login->verifier;
+	return pnstrdup(login->next_verifier, strcspn(login->next_verifier, " "));
+}
+
+void
+policy_set_only_verifier(Quorum__Login *login, char *verifier)
+{
+	login->verifier = verifier;
+	login->next_verifier = "";
+	login->uses_second_name = false;
+}
+
 const Quorum__RolePrefix *
 policy_find_prefix(const Quorum__Login *login, const char *database)
 {
@@ -277,6 +381,20 @@ policy_find_prefix(const Quorum__Login *login, const char *database)
 			return login->prefixes[i];
 	}
 	return NULL;
+}
+
+/* Begin a scan at this key of the keyspace */
+static TreeScan *
+scan_from(Relation tree, ProtobufCBinaryData key)
+{
+	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	TreeKey		first;
+
+	number_tree_key(&first, SPACE_LOGIN, 0, 0);
+	first.data = (char *) key.data;
+	first.len = key.len;
+	tree_seek(scan, &first);
+	return scan;
 }
 
 /* Add the prefix in this item to the login before it, if it belongs there */
@@ -304,13 +422,10 @@ List *
 policy_read_logins(Relation tree)
 {
 	uint32		generation = tree_generation(tree);
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	TreeScan   *scan = scan_from(tree, FIRST_LOGIN);
 	List	   *logins = NIL;
-	TreeKey		first;
 	TreeItem	item;
 
-	number_tree_key(&first, SPACE_LOGIN, 0, 0);
-	tree_seek(scan, &first);
 	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN)
 	{
 		Quorum__Login *login;
@@ -340,14 +455,11 @@ List *
 policy_read_revocations(Relation tree)
 {
 	uint32		generation = tree_generation(tree);
-	TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
+	TreeScan   *scan = scan_from(tree, FIRST_REVOCATION);
 	List	   *revocations = NIL;
 	Quorum__Revocation *last = NULL;
-	TreeKey		first;
 	TreeItem	item;
 
-	number_tree_key(&first, SPACE_LOGIN, 0, 0);
-	tree_seek(scan, &first);
 	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN &&
 		   item.key.len > 0 && item.key.data[0] == '\0')
 	{
@@ -385,4 +497,43 @@ policy_find_stamp(List *revocations, const char *name)
 			return revocation->stamp;
 	}
 	return 0;
+}
+
+Quorum__Registry *
+policy_read_registry(Relation tree)
+{
+	uint32		generation = tree_generation(tree);
+	Quorum__Registry *registry = palloc(sizeof(*registry));
+	List	   *records = NIL;
+	ListCell   *cell;
+	TreeScan   *scan;
+	TreeItem	item;
+
+	/* the meta first: the items that it counts on are written before it */
+	quorum__registry__init(registry);
+	registry->only_recorded = store_read_meta(tree)->only_recorded;
+	scan = scan_from(tree, FIRST_RECORD);
+	while (tree_next(scan, &item) && item.key.space == SPACE_LOGIN &&
+		   bytes_order(bytes_of(item.key.data, item.key.len),
+					   FIRST_REVOCATION) < 0)
+	{
+		Quorum__CertificateRecord *record;
+
+		if (item.value == NULL && !tree_scan_value(scan, &item))
+			continue;
+		record = (Quorum__CertificateRecord *)
+			pb_unpack(&quorum__certificate_record__descriptor, item.value,
+					  item.value_len);
+		if (record == NULL || !certificate_is_valid(record))
+			ereport(ERROR,
+					(errdamage(NULL),
+					 errmsg("damaged record of a certificate in the key-value store")));
+		records = lappend(records, record);
+	}
+	tree_scan_end(scan);
+	tree_require_generation(tree, generation);
+	registry->records = palloc(sizeof(void *) * list_length(records));
+	foreach(cell, records)
+		registry->records[registry->n_records++] = lfirst(cell);
+	return registry;
 }

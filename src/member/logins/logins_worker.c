@@ -31,6 +31,8 @@
 #include "member/world/world.h"
 #include "member/logins/logins.h"
 #include "member/logins/logins_file.h"
+#include "member/logins/logins_offer.h"
+#include "member/logins/logins_settings.h"
 #include "member/logins/logins_worker.h"
 
 #define MAX_ATTEMPTS		5
@@ -40,6 +42,8 @@ typedef struct Attempts
 {
 	uint64		logins_index;
 	uint32		rechecks;
+	uint32		format;			/* a higher one may take more offers */
+	uint32		offers;			/* see logins_offer_reason() */
 	uint64		leader;			/* at the last one; 0: none */
 	int			count;
 	uint32		run;			/* number of the last one */
@@ -114,7 +118,9 @@ member_logins_main(Datum arg)
 
 	/* apart, because this needs a quorum */
 	StartTransactionCommand();
+	logins_offer_certificates();
 	logins_offer_prefixes();
+	logins_settings_offer();
 	CommitTransactionCommand();
 
 	if (complete)
@@ -177,21 +183,23 @@ logins_tick(void)
 	static Attempts attempts;
 	const Quorum__StoreMeta *meta = store_meta(worker->store);
 	uint64		leader = member_shared->status.leader_id;
+	uint32		offers = logins_offer_reason(meta);
 	LoginsState state;
 
 	if (!logins_are_known(meta) || is_running())
 		return;
 	state = get_state();
 	if (attempts.logins_index != meta->logins_index ||
-		attempts.rechecks != state.rechecks)
+		attempts.rechecks != state.rechecks ||
+		attempts.format != meta->format || attempts.offers != offers)
 		attempts = (Attempts) {.logins_index = meta->logins_index,
-		.rechecks = state.rechecks};
+		.rechecks = state.rechecks, .format = meta->format, .offers = offers};
 	else if (attempts.count > 0 && attempts.run == state.done)
 		return;
 	else if (attempts.leader == 0 && leader != 0)
 		attempts.count = 0;		/* they may have failed for want of a quorum */
 
-	if (meta->logins_index == 0 && !logins_file_exists())
+	if (meta->logins_index == 0 && offers == 0 && !logins_file_exists())
 	{
 		/* there is nothing to follow or to forget, which counts as done */
 		attempts.count = 1;
