@@ -9,22 +9,21 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common
-  qw(capture file_content in_turn median tool wait_until write_file KEY_BASE VALUE);
+use Bench::Common qw(capture file_content in_turn median tool wait_until write_file KEY_BASE VALUE);
 use Bench::Quorum;
 use Bench::Usage;
 use Getopt::Long;
-use List::Util qw(max min sum0);
+use List::Util qw(any max min sum0);
 
 use constant { KEYS => 10_000, PASSWORD => 'only-for-this-benchmark' };
 
 my %option = (
 	rounds => 3,
-	seconds => 3,
+	calls => 3000,
 	only => 'put,ten_puts,txn,get,sql_put,sql_get',
 	limit => 3,
 	port => 5681);
-GetOptions(\%option, qw(rounds=i seconds=f only=s limit=f port=i dir=s bin=s)) or exit 2;
+GetOptions(\%option, qw(rounds=i calls=i only=s limit=f port=i dir=s bin=s)) or exit 2;
 my @rows = split(/,/, $option{only});
 STDOUT->autoflush(1);
 
@@ -60,7 +59,7 @@ $member->stop('fast');
 write_file("$option{dir}/postgres", <<"SH");
 #!/bin/sh
 [ "\$1" != -V ] || exec "$option{bin}/postgres" -V
-exec valgrind -q --vgdb=no --tool=callgrind --dump-before=ProcessConfigFile \\
+exec valgrind -q --vgdb=no --compress-strings=no --tool=callgrind --dump-before=ProcessConfigFile \\
   --callgrind-out-file="$counts.%p" "$option{bin}/postgres" "\$@"
 SH
 chmod(0755, "$option{dir}/postgres");
@@ -68,8 +67,10 @@ $member->start_member(1, '-p', "$option{dir}/postgres");
 wait_until(300, 'the member', sub { $member->leader });
 
 my $postmaster = { $member->pids }->{1};
-my @workers = split(' ',
-	$member->sql(1, "SELECT pid FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum (raft|gateway)'"));
+my @workers = split(
+	' ',
+	$member->sql(
+		1, "SELECT pid FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum (raft|gateway)'"));
 
 # valgrind hides the titles of processes, so a session is what was not there at the start.
 sleep(3);
@@ -80,41 +81,65 @@ sub sessions
 	return scalar grep { !$is_lasting{$_} } Bench::Usage::children($postmaster);
 }
 
-# The instructions in the files that match
+# The functions through which a call comes to the checks
+my %is_check = map { $_ => 1 } qw(access_check auth_permit auth_permit_trial caller_copy
+  caller_is_awaited caller_name_command caller_of_call sql_caller sql_name_caller
+  store_check_access store_check_user store_permissions);
+
+sub is_complete { my ($file) = @_; return file_content($file) =~ /^totals: \d+\n/m }
+
+# All instructions in these files of callgrind, and those of the checks with what they call
 sub counts_in
 {
-	my ($pattern) = @_;
-	return map { file_content($_) =~ /^totals: (\d+)\n/m } glob($pattern);
+	my (@files) = @_;
+	my %count = (all => 0, checks => 0);
+	for my $text (map { file_content($_) } @files)
+	{
+		$count{all} += sum0($text =~ /^totals: (\d+)/m);
+		for my $function (grep { !$is_check{ (/\A(\w*)/)[0] } } split(/^fn=/m, $text))
+		{
+			while ($function =~ /^cfn=(\w+).*\ncalls=.*\n\S+ (\d+)/mg)
+			{
+				$count{checks} += $2 if $is_check{$1};
+			}
+		}
+	}
+	return \%count;
 }
 
-# Waits for the sessions to end.  Returns the instructions of these and of the two workers
-# since the last call.
+# Waits for the sessions to end.  Returns the counts of these and of the two workers since the
+# last call.
 sub take_instructions
 {
 	wait_until(120, 'the end of the sessions', sub { !sessions() });
 	unlink(glob("$counts.*.*"));
-	my $total = sum0(counts_in("$counts.*"));
 	kill('HUP', @workers);
 	for my $worker (@workers)
 	{
-		wait_until(120, 'the count of a worker', sub { counts_in("$counts.$worker.*") });
-		$total += sum0(counts_in("$counts.$worker.*"));
+		wait_until(
+			120,
+			'the count of a worker',
+			sub {
+				any { is_complete($_) } glob("$counts.$worker.*");
+			});
 	}
-	unlink(glob("$counts.*"));
-	return $total;
+	my @files = glob("$counts.*");
+	my $count = counts_in(@files);
+	unlink(@files);
+	return $count;
 }
 
 # Returns the instructions and the calls of one run.
 sub run
 {
-	my ($row, $seconds, @token) = @_;
+	my ($row, $wanted, @token) = @_;
 	my ($by_sql, $workload) = $row =~ /^(sql_)?(.*)/;
 	my @generator =
 	  $by_sql
-	  ? (tool('sqlload'), '--port', $member->port(1), qw(--user shop --clients 2))
+	  ? (tool('sqlload'), '--port', $member->port(1), qw(--user shop --clients 1))
 	  : (tool('grpcload'), '--port', $member->client_port(1), qw(--name shop --clients 64), @token);
 	my ($calls) =
-	  capture(@generator, '--workload', $workload, '--keys', KEYS, '--seconds', $seconds) =~
+	  capture(@generator, '--workload', $workload, '--keys', KEYS, '--calls', $wanted) =~
 	  / all (\d+)/;
 	return (take_instructions(), $calls);
 }
@@ -130,8 +155,9 @@ sub measure
 		@token = ('--token', $login->{token});
 	}
 	take_instructions();
-	my ($few, $long) = map { [ run($row, $_, @token) ] } 0.1, $option{seconds};
-	return ($long->[0] - $few->[0]) / ($long->[1] - $few->[1]);
+	my ($few, $long) = map { [ run($row, $_, @token) ] } 200, 200 + $option{calls};
+	my $calls = $long->[1] - $few->[1];
+	return { map { $_ => ($long->[0]{$_} - $few->[0]{$_}) / $calls } qw(all checks) };
 }
 
 my %counted;
@@ -145,20 +171,25 @@ for my $round (1 .. $option{rounds})
 		for my $row (@rows)
 		{
 			push @{ $counted{$row}[$is_closed] }, measure($row, $is_closed);
-			printf STDERR "%s, %s: %.0f\n", $row, $is_closed ? 'closed' : 'open',
-			  $counted{$row}[$is_closed][-1];
+			printf STDERR "%s, %s: %.0f, checks %.0f\n", $row, $is_closed ? 'closed' : 'open',
+			  @{ $counted{$row}[$is_closed][-1] }{qw(all checks)};
 		}
 	}
 }
 
 my $highest = 0;
-print "| call | auth off | closed | more, % | lowest and highest |\n|---|---|---|---|---|\n";
+print "| call | without the checks | added by the checks | % | lowest and highest |\n";
+print "|---|---|---|---|---|\n";
 for my $row (@rows)
 {
 	my ($open, $closed) = @{ $counted{$row} };
-	my @percent = map { 100 * ($closed->[$_] / $open->[$_] - 1) } 0 .. $#$open;
-	printf "| %s | %.0f | %.0f | %.1f | %.1f to %.1f |\n", $row, median(@$open), median(@$closed),
-	  median(@percent), min(@percent), max(@percent);
+	my @added = map { $closed->[$_]{checks} - $open->[$_]{checks} } 0 .. $#$open;
+
+	# The workers' idle turns raise a total on a busy machine, so the lower one counts.
+	my @base = map { min($open->[$_]{all}, $closed->[$_]{all} - $added[$_]) } 0 .. $#$open;
+	my @percent = map { 100 * $added[$_] / $base[$_] } 0 .. $#$open;
+	printf "| %s | %.0f | %.0f | %.1f | %.1f to %.1f |\n", $row, median(@base),
+	  median(@added), median(@percent), min(@percent), max(@percent);
 	$highest = max($highest, median(@percent));
 }
 exit($highest > $option{limit} ? 1 : 0);
