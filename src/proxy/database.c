@@ -4,7 +4,7 @@
  *	  Which databases of a server may use the cluster.
  *
  * A copy of a database has the extension too, and its clean-up would delete the
- * live keys.  So on a proxy, only the database that pg_quorum.database names uses
+ * live keys.  So only the database that pg_quorum.database names uses
  * the cluster as it is.  Any other needs a prefix that was chosen for it.  Neither
  * CREATE DATABASE nor a restore under another name copies that choice.
  *
@@ -83,6 +83,13 @@ refuse_second_database(void)
 					 PREFIX_SETTING)));
 }
 
+/* On a member, a prefix that the session has set is a choice for it too */
+static bool
+has_prefix_of_role(void)
+{
+	return prefix_of_role != NULL && strcmp(prefix_of_role, setting_prefix) == 0;
+}
+
 void
 proxy_require_database(void)
 {
@@ -101,6 +108,7 @@ proxy_require_database(void)
 	}
 	if (proxy_loopback && !prefix_is_set())
 		proxy_refuse_database();
-	if (!proxy_loopback && !is_named && !prefix_is_of_database())
+	if (!is_named && !prefix_is_of_database() &&
+		(!proxy_loopback || has_prefix_of_role()))
 		refuse_second_database();
 }
