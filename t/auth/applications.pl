@@ -152,6 +152,8 @@ for my $name (qw(web early))
 	is(sql_as($name, q{SELECT string_agg(key, ' ') FROM quorum.keys WHERE key ^@ 'billing/'}),
 		'billing/a', "$name has its role");
 	like(sql_as($name, q{SELECT quorum.get('shop/a')}), $DENIED, 'and no more in SQL');
+	like(sql_as($name, "SET ROLE quorum_writer; SELECT quorum.$_"), $DENIED, 'not after SET ROLE')
+	  for "get('shop/a')", "put('shop/a', 'x')";
 	like(etcdctl_as($name, qw(get shop/a)), $DENIED, "nor in etcd's API");
 }
 like(root_sql("SELECT quorum.$_"), qr/pg_quorum role/, "$_ names the command")

@@ -133,7 +133,7 @@ is_role(const StoreCaller *caller)
 /*
  * Find the user that the caller stands for, as of an auth revision, by the
  * same rules as for commands (find_permissions() in auth_apply.c).  Returns NULL
- * if there is none, and sets *needs_user if the user map names one.
+ * if there is none, and sets *needs_user if the caller must have one.
  */
 static Authpb__User *
 find_user(Relation tree, const StoreCaller *caller, uint64 auth_revision,
@@ -146,7 +146,7 @@ find_user(Relation tree, const StoreCaller *caller, uint64 auth_revision,
 	{
 		name = read_item(tree, SPACE_USER_MAP, caller->role, auth_revision,
 						 &len);
-		*needs_user |= name != NULL;
+		*needs_user |= name != NULL || user_is_needed_by(caller->role);
 		if (name == NULL)
 			name = caller->role;
 	}

@@ -218,7 +218,7 @@ find_permissions(Store *store, const Quorum__Command *command,
 
 		user = find_item(store, AUTH_USERS, mapped != NULL ? mapped->data :
 						 command->role);
-		needs_user |= mapped != NULL;
+		needs_user |= mapped != NULL || user_is_needed_by(command->role);
 	}
 	else
 		return STORE_USER_EMPTY;

@@ -24,10 +24,20 @@ extern StorePermissions *user_permissions(const Authpb__User *user,
 										  int nroles);
 
 /*
+ * Does a PostgreSQL role need a user even in a closed store?  Each application
+ * can SET ROLE to the role of its privileges, and would so get all keys.
+ */
+static inline bool
+user_is_needed_by(const char *role)
+{
+	return strncmp(role, "quorum_", strlen("quorum_")) == 0;
+}
+
+/*
  * What a caller may do, in *result.  name is the user that it names, or NULL for
  * a PostgreSQL role.  found has the permissions of its user, and is NULL if there
- * is none.  needs_user: etcd's authentication is enabled, or the user map names a
- * user for the role.
+ * is none.  needs_user: etcd's authentication is enabled, the user map names a
+ * user for the role, or user_is_needed_by() it.
  */
 extern StoreError user_judge(const char *name, const StorePermissions *found,
 							 bool needs_user, const StorePermissions **result);
