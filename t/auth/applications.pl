@@ -202,8 +202,15 @@ like(output_of(\@with_token), qr/"value"/, 'a token works');
 like(command(qw(revoke shpo --yes)), qr/\A1: .*spelling/s, 'a misspelt name is an error');
 my $events = '';
 my $watch = IPC::Run::start(
-	[ 'etcdctl', "--endpoints=$plain", '--user=shop:password-of-shop', qw(watch --rev 1 --prefix shop/) ],
-	'<', \undef, '>&', \$events, IPC::Run::timeout(120));
+	[
+		'etcdctl', "--endpoints=$plain",
+		'--user=shop:password-of-shop', qw(watch --rev 1 --prefix shop/)
+	],
+	'<',
+	\undef,
+	'>&',
+	\$events,
+	IPC::Run::timeout(120));
 $watch->pump until $events =~ /of-shop/;
 must(qw(revoke shop --yes));
 root_sql(q{SELECT quorum.put('shop/later', 'after-the-leak')});

@@ -116,8 +116,7 @@ sub start_proxy
 	chmod(oct(600), "$folder/$name.pass");
 	$proxy->init;
 	$proxy->append_conf('postgresql.conf',
-		"shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '$all'"
-	);
+		"shared_preload_libraries = 'pg_quorum'\npg_quorum.proxy_for = '$all'");
 	$proxy->start;
 	$proxy->safe_psql('postgres', 'CREATE EXTENSION pg_quorum');
 	return $proxy;

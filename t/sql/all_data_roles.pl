@@ -64,7 +64,8 @@ SQL
 	my $relations = $node->safe_psql(
 		'postgres',
 		"SELECT oid::regclass FROM pg_class WHERE relnamespace = 'quorum'::regnamespace
-		 AND relkind IN ('r', 'f', 'v') AND relname NOT IN ('named_watch', 'proxy', 'fence') ORDER BY relname");
+		 AND relkind IN ('r', 'f', 'v') AND relname NOT IN ('named_watch', 'proxy', 'fence') ORDER BY relname"
+	);
 	like($relations, qr/keys.*locks.*mvcc.*raft_log/s, "$name: the extension's relations");
 	my $one = "WHERE key = 'password'";
 	for (

@@ -208,8 +208,13 @@ $cluster->close_session($session);
 run('CREATE ROLE landlord LOGIN; ALTER DATABASE postgres OWNER TO landlord');
 my $ages = "SELECT max(age(relfrozenxid)) %s AND max(mxid_age(relminmxid)) < 1000 FROM pg_class
 	WHERE relkind = 'r' AND relnamespace = 'quorum'::regnamespace";
-for my $options ([ '--freeze', '--analyze' ],
-	[ '--full', '--table=quorum.mvcc', '--table=quorum.raft_log', '--table=quorum.named_watch', '--table=quorum.proxy' ])
+for my $options (
+	[ '--freeze', '--analyze' ],
+	[
+		'--full', '--table=quorum.mvcc',
+		'--table=quorum.raft_log', '--table=quorum.named_watch',
+		'--table=quorum.proxy'
+	])
 {
 	run('DO $$ BEGIN FOR i IN 1..2000 LOOP PERFORM txid_current(); COMMIT; END LOOP; END $$');
 	is(run(sprintf($ages, 'BETWEEN 2000 AND 100000')), 't', 'the relations age as tables do');

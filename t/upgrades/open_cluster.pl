@@ -51,7 +51,9 @@ sub get_in_sql
 {
 	my ($name, $key) = @_;
 	my $port = $members->port('n1');
-	return output_of(qw(psql -XAtqw -c), "SELECT quorum.get('$key')",
+	return output_of(
+		qw(psql -XAtqw -c),
+		"SELECT quorum.get('$key')",
 		"host=127.0.0.1 port=$port dbname=postgres user=$name password=secret");
 }
 

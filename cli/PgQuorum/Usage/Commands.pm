@@ -477,7 +477,8 @@ our @COMMANDS = (
 			[ \&revokes_earlier_authorities, 'with --earlier-authorities', qw(member force) ]
 		],
 		help => {
-			force => 'go on even if NAME is unknown, or that of a member; with --member, even if that is alive'
+			force =>
+			  'go on even if NAME is unknown, or that of a member; with --member, even if that is alive'
 		},
 		not_etcd => 'Use its flag --client-crl-file.',
 		looks => \&only_lists_revocations,
