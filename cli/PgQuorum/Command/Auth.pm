@@ -17,6 +17,7 @@ use PgQuorum::Backup::Contents;
 use PgQuorum::Base::Common;
 use PgQuorum::Cluster::Connected;
 use PgQuorum::Cluster::Majority;
+use PgQuorum::Migration;
 
 use constant UNCHANGED => 'authentication was not changed';
 
@@ -182,6 +183,13 @@ sub switch_on
 			USERS_FOR_LOGINS_SQL . USERS_FOR_OTHER_ROLES_SQL);
 		announce_enabling($member, $option);
 		PgQuorum::Cluster::Majority::change($member, UNCHANGED, ENABLE_SQL);
+	}
+
+	# A restore of everything takes etcd's switch from the backup, but leaves a cluster closed.
+	if (!$member->is_launched && PgQuorum::Migration::has_applications($member))
+	{
+		my $outcome = 'authentication is on, but a restore could switch it off';
+		PgQuorum::Cluster::Majority::change($member, $outcome, 'SELECT quorum.auth_close()');
 	}
 	PgQuorum::Command::RootPassword::give($member) if lacks_root_password($member);
 	return;
