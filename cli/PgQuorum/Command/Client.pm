@@ -205,6 +205,14 @@ sub revoke_credentials
 		confirm($option) if PgQuorum::Cluster::Connected::announce_name($member, $name, $heading);
 	};
 	keep_stdout_for_data($ask);
+
+	# A role's first password revokes its certificates, so that must not follow the new one.
+	my $login = login_of($member, $name);
+	if ($login && $login->{method} eq 'certificate')
+	{
+		my $unknown = PgQuorum::Cluster::Trust::random_word();
+		PgQuorum::Command::Roles::store_login($member, {}, $name, $unknown);
+	}
 	run_secretly($member, "SELECT quorum.login_revoke('$name')");
 	return;
 }
