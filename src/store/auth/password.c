@@ -242,6 +242,10 @@ password_authenticate(Relation store, const char *user, const char *password,
 	if (!store_auth_enabled(store, auth_revision))
 		return STORE_AUTH_NOT_ENABLED;
 	found = store_find_user(store, user, auth_revision);
+	/* a restore has brought back the user of a login that was dropped */
+	if (found != NULL && found->application != NULL &&
+		found->application->privileges == QUORUM__LOGIN__PRIVILEGES__DROPPED)
+		found = NULL;
 	if (found != NULL &&
 		password_verifier_is_valid((char *) found->password.data,
 								   found->password.len))
