@@ -337,12 +337,21 @@ note_setting(const RoleSpec *spec, const char *dbname,
 		note_other_setting(role, database, set);
 	if (!changes_prefix(set))
 		return false;
+	prefix = prefix_catalog_get(role, database);
 	if (logins_manage(role))
 	{
+		/* whoever undoes a timeout does not mean to give the role all keys */
+		if (set->kind == VAR_RESET_ALL && prefix != NULL)
+			ereport(ERROR,
+					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					 errreason("cluster_role"),
+					 errmsg("cannot reset all settings of role \"%s\", which its prefix confines",
+							GetUserNameFromId(role, false)),
+					 errhint("Reset them one by one.  RESET %s removes the prefix.",
+							 PREFIX_SETTING)));
 		note_change(role, database, NULL, false);
 		return false;
 	}
-	prefix = prefix_catalog_get(role, database);
 	if (!OidIsValid(role) && replaces(set, prefix))
 		logins_inherit_check_change(database, false);
 	return names_prefix(set) || prefix != NULL;

@@ -124,6 +124,11 @@ like(
 	'an admin has none');
 like(command(qw(role root)), qr/\A1: .*reserved/s, 'root is no application');
 
+like(command(qw(role shpo --new-password)), qr/\A1: .*no role/s, 'a slip makes no role');
+like(root_sql('ALTER ROLE shop RESET ALL'), qr/its prefix confines/,
+	'nor does one remove a prefix');
+like(must(qw(role part --prefix shop/part/)), qr/share keys with "shop"/, 'shared keys are named');
+
 must(qw(role web --password));
 like(etcdctl_as(qw(web get billing/a)), qr/of-billing/, 'a role without a prefix has all keys');
 root_sql(q{ALTER ROLE web SET quorum.prefix = 'shop/'});
@@ -257,6 +262,8 @@ must(qw(role late --prefix shop/ --password));
 must('restore', "$folder/backup", qw(--replace --everything --yes));
 unlike(etcdctl_as($_, qw(get billing/a)), qr/of-billing/, "the old password of $_ stays useless")
   for qw(web early);
+is(root_sql(q{SELECT count(*) FROM quorum.users WHERE name = 'web'}),
+	0, 'a dropped role has no user');
 like(etcdctl_as(qw(late get shop/a)), qr/of-shop/, 'a later role stays');
 like(etcdctl_as(qw(late get billing/a)), $DENIED, 'with its prefix');
 like(etcdctl(qw(get shop/a)), qr/user name is empty/, 'and the cluster is closed');

@@ -200,7 +200,7 @@ try_failures(
 	});
 
 try_failures(
-	[qw(role app --new-password)],
+	[qw(role app --new-password --privileges writer)],
 	kinds => 3,
 	before => sub { sql(q{SELECT quorum.login_drop(name) FROM quorum.logins()}) },
 	done => sub { $_[0] =~ /only now:\n  [\w-]{24}\n.*keepalives_interval=1\n/s && has_role() });

@@ -108,6 +108,8 @@ names('pg_quorum role app --drop', 1, $app);
 names('pg_quorum client shop --prefix shop/', 0);
 names('pg_quorum client shop --prefix shop/ --new-password', 1, $shop);
 names('pg_quorum client shop --prefix shop/ --new-password --yes', 0, $shop);
+$watches[0]->stop;
+$watches[0] = watch($n2, 'shop');
 
 like(on($n1, 'pg_quorum auth on'), qr/^1: .*no terminal/s, 'auth on needs a yes');
 names('pg_quorum auth on --yes', 0, [ 'a client without a certificate at 127.0.0.1', 'to n2' ]);

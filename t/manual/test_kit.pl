@@ -47,6 +47,7 @@ my %KIT = (
 		exempt => {
 			'bench/lib/Bench/Cluster.pm' => 'measures the processor time in intervals',
 			'bench/lib/Bench/Common.pm' => 'samples the processor time while clients run',
+			't/auth/rotation.pl' => 'plays clients that log in again and again',
 			't/backup/slow_snapshots.pl' => 'plays clients that read slowly',
 			't/crashes/planned_restart.pl' => 'times a series of writes',
 			't/crashes/random_faults.pl' => 'pauses between faults',

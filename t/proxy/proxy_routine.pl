@@ -127,6 +127,15 @@ subtest 'the steps of the page' => sub {
 	$watcher->finish;
 };
 
+subtest 'a planned change of the password' => sub {
+	shell('pg_quorum role shop --rotate start --driver proxy > proxy.sh');
+	reads($primary, 'the old script works meanwhile');
+	is(shell($run, $_), "The proxy has the new settings.\n", $_->name . ' needs no restart')
+	  for $primary, $standby;
+	shell('pg_quorum role shop --rotate finish');
+	reads($primary, 'the new one works afterwards');
+};
+
 subtest 'a second database' => sub {
 	$primary->safe_psql('postgres', 'CREATE DATABASE copy TEMPLATE app; CREATE DATABASE staging');
 	shell('psql -Xq -v ON_ERROR_STOP=1 -f app.sql staging', $primary);

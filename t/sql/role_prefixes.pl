@@ -112,9 +112,7 @@ sub change
 		},
 		reset => sub {
 			$cluster->sql($i,
-				"$alter "
-				  . $dice->one_of('RESET ALL', 'RESET quorum.prefix',
-					'SET quorum.prefix TO DEFAULT'));
+				"$alter " . $dice->one_of('RESET quorum.prefix', 'SET quorum.prefix TO DEFAULT'));
 			delete $model{$role}{$scope};
 		},
 		rollback => sub {

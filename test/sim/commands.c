@@ -69,7 +69,7 @@ draw_text(const char *field)
 		return sim_one_in(2) ? "5s" : "20 revisions";
 	if (strcmp(field, "prefix") == 0)
 		return psprintf("%s/", draw_name());
-	if (strstr(field, "assword") != NULL || strcmp(field, "verifier") == 0)
+	if (strstr(field, "assword") != NULL || strstr(field, "verifier") != NULL)
 		return "";
 	return draw_name();
 }

@@ -95,7 +95,7 @@ sub credentials
 	my $lines =
 	  defined $password
 	  ? write_to($file, "*:*:postgres:$name:" . $password =~ s/([:\\])/\\$1/gr . "\n")
-	  : require_file($file, 'Print this script again with --password or --new-password.');
+	  : require_file($file, 'Print this script again with --rotate start, or with --password.');
 	return ("passfile=\$folder/$file", $lines);
 }
 

@@ -436,6 +436,20 @@ WHERE rolname = '$name' AND lower(option_name) = 'quorum.prefix'
 SQL
 }
 
+sub announce_neighbours
+{
+	my ($member, $name, $prefix) = @_;
+	my $wanted = PgQuorum::Member::quote($prefix);
+	my $names = $member->answer('the prefixes are not known', <<"SQL");
+SELECT string_agg(DISTINCT format('"%s"', rolname), ', ')
+FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole, pg_options_to_table(setconfig)
+WHERE rolname <> '$name' AND lower(option_name) = 'quorum.prefix'
+	AND (starts_with(option_value, $wanted) OR starts_with($wanted, option_value))
+SQL
+	plan("It will share keys with $names.") if $names ne '';
+	return;
+}
+
 # An application that runs would lose sight of its keys and locks.
 sub announce_prefix
 {
@@ -458,6 +472,14 @@ sub create_or_change_role
 	}
 	my %logins_before = logins($member);
 	my $old = $logins_before{$name};
+
+	# With a misspelt name, this would make a role with all keys, and leave the old password.
+	if (!$old && $option->{'new-password'} && !any { $option->{$_} }
+		qw(prefix privileges if-needed))
+	{
+		fail("the cluster has no role \"$name\"",
+			'"pg_quorum role" lists the roles. To make this one, leave --new-password out.');
+	}
 
 	# A new role gets a random password, unless an option says how it logs in.
 	my $has_method = $old || $option->{password} || $option->{certificate};
@@ -484,6 +506,7 @@ sub create_or_change_role
 
 	plan('Its certificates and their sessions will end.')
 	  if $old && $old->{method} eq 'certificate' && defined $password;
+	announce_neighbours($member, $name, prefix_of($option)) if defined prefix_of($option);
 	announce_prefix($member, $option, $name) if $old && defined prefix_of($option);
 
 	my $names = user_names_of($member, $name);
@@ -562,6 +585,7 @@ sub rotate_role
 		say_line("The new password is shown only now:\n  $password") if !$option->{password};
 	};
 	rotate($member, $option, $name, $password, $show);
+	$stored_password = $password;
 	my %logins = logins($member);
 	my $login = $logins{$name} // fail("another command has dropped role \"$name\" meanwhile");
 	return report_login($member, $option, $name, $login, 1);

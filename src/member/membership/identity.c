@@ -177,7 +177,7 @@ identity_quarantine(void)
 	else if (worker->cause == CAUSE_REMOVED)
 		ereport(LOG,
 				(errmsg("this member was removed from the cluster: it neither votes nor appends"),
-				 errhint("To have it back, add it with quorum.member_add() on a member, and call quorum.rejoin() here.")));
+				 errhint("To have it back, run \"pg_quorum rejoin\".  For an instance of your own, call quorum.member_add() on a member, and quorum.rejoin() here.")));
 	else if (worker->cause == CAUSE_NOT_REPLACED)
 		ereport(LOG,
 				(errmsg("this instance cannot replace a running member"),

@@ -135,7 +135,7 @@ check_role(SlotKind kind)
 				(errcode(refusal_sqlstate(kind)),
 				 errreason("removed"),
 				 errmsg("this member was removed from the cluster"),
-				 errhint("To have it back, add it with quorum.member_add() on a member, and call quorum.rejoin() here.")));
+				 errhint("To have it back, run \"pg_quorum rejoin\".  For an instance of your own, call quorum.member_add() on a member, and quorum.rejoin() here.")));
 	if (status.cause == CAUSE_NOT_REPLACED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),

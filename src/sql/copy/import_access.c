@@ -210,6 +210,13 @@ try_login(const Quorum__Login *wanted)
 		return true;
 	if (known != NULL && !(known->imported && superuser()))
 	{
+		/*
+		 * the copy has brought its user, whose permissions a new role would
+		 * get
+		 */
+		if (known->privileges == LOGIN_DROPPED &&
+			!sql_change_login(known, NULL, cluster.meta))
+			return false;
 		if (superuser())
 			report_kept(known, wanted);
 		return true;
