@@ -170,6 +170,8 @@ my $stranger = start_cluster('foreign');
 mixed_list($stranger);
 $stranger->stop;
 
+# The prefix of the proxy's login would come before that of its sessions.
+sql(q{SET client_min_messages = error; ALTER ROLE CURRENT_USER SET quorum.prefix = ''});
 my $proxy = $cluster->start_proxy($conf . $prefix);
 $proxy->safe_psql('postgres', $roles);
 prefix_changes(

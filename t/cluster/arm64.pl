@@ -67,7 +67,7 @@ sub succeeds
 sub options_for
 {
 	my ($name, $kind) = @_;
-	return ('--bin', $bin{$kind}, '--client-url', 'http://' . endpoint_of($name));
+	return ('--bin', $bin{$kind}, '--client-url', 'http://' . endpoint_of($name), '--anonymous');
 }
 
 # Connect to a member that has just started.  The long timeouts keep the leader in its place, and

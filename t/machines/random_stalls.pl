@@ -55,7 +55,7 @@ sub make_world
 	my ($logs, $stall, $dice) = @_;
 	my $bed = Hosts->new(logs => $logs, slow_disks => !$stall->{frozen} && 'writes');
 	my @members = map { $bed->add("n$_") } 1 .. 3;
-	$bed->cluster(3, '--client-url', 'http://127.0.0.1:2379');
+	$bed->cluster(3, '--client-url', 'http://127.0.0.1:2379', '--anonymous');
 	move_log($_) for grep { !$stall->{frozen} } @members;
 	my $leads = $dice->chance(0.3);
 	my $stalled = $leads ? $bed->leader : $dice->one_of($bed->followers);

@@ -18,7 +18,7 @@ use HostServers qw(be_patient);
 use Test::More;
 
 my $bed = Hosts->new(slow_disks => 'writes');
-my ($stalled, @others) = $bed->cluster(3, '--client-url', 'http://127.0.0.1:2379');
+my ($stalled, @others) = $bed->cluster(3, '--client-url', 'http://127.0.0.1:2379', '--anonymous');
 be_patient($_) for $stalled, @others;
 my $lease = $others[0]->sql("SELECT quorum.lease_grant('1h')");
 

@@ -79,6 +79,7 @@ $bed->wait_until(
 		($hosts[2]->run([ qw(pg_quorum psql -Atc), 'SELECT role FROM quorum.status' ]))[1] eq
 		  'removed';
 	});
+$token = $hosts[0]->token;
 follow('docs/operate/trouble.md', 'Rejoin');
 
 $hosts[2]->pg_quorum(qw(stop --yes));

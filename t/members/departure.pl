@@ -41,7 +41,7 @@ $n1->sql(q{SELECT quorum.put('a', 'still-in-use')});
 $n2->must('pg_quorum history 7d && pg_quorum history --yes 1h && pg_quorum auth on --yes');
 $n1->pg_quorum(qw(remove n2 --yes));
 $bed->wait_until('the removal', sub { $n2->sql('SELECT role FROM quorum.status') eq 'removed' });
-$n2->pg_quorum(qw(rejoin --yes));
+$n2->must('pg_quorum rejoin --yes', stdin => $n1->token);
 my $password = $n2->must('cat /var/lib/pg_quorum/n2.root-password');
 like(files_with('still-in-use'), qr/n2\Q$_\E/, "the machine has a copy n2$_") for '@2', '+history';
 

@@ -120,7 +120,7 @@ is($n1->sql('SELECT role FROM quorum.status'), 'joining', 'it asks to rejoin');
 serves_only_operator('asking');
 
 $n2->pg_quorum('start');
-$n1->pg_quorum(qw(rejoin --yes));
+$n1->must('pg_quorum rejoin --yes', stdin => $n2->token);
 like(ask($own_copy, 'app', $n1), qr/\A0 new/, 'after "rejoin" it serves again');
 
 done_testing();

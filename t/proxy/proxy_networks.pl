@@ -31,6 +31,9 @@ sub restart_with
 		  . join('; ', map { "host=$_ port=$port dbname=postgres user=tester" } @hosts)
 		  . "'");
 	$proxy->must([ qw(pg_ctl stop -D), $proxy->data_dir ], user => 'postgres');
+
+	# The proxy must depend on these names, not on the addresses that it has learned.
+	$proxy->must([ qw(rm -f), $proxy->data_dir . '/pg_quorum.members' ]);
 	$proxy->start_server;
 	return;
 }
@@ -64,8 +67,8 @@ $bed->heal;
 # The name server
 # ---------------------------------------------------------------------------
 
-restart_with($n1->dns_name);
 $bed->silence_names;
+restart_with($n1->dns_name);
 like(($proxy->psql("SET statement_timeout = '1s'; SELECT quorum.get('a')", timeout => 20))[2],
 	qr/57014/, 'a call can be cancelled while the name server is silent');
 $bed->answer_names;

@@ -106,6 +106,7 @@ our @INTENTS = (
 	(   map { { line => $_, grave => 1 } } 'stop --yes',
 		'leave',
 		'serve off --yes',
+		'auth on --yes',
 		'move --address NAME.test'),
 	(   map { { line => "$_ --yes", grave => 1, asks => 1 } } 'destroy',
 		'remove OTHER',
@@ -114,8 +115,7 @@ our @INTENTS = (
 		'history 1h',
 		'role ROLE --drop',
 		'revoke ROLE',
-		'renew --authority',
-		'auth on'),
+		'renew --authority'),
 	{ line => 'create NEW', grave => 1, spare => 1 });
 
 # Words that belong to other commands:

@@ -35,7 +35,7 @@ sub new
 	$self->{hosts} = [ map { $args{bed}->add("n$_", family => 4) } 1 .. $args{size} ];
 	$_->start_sidecar($self->port) for $args{sidecars} ? $self->hosts : ();
 	if ($self->is_launched) { $self->launch }
-	else { $args{bed}->cluster($args{size}, '--client-url', CLIENT_URL) }
+	else { $args{bed}->cluster($args{size}, '--client-url', CLIENT_URL, '--anonymous') }
 
 	my $grant = sprintf('{"ID":%d,"TTL":86400}', LEASE);
 	$args{bed}->wait_until(
