@@ -268,6 +268,13 @@ sub has_applications
 		q{SELECT to_regproc('quorum.auth_close') IS NOT NULL}) eq 't';
 }
 
+# Has quorum_join.admit() failed because it is that of release 1.4.0, which takes no key?
+sub admits_without_key
+{
+	my ($error) = @_;
+	return PgQuorum::Base::Error::reason($error) eq 'undefined_function';
+}
+
 # A release such as "1.10.2" as a string that compares in the order of the releases
 sub comparable
 {

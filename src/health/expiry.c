@@ -185,7 +185,7 @@ examine_unfinished_change(Diagnosis *d)
 	finding_mend(d, finding, NULL, ROUTINE_CHANGE, NULL);
 }
 
-/* Release 1.4.0 has made the note "ID NAME" when it removed a member */
+/* The note "ID NAME" tells of a removal that has no record (src/migration/) */
 static void
 examine_lost_machine(Diagnosis *d, const char *note)
 {

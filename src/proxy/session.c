@@ -26,6 +26,7 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "migration/proxy_prefix.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
@@ -161,35 +162,6 @@ require_first_login(void)
 				 errhint("Connect again.  If that happens at each change of member, \"pg_quorum doctor\" names the step.")));
 }
 
-/*
- * Up to release 1.4.0, the session's prefix took the place of the login's.  In
- * the cases in which that worked, the keys must not move without notice.
- */
-static void
-require_one_meaning(const char *prefix)
-{
-	const char *login = there.login.text;
-
-	if (login[0] == '\0' || prefix[0] == '\0')
-		return;
-	if (strncmp(prefix, login, strlen(login)) == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errreason("prefix_mismatch"),
-				 errmsg("the prefix \"%s\" of this session repeats that of the proxy's login",
-						prefix),
-				 errhint("It lies below that of the login.  Take \"%s\" out of \"%s\" on the proxy.",
-						 login, PREFIX_SETTING)));
-	if (there.may_set_prefix)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errreason("prefix_mismatch"),
-				 errmsg("the login of this proxy has the prefix \"%s\", but may choose any other",
-						login),
-				 errhint("For the keys below \"%s%s\", use a login that may not set \"%s\" on the members.  For those below \"%s\", reset the prefix of the login.",
-						 login, prefix, PREFIX_SETTING, prefix)));
-}
-
 ProtobufCBinaryData
 proxy_whole_prefix(ProtobufCBinaryData own)
 {
@@ -221,7 +193,7 @@ proxy_known_prefix(ProtobufCBinaryData own)
 		proxy_whole_prefix(own);
 }
 
-/* Without the privilege, a member of 1.4.0 refuses any but the login's prefix */
+/* A session that is not known as a proxy's needs the privilege for a prefix */
 static void
 append_prefix(StringInfo sql, const char *prefix)
 {
@@ -268,7 +240,8 @@ proxy_session_change(void)
 			   there.consistency == setting_keys_consistency && knows_caller() &&
 			   (!proxy_loopback || there.role == GetUserId())))
 		return NULL;
-	require_one_meaning(prefix);
+	proxy_prefix_require_one_meaning(there.login.text, prefix,
+									 there.may_set_prefix);
 	there.prefix.is_known = false;
 	initStringInfo(&sql);
 	if (proxy_loopback)

@@ -260,7 +260,10 @@ my $backup = $dice->one_of(@backups);
 sql(import_call($backup, 'replace => true', 'everything => true'));
 $model = dclone($backup->{model});
 check_keys($_) for $cluster->members;
-is(users(2), $backup->{users}, '"everything" brings the users of the backup');
+
+# The users of applications stay with their logins.
+my ($present, $saved) = map { s/^.*login:.*\n?//mgr =~ s/\n\z//r } users(2), $backup->{users};
+is($present, $saved, '"everything" brings the other users of the backup');
 is( sql(q{SELECT name FROM quorum.locks WHERE name ~ '^job' ORDER BY 1}),
 	join("\n", sort keys %{ $model->{locks} }),
 	'and its locks');

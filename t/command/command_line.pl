@@ -277,7 +277,7 @@ for my $case (
 	[ "destroy $other --yes", 'does not take the argument' ],
 	[ 'status now', 'does not take the argument "now"' ],
 	[ 'leave --check', '"leave" does not take --check' ],
-	[ 'role shop --prefix shop/', '"role" does not take --prefix' ],
+	[ 'role shop --out shop', '"role" does not take --out' ],
 	[ 'renew --keep-clients', 'does not take --keep-clients without --authority' ],
 	[ 'renew --port 1', 'the port cannot be changed' ],
 	[ "stop --name $other --name $name", '--name is given more than once' ],
@@ -386,7 +386,7 @@ my %audiences = (off => qr/^nobody/, on => qr/^whoever reaches it/);
 for my $allowed (sort keys %audiences)
 {
 	my %settings = ('pg_quorum.allow_plain_listen' => $allowed);
-	like(PgQuorum::Command::Serve::audience_of('http://192.0.2.1:2379', \%settings),
+	like(PgQuorum::Command::Serve::audience_of('http://192.0.2.1:2379', \%settings, 1),
 		$audiences{$allowed}, "who gets plain HTTP with allow_plain_listen = $allowed");
 }
 

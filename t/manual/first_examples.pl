@@ -191,12 +191,13 @@ sub comparable
 }
 {
 	my ($setup, $calls) = indented(open_page('docs/use/prefixes.md'));
+	my ($prefix) = $setup =~ /--prefix (\S+)/;
 	my ($put, $list, $delete) = $calls =~ /^shop=> (.*)/mg;
-	$cluster->wait_until('the cluster can have logins',
-		sub { $cluster->try_sql(1, "SELECT quorum.login_set('shop', certificate => true)") });
-	type(
-		"SELECT quorum.apply_logins(); SELECT quorum.put('other', '');\n$setup\\connect - shop\n$put"
+	$cluster->wait_until(
+		'the cluster can have logins',
+		sub { $cluster->try_sql(1, "SELECT quorum.login_set('shop', NULL, NULL, true, '$prefix')") }
 	);
+	type("SELECT quorum.apply_logins(); SELECT quorum.put('other', '');\n\\connect - shop\n$put");
 	is( $cluster->sql(1, "SELECT key FROM quorum.keys WHERE key <> 'other'"),
 		$put =~ s/.*-- writes //r,
 		'the whole key is as printed');

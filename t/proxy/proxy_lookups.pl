@@ -215,7 +215,7 @@ sub work_of
 		);
 		$cluster->hear($session, qr/done/) or die 'no answer';
 		$cluster->close_session($session);
-		my $log = slurp_file($member->logfile, $offset);
+		my $log = slurp_file($member->logfile, $offset) =~ s/^.*pg_quorum scout.*//mgr;
 		push @counts, [ map { scalar(() = $log =~ /ms +$_/g) } qr/execute|statement/, 'parse' ];
 	}
 	return join(' ', map { $counts[1][$_] - $counts[0][$_] } 0, 1);

@@ -42,7 +42,7 @@ is(ask("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA quorum TO pg_monitor; $read"), 
 is(parses(), 1, 'the member has parsed the statement once');
 my $log_size = -s $cluster->node(1)->logfile;
 ask("$write; $read");
-is(scalar(() = slurp_file($cluster->node(1)->logfile, $log_size) =~ / ms  (?:parse |execute |statement: )/g), 4, 'four calls take four round trips');
+is(scalar(() = slurp_file($cluster->node(1)->logfile, $log_size) =~ /(?<!scout) LOG: .* ms  (?:parse |execute |statement: )/g), 4, 'four calls take four round trips');
 is(ask("DISCARD ALL; $write; $read"), "t\n1|1|1", 'a new connection');
 is(parses(), 2, 'prepares it again');
 

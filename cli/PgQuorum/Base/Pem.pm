@@ -15,7 +15,7 @@
 #   unfinished  "routine" or "revoke", the kind of the change that has made this authority, for
 #               as long as some members may not have it
 #   retires     a value that "trusts" will have when that change is finished
-#   lost        "ID NAME" of a member that release 1.4.0 has removed, or was about to
+#   lost        "ID NAME" of a member whose removal has no record; nothing writes it any more
 #   left-out    "ID AUTHORITY": a member that has missed a change, and an authority that it may
 #               still have
 #

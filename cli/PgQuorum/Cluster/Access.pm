@@ -12,7 +12,7 @@
 #   pending     the member has not applied the change yet
 #   remains     a dropped role still exists there
 #   unmanaged   the role there does not follow the cluster
-#   differs     a statement has changed the role there, under release 1.4.0 or earlier
+#   differs     a statement has changed the role there, before the upgrade
 #   anonymous   the member serves etcd's API without any authentication
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -145,7 +145,7 @@ sub own_problems
 	return $json ? @{ JSON::PP->new->decode($json) } : ();
 }
 
-# Warn of the roles that an earlier release has left different on this member.
+# Warn of the roles that differ on this member.
 sub warn_of_own_changes
 {
 	my ($member) = @_;

@@ -1,7 +1,7 @@
 # PgQuorum::Cluster::Registry - the cluster's records of the certificates of its own authority.
 #
 # src/member/registry/README.md has the rules.  A cluster "enforces" its registry if it accepts no
-# other certificates of that authority.  One from release 1.4.0 does so from its first removal on.
+# other certificates of that authority.  An upgraded one does so from its first removal on.
 #
 # Copyright (c) 2026, pg_quorum developers
 #

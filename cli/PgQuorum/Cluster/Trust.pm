@@ -23,6 +23,7 @@ use PgQuorum::Base::Error;
 use PgQuorum::Base::Pem;
 use PgQuorum::Cluster::Remote;
 use PgQuorum::Member::Certificates;
+use PgQuorum::Migration;
 
 use constant ITERATIONS => 4096;    # PostgreSQL's default
 
@@ -136,8 +137,7 @@ sub ask_admission
 	};
 	# the cluster takes in one member after the other
 	wait_for(60, $ask);
-	# a token of release 1.4.0 takes no key
-	if (PgQuorum::Base::Error::reason($answer) eq 'undefined_function') { pop(@arguments); wait_for(60, $ask) }
+	if (PgQuorum::Migration::admits_without_key($answer)) { pop(@arguments); wait_for(60, $ask) }
 	my $reason = PgQuorum::Base::Error::reason($answer);
 	$answer = 'The token has expired, or was made by another member. Make a new one there with "pg_quorum token".'
 	  . ' Each new token, also that of "replace", ends the earlier one. "pg_quorum token --token-file FILE" renews one in a file.'

@@ -120,7 +120,10 @@ sub text
 sub show
 {
 	my ($member, $login) = @_;
-	chmod(0600, \*STDOUT) if -f STDOUT;
+	if (-f STDOUT)
+	{
+		chmod(0600, \*STDOUT) or fail("could not make the script private: $!");
+	}
 	PgQuorum::Base::Files::write_all(\*STDOUT, text($login, read_file($member->file('tls/ca.crt'))))
 	  or fail("could not write to the standard output: $!");
 	say_line(

@@ -187,7 +187,8 @@ sub vouch
 	return if $status != 0;
 
 	my @print = (qw(openssl x509 -noout -ext nsComment -in), $member->file('tls/member.crt'));
-	my (undef, $comment) = capture($user, undef, @print);
+	($status, my $comment) = capture($user, undef, @print);
+	return if $status != 0;
 	my ($earlier) = $comment =~ /^ +vouched (.*)/m;
 	return (join('.', map { unpack('H*', $_) } $public_key, $signature),
 		split(' ', $earlier // ''));

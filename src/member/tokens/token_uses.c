@@ -47,7 +47,7 @@
 
 /*
  * In a batch: the digest, and the time in network byte order.  The time of an
- * end is negated, so that a member of 1.4.0 does not take it for a use.
+ * end is negated, so that a member that knows no ends takes it for no use.
  */
 #define RECORD_BYTES	(TOKEN_USE_DIGEST + sizeof(uint64))
 

@@ -113,7 +113,7 @@ keys_intersect(KeysRanges a, KeysRanges b)
 KeysRanges
 keys_ranges_behind(KeysRanges set, ProtobufCBinaryData key, bool descending)
 {
-	KeysRange	rest = {0};
+	KeysRange	rest = {.start = bytes_of("", 0), .end = bytes_of("", 0)};
 
 	if (descending)
 		rest.end = bytes_copy(key.data, key.len);

@@ -170,7 +170,7 @@ append_scan(Statement *statement, const KeysFetch *fetch)
 	append_columns(statement, fetch);
 	appendStringInfoString(&statement->sql,
 						   ", NULL::text, NULL::int8 FROM quorum.keys WHERE ");
-	if (fetch->nkeys == 1)
+	if (fetch->keys != NULL && fetch->nkeys == 1)
 	{
 		appendStringInfo(&statement->sql, "key_bytes = $%d::bytea",
 						 add_bytes(statement, fetch->keys[0]));
