@@ -1,7 +1,7 @@
 # A cluster that has taken etcd over gets roles for SQL, by the steps of docs/etcd/replace.md.
 #
 # Tier: ci
-# Needs: nothing
+# Needs: etcd
 #
 # Copyright (c) 2026, pg_quorum developers
 #

@@ -29,6 +29,7 @@ chdir(TOP) or die "could not change to the top of the source: $!\n";
 my $convert = 'cli/PgQuorum/Command/Convert.pm';
 my %EXEMPT = (
 	'cli/PgQuorum/Base/Common.pm link_file rename' => 'only a file system without links gets there',
+	'src/proxy/roster.c write_file durable_rename' => 'is on a proxy, and the cuts are on members',
 	"$convert is_same_mount rename" => 'its file does not exist',
 	map { ("$convert $_ rename" => 't/upgrades/conversion.pl cuts there, on an old member') }
 	  qw(stop_old move_data finish));

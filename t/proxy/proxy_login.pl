@@ -1,8 +1,9 @@
 # The login of a proxy: its prefix confines the proxy, no client gets out of its own by posing as a
 # proxy, and the member learns who calls.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
+# Also in: main
 #
 # Copyright (c) 2026, pg_quorum developers
 #

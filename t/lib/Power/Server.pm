@@ -111,6 +111,26 @@ sub logins
 	};
 }
 
+sub certificates
+{
+	my $count = 0;
+	return {
+		name => 'the file of certificates',
+		sites => ['src/member/registry/registry_file.c registry_file_write durable_rename'],
+		call => qr/^postgres rename \S+ \S*pg_quorum\.certificates$/,
+		trigger => sub {
+			my $digest = sprintf('%064x', ++$count);
+			return $_[0]->start_sql("SELECT quorum_move.put_on_record('client', 'app', '$digest')");
+		},
+		check => sub {
+			my $host = $_[0]->host;
+			is($host->sql('SELECT * FROM quorum.login_problems()'), '', 'the file is up to date');
+			is($host->sql("SELECT count(*) FROM quorum_move.registry(false) WHERE name = 'app'"),
+				$count, 'and no record is lost');
+		}
+	};
+}
+
 sub cases
 {
 	return (
@@ -121,6 +141,7 @@ sub cases
 			trigger => sub { $_[0]->host->start([qw(pg_quorum restart)], merge => 1) }
 		},
 		logins(),
+		certificates(),
 		{
 			name => 'the name of a prepared WAL file',
 			sites => ['src/member/volume/wal_ahead.c install_file durable_rename'],
