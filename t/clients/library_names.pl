@@ -171,8 +171,9 @@ mixed_list($stranger);
 $stranger->stop;
 
 # The prefix of the proxy's login would come before that of its sessions.
-sql(q{SET client_min_messages = error; ALTER ROLE CURRENT_USER SET quorum.prefix = ''});
-my $proxy = $cluster->start_proxy($conf . $prefix);
+sql(q{SET client_min_messages = error; ALTER ROLE guest SET quorum.prefix = ''});
+my $login = "pg_quorum.proxy_for = '" . $cluster->conninfo(1) . " user=guest'\n";
+my $proxy = $cluster->start_proxy($conf . $prefix . $login);
 $proxy->safe_psql('postgres', $roles);
 prefix_changes(
 	$proxy, 'pool',

@@ -719,8 +719,11 @@ sub join_cluster
 	my $problem = request_join($local, $contact, $any_cluster);
 	if (defined $problem)
 	{
-		# A request that has failed may still have taken effect.
+		# A request that has failed may still have taken effect.  And a member that was asking
+		# already has joined by itself, as soon as it was admitted.
 		$local->ask;
+		$local->await_leader(WAIT_SECONDS)
+		  if $local->takes_part || $local->reported('role') eq 'joining';
 		my $is_taken_in = $local->reported('leader') && are_together($local, $contact);
 		if (!$is_taken_in)
 		{

@@ -24,6 +24,7 @@
 #include "store/auth/application.h"
 #include "store/auth/password.h"
 #include "store/policy.h"
+#include "util/pbmem.h"
 
 #define ROLE_PREFIX		"login:"
 
@@ -183,9 +184,24 @@ write_role(Store *store, const char *name, Authpb__Application *application)
  * ----------------------------------------------------------------
  */
 
+static bool
+is_stored(Store *store, const char *name, const Authpb__User *user)
+{
+	const AuthItem *item = auth_find(&store->auth->tables[AUTH_USERS], name,
+									 strlen(name));
+	size_t		len;
+	char	   *packed = pb_pack(&user->base, &len);
+
+	return item != NULL && bytes_same(bytes_of(item->data, item->len),
+									  bytes_of(packed, len));
+}
+
 static void
 save(Store *store, const char *name, Authpb__User *user)
 {
+	/* a command that is repeated must not end the user's JSON Web Tokens */
+	if (is_stored(store, name, user))
+		return;
 	if (has_derived_role(user, name))
 		write_role(store, name, user->application);
 	else

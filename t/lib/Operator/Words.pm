@@ -84,7 +84,7 @@ our @INTENTS = (
 	{ line => 'role FRESH', changes => ['access'], holds => adds(access => '\Arole .FRESH,') },
 	{
 		line => 'client-certificate FRESH --out /srv/FRESH',
-		changes => ['own output'],
+		changes => [ 'access', 'own output' ],
 		holds => adds('own output' => 'FRESH\.crt')
 	},
 	{
