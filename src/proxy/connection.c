@@ -214,6 +214,7 @@ typedef struct Search
 	int			reached;		/* the first one that does not; or -1 */
 	char	   *problem;		/* of the last one that was not reached */
 	bool		unsupported;	/* one was refused for its release */
+	bool		login_refused;	/* by one of them */
 } Search;
 
 /* Prepare the member's session.  Returns false if it cannot be used. */
@@ -270,7 +271,8 @@ connect_to(const char *conninfo, Search *search)
 		GetDatabaseEncodingName(), PROXY_APPLICATION, NULL};
 	Dial	   *dial = dial_start(keywords, values, true, CONNECT_MS);
 
-	proxy_connection.conn = proxy_await_connection(dial, &search->problem);
+	proxy_connection.conn = proxy_await_connection(dial, &search->problem,
+&search->login_refused);
 	if (proxy_connection.conn == NULL)
 		return false;
 	if (proxy_loopback)
@@ -449,6 +451,8 @@ connect_to_any(void)
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errreason("no_member"),
 			 errmsg("could not connect to any member of the cluster"),
+			 search.login_refused && !proxy_loopback ?
+			 errdetail("A member has refused the login of this proxy.") : 0,
 			 problem == NULL || problem[0] == '\0' ? 0 :
 	/* it contains what only superusers may see of the setting */
 			 errdetail_log("The last one said: %s", problem),

@@ -410,9 +410,13 @@ extern Oid	proxy_stream_function;
 /* Until the next call, waits go on although the client has gone */
 extern void proxy_ignore_client(void);
 
-/* Finish an attempt to connect.  NULL if it fails; then *problem tells why. */
+/*
+ * Finish an attempt to connect.  NULL if it fails; then *problem tells why, and
+ * *is_refused is set if the member has refused the login.
+ */
 struct Dial;
-extern PGconn *proxy_await_connection(struct Dial *dial, char **problem);
+extern PGconn *proxy_await_connection(struct Dial *dial, char **problem,
+									  bool *is_refused);
 
 /*
  * The next result of a statement.  NULL at the end, if the connection failed,

@@ -200,7 +200,7 @@ wait_once(bool to_write, long timeout_ms)
 }
 
 PGconn *
-proxy_await_connection(Dial *dial, char **problem)
+proxy_await_connection(Dial *dial, char **problem, bool *is_refused)
 {
 	DialState	state = DIAL_WAITING;
 
@@ -214,7 +214,14 @@ proxy_await_connection(Dial *dial, char **problem)
 						  proxy_wait_event());
 	}
 	if (state == DIAL_FAILED)
-		*problem = pstrdup(dial_failure(dial)->message);
+	{
+		const DialFailure *failure = dial_failure(dial);
+
+		*problem = pstrdup(failure->message);
+		/* class 28 is "invalid authorization specification" */
+		if (failure->needs_password || strncmp(failure->sqlstate, "28", 2) == 0)
+			*is_refused = true;
+	}
 	return dial_end(dial);
 }
 

@@ -284,9 +284,14 @@ is( sql_as(
 
 like(must('serve', $plain, qw(--anonymous --yes)), qr/all programs on this machine/, '--anonymous');
 is(etcdctl(qw(put shop/open yes)), 'OK', 'opens the port');
+must('backup', "$folder/open-port");
 must(qw(auth on --yes));
 like(etcdctl(qw(get shop/a)), qr/user name is empty/, '"auth on" closes it');
 is(sql_as('by_hand', q{SELECT quorum.get('a')}), 'of-shop', 'and shuts no role out');
+like(
+	must('restore', "$folder/open-port", qw(--replace --everything --yes)),
+	qr/has undone "pg_quorum auth on"/,
+	'a restore says that it has opened the port again');
 
 must(qw(auth off));
 like(

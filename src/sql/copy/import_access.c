@@ -340,6 +340,10 @@ import_report_users(const ImportUsers *before)
 				 errdetail("Permissions on keys are no longer checked.")));
 		return;
 	}
+	if (before->meta->auth_enabled && !after->meta->auth_enabled)
+		ereport(WARNING,
+				(errmsg("the import has undone \"pg_quorum auth on\""),
+				 errdetail("A member with \"pg_quorum.anonymous\" serves everybody again.")));
 	for (int i = 0; i < after->count; i++)
 	{
 		const TreeKey *key = &after->items[i].key;

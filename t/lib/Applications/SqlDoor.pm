@@ -17,12 +17,12 @@ use Applications::Stock qw(AREAS lease_of leased_keys);
 use Carp;
 use List::Util 'any';
 
-# A failed connection has no SQLSTATE, and a proxy tells the cause only to its log.
+# A failed connection has no SQLSTATE.
 my @REFUSED_LOGIN = (
 	qr/authentication failed|no password supplied|not permitted to log in/,
 	qr/role "\S+" does not exist/,
 	qr/requires a valid client certificate|no record of this certificate|certificate .* is revoked/,
-	qr/could not connect to any member/);
+	qr/has refused the login of this proxy/);
 
 # What a function of the catalog is given for an argument of this name
 my %ARGUMENT = (
