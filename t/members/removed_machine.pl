@@ -19,7 +19,7 @@ use File::Copy 'cp';
 use LocalMembers;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
-use Programs qw(start has_ended);
+use Programs qw(start has_ended prints);
 use Test::More;
 use Timeout 'eventually';
 
@@ -96,10 +96,22 @@ my ($answer) =
 my ($token) = $answer =~ /"token":"(.*?)"/;
 my $use_token = [ @curl, "$api/kv/range", '-H', "Authorization: $token", '-d', '{"key": "YQ=="}' ];
 like((run_command($use_token))[0], qr/permission denied/, 'a token of a user is recognized');
+$members->sql(n3 => <<'SQL');
+SELECT quorum.role_add('old');
+SELECT quorum.role_grant_permission('old', 'read', 'a');
+SELECT quorum.user_grant_role('old', 'old');
+SQL
+my $lease = $members->sql(n3 => 'SELECT quorum.lease_grant(3600)');
+my @with_token = (@curl, '-H', "Authorization: $token", '-d');
+my $watch = start(@with_token, '{"create_request": {"key": "YQ=="}}', '-N', "$api/watch");
+prints($watch, qr/"created":true}/, 'and watches');
 
 like(works(qw(n3 remove n1 --yes)), qr/^Its machine has no access any more/m, 'a removal says so');
 eventually('the session ends', sub { has_ended($session) });
 like((run_command($use_token))[0], qr/invalid auth token/, 'and so does the key for tokens');
+eventually('the watch ends, so that its client logs in again', sub { has_ended($watch) });
+like((run_command([ @with_token, "{\"ID\": $lease}", "$api/lease/keepalive" ]))[0],
+	qr/"TTL":"3600"/, 'meanwhile, its certificate renews a lease');
 eventually('the member learns of its removal', sub { role_of('n1') eq 'removed' });
 $members->sql(n3 => "SELECT quorum.put('later', 'secret')");
 works(qw(n2 start));

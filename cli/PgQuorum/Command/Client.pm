@@ -265,18 +265,19 @@ sub has_rotated
 }
 
 # The permissions come before the login, which would otherwise begin with all keys.  A role that
-# was made by hand stays one, and gets only a user.
+# was made by hand stays one, and gets only a user.  A user that keeps its password gets no login,
+# whose verifier would end the tokens of its running client.
 sub set_up_role
 {
 	my ($member, $option, $name, $password, $is_new) = @_;
 	my @steps =
 	  map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } requirements($member, $option, $name);
 	run_secretly($member, join('', @steps)) if @steps;
-	if (!PgQuorum::Command::Roles::is_made_by_hand($member, $name))
+	if ($is_new
+		? !PgQuorum::Command::Roles::is_made_by_hand($member, $name)
+		: login_of($member, $name))
 	{
-		my $needs_password = $is_new || !login_of($member, $name);
-		PgQuorum::Command::Roles::store_login($member, {}, $name,
-			$needs_password ? $password : undef);
+		PgQuorum::Command::Roles::store_login($member, {}, $name, $is_new ? $password : undef);
 		PgQuorum::Command::Roles::apply_logins($member, $name);
 	}
 	return if !$is_new || is_password_of($member, $name, $password);

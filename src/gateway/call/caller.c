@@ -168,6 +168,21 @@ caller_end_token(const Call *call)
 	return token_end(without_scheme(call->token));
 }
 
+StoreError
+caller_require_lease(const Call *call, int64 lease)
+{
+	StoreCaller caller;
+	StoreCaller certified = {.user = call->peer_user};
+	StoreError	error = caller_of_call(call, &caller);
+
+	if (error == STORE_OK)
+		return store_check_lease(call_store(), &caller, STORE_WRITE, lease);
+	if (call->peer_user != NULL &&
+		store_check_lease(call_store(), &certified, STORE_WRITE, lease) == STORE_OK)
+		return STORE_OK;
+	return error;
+}
+
 bool
 caller_has_user_certificate(const Call *call)
 {

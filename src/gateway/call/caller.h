@@ -67,6 +67,12 @@ extern StoreError caller_name_command(const Call *call,
 extern StoreError caller_require_user(const Call *call);
 extern StoreError caller_require_admin(const Call *call);
 
+/*
+ * May the caller renew this lease?  A user's certificate is enough when the
+ * token has ended: Patroni 3.0 would repeat that token until it is restarted.
+ */
+extern StoreError caller_require_lease(const Call *call, int64 lease);
+
 /* End the call's token, if it has a valid one.  False: that stays valid. */
 extern bool caller_end_token(const Call *call);
 

@@ -40,7 +40,6 @@
 #include "member/leases/lease_wire.h"
 #include "member/leases/renewals.h"
 #include "settings/settings.h"
-#include "store/auth/access.h"
 
 /*
  * The gateway stops reading from a stream with this many unanswered renewals.
@@ -283,7 +282,6 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 	(const Etcdserverpb__LeaseKeepAliveRequest *) message;
 	KeepAlive  *stream = call->state;
 	Renewal    *renewal;
-	StoreCaller caller;
 	StoreError	error;
 	int64		ttl;
 
@@ -298,10 +296,7 @@ keepalive_message(Call *call, const ProtobufCMessage *message)
 	}
 	if (!leader_check_renewal(call))
 		return;
-	error = caller_of_call(call, &caller);
-	if (error == STORE_OK)
-		error = store_check_lease(call_store(), &caller, STORE_WRITE,
-								  request->id);
+	error = caller_require_lease(call, request->id);
 	if (error != STORE_OK)
 	{
 		errors_finish(call, error);

@@ -42,6 +42,7 @@
 
 #include "member/links/link.h"
 #include "member/tokens/token_key.h"
+#include "member/tokens/token_uses.h"
 #include "member/shmem/shared.h"
 #include "member/world/world.h"
 
@@ -286,6 +287,9 @@ token_key_turn(void)
 		 member_shared->token_key_enabled_at != meta->auth_enabled_at ||
 		 member_shared->token_key_cluster != worker->meta.cluster_id))
 	{
+		/* some clients log in again only when their connection ends */
+		if (needed && token_uses_exist())
+			publish_replacement();
 		set_key(0, none);
 		known = false;
 	}

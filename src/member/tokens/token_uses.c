@@ -228,6 +228,13 @@ member_token_ends(void)
 	return gauge_get(&member_shared->token_uses->ends);
 }
 
+/* Does this member know of any client that has used a token? */
+bool
+token_uses_exist(void)
+{
+	return gauge_get(&member_shared->token_uses->any) != 0;
+}
+
 /* ---------- between the members ---------- */
 
 /*
@@ -249,7 +256,7 @@ token_uses_due(Peer *peer)
 {
 	TokenUses  *uses = member_shared->token_uses;
 
-	if (gauge_get(&uses->any) == 0 || worker->meta.joining)
+	if (!token_uses_exist() || worker->meta.joining)
 		return false;
 	return needs_all(peer) ||
 		(peer->uses_sent != gauge_get(&uses->last_number) &&

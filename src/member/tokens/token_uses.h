@@ -45,6 +45,7 @@ extern uint64 member_token_ends(void);
 /* For the raft worker */
 struct Peer;
 
+extern bool token_uses_exist(void);
 extern bool token_uses_due(struct Peer *peer);
 extern void token_uses_attach(struct Peer *peer, Quorum__PeerBatch *batch);
 extern void token_uses_receive(const Quorum__PeerBatch *batch);
