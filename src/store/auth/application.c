@@ -455,6 +455,21 @@ application_apply_auth(Store *store, const Quorum__Command *command)
 		if (is_live(user) && has_derived_role(user, name))
 			return start_by_hand(store, user, command->auth_user_add);
 	}
+	if (command->op_case == QUORUM__COMMAND__OP_AUTH_USER_REVOKE_ROLE)
+	{
+		const char *name = command->auth_user_revoke_role->name;
+		char	   *role = command->auth_user_revoke_role->role;
+		Authpb__User *user = auth_get_user(store, name);
+
+		/* by save(), so that no role stays that follows nothing */
+		if (is_live(user) && has_derived_role(user, name) &&
+			strcmp(role, role_of(name)) == 0)
+		{
+			set_role(user, role, false);
+			save(store, name, user);
+			return STORE_OK;
+		}
+	}
 	if (parts_from_login(store, command))
 		return STORE_FOLLOWS_LOGIN;
 	if (command->op_case == QUORUM__COMMAND__OP_AUTH_USER_CHANGE_PASSWORD)
