@@ -32,6 +32,7 @@ $plain->make_proxy($member);
 $plain->append_conf("pg_quorum.proxy_for = ''");
 $plain->must([ qw(pg_ctl stop -D), $plain->data_dir ], user => 'postgres');
 $plain->start_server;
+$plain->sql('DELETE FROM quorum.proxy');
 $bed->wait_until('the instance is a member', sub { $plain->try_sql('SELECT quorum.revision()') });
 
 # A session that holds the lock with its name, and then sends more
