@@ -63,6 +63,7 @@ sub advertises
 restart_with(
 	request_timeout => '2min',
 	allow_plain_listen => 'on',
+	anonymous => 'on',
 	listen_client_urls => 'http://0.0.0.0:2379,http://[::]:2379');
 advertises('addresses of the machine are advertised for wildcards',
 	"http://$v4:2379", "http://[$v6]:2379");
