@@ -19,7 +19,8 @@ use Test::More;
 
 my $bed = Hosts->new;
 my ($n1, $n2, $n3) = map { $bed->add("n$_") } 1 .. 3;
-my @create = ('create', $n1->own_options, qw(--if-needed --client-url http://127.0.0.1:2379 --anonymous));
+my @create =
+  ('create', $n1->own_options, qw(--if-needed --client-url http://127.0.0.1:2379 --anonymous));
 my $acquire = q{SELECT quorum.acquire('job', 'worker', ttl => '10 min')};
 
 sub outcome { my ($host, @words) = @_; return join(' ', $host->run([ 'pg_quorum', @words ])) }

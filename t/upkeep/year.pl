@@ -273,8 +273,8 @@ sub measure
 
 my @place = ('--address', '127.0.0.1', '--bin', $bin, '--port');
 my ($token) =
-  command(1, '', 'create', @place, $port{1}, '--client-url', "http://127.0.0.1:$port{etcd}", '--anonymous') =~
-  /^  ([\w-]+\.[\w-]+)$/m;
+  command(1, '', 'create', @place, $port{1}, '--client-url', "http://127.0.0.1:$port{etcd}",
+	'--anonymous') =~ /^  ([\w-]+\.[\w-]+)$/m;
 command($_, $token, 'join', @place, $port{$_}, "127.0.0.1:$port{1}") for 2, 3;
 
 my (@began_at, @ended_at, @measures, @too_short);
