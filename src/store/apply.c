@@ -666,10 +666,7 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		case QUORUM__COMMAND__OP_LOGIN:
 		case QUORUM__COMMAND__OP_ROLE_PREFIX:
 		case QUORUM__COMMAND__OP_REVOCATION:
-			error = policy_apply(store, command);
-			if (error == STORE_OK)
-				application_follow(store, command);
-			return error;
+			return application_apply_policy(store, command);
 		case QUORUM__COMMAND__OP_CERTIFICATE:
 			return policy_apply(store, command);
 		case QUORUM__COMMAND__OP_WATCH_CHANGE:

@@ -161,6 +161,19 @@ for my $name (qw(web early))
 	  for "get('shop/a')", "put('shop/a', 'x')";
 	like(etcdctl_as($name, qw(get shop/a)), $DENIED, "nor in etcd's API");
 }
+like(
+	root_sql(q{ALTER ROLE web SET quorum.prefix = 'shop/'}),
+	qr/would not confine.*pg_quorum role web --prefix/s,
+	"a prefix that would not hold in etcd's API is refused");
+is(sql_as('web', q{SELECT quorum.get('billing/a')}), 'of-billing', 'and changes nothing');
+is(root_sql(q{ALTER ROLE early SET quorum.prefix = 'billing/'}), '', 'one that holds passes');
+root_sql(<<'SQL');
+SELECT quorum.role_add('shared'), quorum.role_grant_permission('shared', 'read', 'shared/', prefix => true);
+SELECT quorum.user_grant_role('early', 'shared');
+SQL
+is(root_sql(q{ALTER ROLE early SET quorum.prefix = 'billing/'}),
+	'', 'so does its repetition after a further grant');
+is(root_sql(q{ALTER ROLE early RESET quorum.prefix}), '', 'and its removal');
 like(root_sql("SELECT quorum.$_"), qr/pg_quorum role/, "$_ names the command")
   for "user_delete('shop')", "user_change_password('shop', 'x')", "role_delete('login:shop')",
   "role_grant_permission('login:shop', 'read', 'x')", "user_grant_role('web', 'login:shop')";

@@ -65,6 +65,7 @@ my @first_steps = map { [split] } (
 	'proxy ann',
 	'rotation ann',
 	'alter_prefix ann',
+	'alter_prefix bob',
 	'crash bob',
 	'reopening',
 	'to_certificate bob',

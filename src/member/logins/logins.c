@@ -441,12 +441,23 @@ void
 logins_store_prefix(Quorum__RolePrefix *prefix)
 {
 	Quorum__Command command = QUORUM__COMMAND__INIT;
+	StoreError	error;
 
 	/* PostgreSQL's privileges decide, not those of the store */
 	command.internal = true;
 	command.op_case = QUORUM__COMMAND__OP_ROLE_PREFIX;
 	command.role_prefix = prefix;
-	if (member_execute(&command)->error != STORE_OK)
+	error = member_execute(&command)->error;
+	if (error == STORE_FOLLOWS_LOGIN)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errreason("cluster_role"),
+				 errmsg("prefix \"%s\" would not confine role \"%s\" in etcd's API",
+						prefix->prefix, prefix->role),
+				 errdetail("Its user has permissions for other keys."),
+				 errhint("\"pg_quorum role %s --prefix\" sets the prefix, and ends those permissions.",
+						 prefix->role)));
+	if (error != STORE_OK)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("prefix_mismatch"),

@@ -24,6 +24,7 @@
 #include "store/auth/application.h"
 #include "store/auth/password.h"
 #include "store/policy.h"
+#include "store/policy_apply.h"
 #include "util/pbmem.h"
 
 #define ROLE_PREFIX		"login:"
@@ -147,36 +148,67 @@ permit_prefix(Authpb__Role *role, const char *prefix, size_t len, bool writes)
 }
 
 /*
- * Write the role that permits all that the login reaches in SQL.  The name of a
+ * The role that permits all that the login reaches in SQL.  The name of a
  * database can be any text, so a prefix counts up to its placeholder.  One that
- * begins with it would open all keys in etcd's API, which has no database.
+ * begins with it would open all keys in etcd's API, which has no database; so
+ * this sets is_for_sql too.
  */
-static void
-write_role(Store *store, const char *name, Authpb__Application *application)
+static Authpb__Role *
+derive_role(const char *name, Authpb__Application *application)
 {
-	Authpb__Role role = AUTHPB__ROLE__INIT;
+	Authpb__Role *role = palloc(sizeof(*role));
 	bool		writes = application->privileges > QUORUM__LOGIN__PRIVILEGES__READER;
 	bool		has_all_keys = !has_prefix_in(application, "") &&
 		!has_prefix_in(application, application->database);
 	bool		begins_with_database = false;
 
-	role.name = bytes_of_string(role_of(name));
-	role.keypermission = palloc((application->n_prefixes + 1) *
-								sizeof(Authpb__Permission *));
+	authpb__role__init(role);
+	role->name = bytes_of_string(role_of(name));
+	role->keypermission = palloc((application->n_prefixes + 1) *
+								 sizeof(Authpb__Permission *));
 	if (has_all_keys)
-		permit_prefix(&role, "", 0, writes);
+		permit_prefix(role, "", 0, writes);
 	for (size_t i = 0; i < application->n_prefixes; i++)
 	{
 		const char *prefix = application->prefixes[i]->prefix;
 
 		if (!application->prefixes[i]->is_set)
 			continue;
-		permit_prefix(&role, prefix, strcspn(prefix, "{"), writes);
+		permit_prefix(role, prefix, strcspn(prefix, "{"), writes);
 		has_all_keys |= prefix[0] == '\0';
 		begins_with_database |= prefix[0] == '{';
 	}
 	application->is_for_sql = begins_with_database && !has_all_keys;
-	auth_put(store, AUTH_ROLES, role_of(name), &role.base);
+	return role;
+}
+
+/*
+ * Permissions that were chosen by hand do not follow the prefix, which would
+ * then confine SQL and leave etcd's API as it was.  The same prefix passes, as
+ * in the replay of a dump.
+ */
+static bool
+takes_prefix(Store *store, const Quorum__RolePrefix *change)
+{
+	Authpb__User *user = auth_get_user(store, change->role);
+	const Authpb__Application__Prefix *present;
+	const StorePermissions *granted;
+	Authpb__Role *role;
+
+	/* nothing confines an admin, who can grant itself any permission */
+	if (change->origin != PREFIX_SET || !is_live(user) ||
+		user->application->privileges == QUORUM__LOGIN__PRIVILEGES__ADMIN)
+		return true;
+	present = find_prefix(user->application, change->database);
+	if (present != NULL && present->is_set &&
+		strcmp(present->prefix, change->prefix) == 0)
+		return true;
+	note_prefix(user->application, change);
+	role = derive_role(change->role, user->application);
+	set_role(user, role_of(change->role), false);
+	granted = auth_compute_permissions(store, user, CurrentMemoryContext);
+	return permissions_cover(permissions_make(&role, 1),
+							 granted->everything ? NULL : granted);
 }
 
 /* ----------------------------------------------------------------
@@ -203,7 +235,8 @@ save(Store *store, const char *name, Authpb__User *user)
 	if (is_stored(store, name, user))
 		return;
 	if (has_derived_role(user, name))
-		write_role(store, name, user->application);
+		auth_put(store, AUTH_ROLES, role_of(name),
+				 &derive_role(name, user->application)->base);
 	else
 	{
 		user->application->is_for_sql = false;
@@ -360,15 +393,24 @@ follow_revocation(Store *store, const char *name)
 	save(store, name, user);
 }
 
-void
-application_follow(Store *store, const Quorum__Command *command)
+StoreError
+application_apply_policy(Store *store, const Quorum__Command *command)
 {
+	StoreError	error;
+
+	if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX &&
+		!takes_prefix(store, command->role_prefix))
+		return STORE_FOLLOWS_LOGIN;
+	error = policy_apply(store, command);
+	if (error != STORE_OK)
+		return error;
 	if (command->op_case == QUORUM__COMMAND__OP_LOGIN)
 		follow_login(store, command->login, command->user_for_login);
 	else if (command->op_case == QUORUM__COMMAND__OP_ROLE_PREFIX)
 		follow_prefix(store, command->role_prefix);
 	else if (command->op_case == QUORUM__COMMAND__OP_REVOCATION)
 		follow_revocation(store, command->revocation->name);
+	return STORE_OK;
 }
 
 bool

@@ -18,8 +18,12 @@
 /* Is Command.user_for_login absent or valid?  Any process may call this. */
 extern bool application_command_is_valid(const Quorum__Command *command);
 
-/* After a command of store/policy.c was applied: make its user follow */
-extern void application_follow(Store *store, const Quorum__Command *command);
+/*
+ * Apply a command of store/policy.c, and make its user follow.  A prefix that the
+ * user's permissions exceed is refused with STORE_FOLLOWS_LOGIN.
+ */
+extern StoreError application_apply_policy(Store *store,
+										   const Quorum__Command *command);
 
 /*
  * Apply a command about users and roles, unless it would part a user from its

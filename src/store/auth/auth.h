@@ -93,6 +93,9 @@ extern void auth_written(Store *store);
 /* auth_apply.c: commands, and permission checks for commands */
 extern StoreError auth_validate(const Quorum__Command *command,
 								size_t max_name);
+extern StorePermissions *auth_compute_permissions(Store *store,
+												  const Authpb__User *user,
+												  MemoryContext context);
 extern StoreError auth_permit(Store *store, const Quorum__Command *command);
 extern StoreError auth_permit_trial(Store *store,
 									const Quorum__Command *command);

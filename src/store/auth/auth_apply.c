@@ -169,22 +169,17 @@ has_root_role(const Authpb__User *user)
  * ----------------------------------------------------------------
  */
 
-/* The permissions of a user, cached until the auth revision changes */
-static const StorePermissions *
-permissions_of(Store *store, AuthItem *item)
+/* The permissions of a user, allocated in this memory context */
+StorePermissions *
+auth_compute_permissions(Store *store, const Authpb__User *user,
+						 MemoryContext context)
 {
-	AuthState  *auth = store->auth;
-	Authpb__User *user;
+	StorePermissions *permissions;
 	Authpb__Role **roles;
 	MemoryContext old_context;
 	int			nroles = 0;
 	size_t		i;
 
-	if (item->permissions != NULL &&
-		item->permissions_revision == store->meta->auth_revision)
-		return item->permissions;
-
-	user = unpack_user(item);
 	roles = palloc(Max(user->n_roles, 1) * sizeof(Authpb__Role *));
 	for (i = 0; i < user->n_roles; i++)
 	{
@@ -193,9 +188,22 @@ permissions_of(Store *store, AuthItem *item)
 		if (role != NULL)
 			roles[nroles++] = unpack_role(role);
 	}
-	old_context = MemoryContextSwitchTo(auth->permission_context);
-	item->permissions = user_permissions(user, roles, nroles);
+	old_context = MemoryContextSwitchTo(context);
+	permissions = user_permissions(user, roles, nroles);
 	MemoryContextSwitchTo(old_context);
+	return permissions;
+}
+
+/* The same, cached until the auth revision changes */
+static const StorePermissions *
+permissions_of(Store *store, AuthItem *item)
+{
+	if (item->permissions != NULL &&
+		item->permissions_revision == store->meta->auth_revision)
+		return item->permissions;
+
+	item->permissions = auth_compute_permissions(store, unpack_user(item),
+												 store->auth->permission_context);
 	item->permissions_revision = store->meta->auth_revision;
 	return item->permissions;
 }

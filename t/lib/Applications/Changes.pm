@@ -101,6 +101,11 @@ sub alter_prefix
 	my $statement = "ALTER ROLE $step->{name} "
 	  . (defined $prefix ? "SET quorum.prefix = '$prefix'" : 'RESET quorum.prefix');
 	note("$step->{member}: $statement");
+	if (grep { index($_, $prefix // '') != 0 } @{ application($step)->{grants} // [] })
+	{
+		my $answer = $step->{site}->try_sql($step->{member}, $statement);
+		return like($answer->{text}, qr/pg_quorum role /, 'the refusal names the command');
+	}
 	$step->{site}->sql($step->{member}, $statement);
 	$step->{site}->await_followers($step->{site}->running);
 	return change($step, prefix => $prefix);

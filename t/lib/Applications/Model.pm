@@ -1,7 +1,7 @@
 # Applications::Model - who may do what, with which credential.
 #
-# It knows no member.  The interfaces differ in two rules: SQL takes a certificate only from a role
-# that logs in with one, and in etcd's API an application's grants count in place of its prefix.
+# It knows no member.  The interfaces differ in one rule: SQL takes a certificate only from a role
+# that logs in with one.
 #
 # An application has a name, and these fields:
 #
@@ -55,8 +55,7 @@ sub may
 	return 0 if !$application || $credential->{is_revoked};
 	return 0 if $RANK{ $application->{privileges} } < $RANK_FOR{$action};
 	return 1 if $action eq 'manage';
-	my $has_prefix = defined $application->{prefix} && ($is_sql || !$application->{grants});
-	return 0 if $has_prefix && index($beginning, $application->{prefix}) != 0;
+	return 0 if index($beginning, $application->{prefix} // '') != 0;
 	return any { index($beginning, $_) == 0 } @{ $application->{grants} // [''] };
 }
 
