@@ -60,9 +60,9 @@ reaches($n1, $_)
 reaches($n1, 'role app --password', "$_\n") for qw(one another);
 reaches($n1, $_) for 'role app --certificate', 'role app --new-password', 'role app --drop --yes';
 reaches($n1, $_) for 'client-certificate app --out /srv/app', 'auth on';
-reaches($n1, "client app --out /srv/app --prefix $_") for 'a/', 'a/ --user nobody', 'b/';
-holds($n1, $_)
-  for 'client app --out /srv/app --prefix a/ --new-password', 'restart', 'renew', 'history';
+reaches($n1, "client app --out /srv/app --prefix $_")
+  for 'a/', 'a/ --new-password', 'a/ --user nobody', 'b/';
+holds($n1, $_) for 'restart', 'renew', 'history';
 reaches($n1, 'auth off');
 
 $n1->pg_quorum(qw(revoke app --yes));
