@@ -269,7 +269,8 @@ is(get_with_certificate('tool', 'shop/a'), 'of-shop', 'a certificate for a new n
 # ---- A restore of everything brings no credential back
 
 must('backup', "$folder/backup");
-must(qw(role web --drop --yes));
+must('role', $_, qw(--drop --yes)) for qw(web patroni);
+must(qw(role patroni --password));
 must(qw(role early --new-password));
 must(qw(role late --prefix shop/ --password));
 must('restore', "$folder/backup", qw(--replace --everything --yes));
@@ -280,6 +281,11 @@ is(root_sql(q{SELECT count(*) FROM quorum.users WHERE name = 'web'}),
 like(etcdctl_as(qw(late get shop/a)), qr/of-shop/, 'a later role stays');
 like(etcdctl_as(qw(late get billing/a)), $DENIED, 'with its prefix');
 like(etcdctl(qw(get shop/a)), qr/user name is empty/, 'and the cluster is closed');
+must(qw(role patroni --drop --yes));
+must('client', 'patroni', '--prefix', 'shop/', '--out', "$folder/later");
+is(get_with_certificate('patroni', 'shop/a', 'later'), 'of-shop', 'a name is made again');
+like(get_with_certificate('patroni', 'billing/a', 'later'),
+	$DENIED, 'without the permissions that it has in the backup');
 
 # ---- Opening and closing
 

@@ -207,7 +207,7 @@ SELECT quorum.role_add('web'), quorum.role_grant_permission('web', 'read', '/pub
 	quorum.user_add('alice'), quorum.user_grant_role('alice', 'web')
 SQL
 my @web = (qw(client web --prefix /a/ --prefix /b/ --days 50 --out), "$folder/web");
-like(command(@web), qr/\A0: .*other users have the role "web"/s, 'a role of others is pointed out');
+like(command(@web), qr/\A0: .*the role "web" has other users/s, 'a role of others is pointed out');
 is(permissions_of('alice'), '/public/', 'and is not widened');
 is(permissions_of('web'), '/a/ /b/', 'the client has both of its prefixes, and no others');
 my $repeated = command(@web, '--if-needed');

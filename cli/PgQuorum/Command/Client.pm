@@ -126,18 +126,22 @@ sub permits_prefix
 	return "permission = 'readwrite' AND key = $key AND range_end_bytes = decode('$end', 'hex')";
 }
 
-# The role that gives the user a prefix.  It has the user's name, unless other users would get the
-# prefix with it.  Then it is NAME+2, or the next such name that is free.
+# The role that gives the user a prefix.  It has the user's name, unless that would give more than
+# was asked: the prefix to other users, or other keys to this one, as from a role that a restore has
+# brought back.  Then it is NAME+2, or the next such name that is free.
 sub role_for
 {
-	my ($member, $name, $prefix) = @_;
+	my ($member, $option, $name, $prefix) = @_;
 	my $is_granted = "'$name' = ANY (users) AND " . permits_prefix($prefix);
-	my $shared = run_secretly($member, <<"SQL");
+	my $is_asked =
+	  join(' OR ', 'permission IS NULL', map { permits_prefix($_) } prefixes_of($option));
+	my $taken = run_secretly($member, <<"SQL");
 SELECT name FROM quorum.roles WHERE name = '$name' OR starts_with(name, '$name+')
-GROUP BY name HAVING bool_or('$name' <> ANY (users)) AND bool_or($is_granted) IS NOT TRUE
+GROUP BY name HAVING bool_or($is_granted) IS NOT TRUE
+	AND bool_or('$name' <> ANY (users) OR ('$name' <> ALL (users) AND ($is_asked) IS NOT TRUE))
 SQL
-	my %is_shared = map { ($_ => 1) } split(/\n/, $shared);
-	return first { !$is_shared{$_} } $name, map { "$name+$_" } 2 .. keys(%is_shared) + 1;
+	my %is_taken = map { ($_ => 1) } split(/\n/, $taken);
+	return first { !$is_taken{$_} } $name, map { "$name+$_" } 2 .. keys(%is_taken) + 1;
 }
 
 # What the store must have for --prefix, in order.  Each is a condition in SQL, and the call that
@@ -151,7 +155,7 @@ sub requirements
 	for my $prefix (prefixes_of($option))
 	{
 		my $key = PgQuorum::Member::quote($prefix);
-		my $role = role_for($member, $name, $prefix);
+		my $role = role_for($member, $option, $name, $prefix);
 		my $rows = "SELECT FROM quorum.roles WHERE name = '$role'";
 		push(
 			@requirements,
@@ -295,9 +299,9 @@ sub report_permissions
 	for my $prefix (@prefixes)
 	{
 		relay("The user \"$name\" may $actions the keys that begin with \"$prefix\".\n");
-		my $role = role_for($member, $name, $prefix);
+		my $role = role_for($member, $option, $name, $prefix);
 		next if $role eq $name;
-		relay("That is by the role \"$role\", since other users have the role \"$name\".\n");
+		relay("That is by the role \"$role\", since the role \"$name\" has other users or keys.\n");
 	}
 	my $keys = join(', ', map { PgQuorum::Member::quote($_) } @prefixes);
 	my $others = run_secretly($member,

@@ -264,8 +264,8 @@ has_other_holder(Store *store, const char *role, const char *name)
 }
 
 /*
- * Take all roles from a user.  The role of its own name goes, since it would
- * bring the old permissions back with the next "pg_quorum client".
+ * Take all roles from a user.  The role of its own name, which "pg_quorum client"
+ * makes, goes with its last holder.
  */
 static void
 take_roles(Store *store, const char *name, Authpb__User *user)
