@@ -91,13 +91,14 @@ is(problems() . sql(q{SELECT pg_has_role('shop', 'quorum_writer', 'MEMBER')}),
 	'f', 'a reader is no writer, whoever has granted that');
 
 append_to_file("$data/fault.logins", 'error always');
+sql(q{SELECT quorum.login_set('shop', NULL, NULL, NULL, 'shop/')});
+my $soon =
+  q{SET pg_quorum.request_timeout = '3s'; SELECT DISTINCT problem FROM quorum.login_problems()};
+is(sql("$soon WHERE name = 'shop'"), 'pending', 'a prefix is not confirmed before the role has it');
 sql(q{SELECT quorum.login_revoke('app')});
 my $revoked_at = time();
 like(writes($first), qr/FATAL: .*is revoked/, 'a revocation holds before the worker has run');
-is( sql(q{SET pg_quorum.request_timeout = '3s'; SELECT DISTINCT problem FROM quorum.login_problems()}
-	),
-	'pending',
-	'but it is not confirmed');
+is(sql("$soon WHERE name IS NULL"), 'pending', 'but it is not confirmed');
 unlink("$data/fault.logins") or die "could not end the fault: $!\n";
 sql('SELECT quorum.apply_logins()');
 like(writes($first), qr/connection to server .* is revoked/, 'then the login fails');

@@ -403,7 +403,8 @@ problem_of(const Quorum__Login *login, const RoleNotes *notes)
 		return LOGIN_PENDING;
 	if (login->privileges == LOGIN_DROPPED)
 		return "remains";
-	if (!logins_settings_are_applied(login))
+	if ((present.exists && !logins_role_has_prefixes(login)) ||
+		!logins_settings_are_applied(login))
 		return LOGIN_PENDING;
 	return logins_role_same(&present, &elsewhere) ? NULL : "differs";
 }

@@ -207,24 +207,36 @@ set_privileges(const char *name, int wanted)
 				   level == wanted);
 }
 
-static void
-set_prefix(const Quorum__RolePrefix *prefix)
+static char *
+wanted_prefix(const Quorum__RolePrefix *prefix)
 {
-	Oid			role = get_role_oid(prefix->role, false);
+	return prefix->origin == PREFIX_RESET ? NULL : prefix->prefix;
+}
+
+static bool
+prefix_is_applied(const Quorum__RolePrefix *prefix)
+{
 	Oid			database = get_database_oid(prefix->database, true);
-	char	   *wanted = prefix->origin == PREFIX_RESET ? NULL : prefix->prefix;
 	char	   *here;
 
 	if (prefix->database[0] != '\0' && !OidIsValid(database))
-		return;
-	here = prefix_catalog_get(role, database);
+		return true;
+	here = prefix_catalog_get(get_role_oid(prefix->role, false), database);
 	/* if two members had different ones, only the operator can choose */
-	if (prefix_catalog_same(here, wanted) ||
-		(prefix->origin == PREFIX_FOUND && here != NULL))
-		return;
+	return prefix_catalog_same(here, wanted_prefix(prefix)) ||
+		(prefix->origin == PREFIX_FOUND && here != NULL);
+}
+
+static void
+set_prefix(const Quorum__RolePrefix *prefix)
+{
+	Oid			database = get_database_oid(prefix->database,
+											prefix->database[0] == '\0');
+
 	if (OidIsValid(database))
 		shdepLockAndCheckObject(DatabaseRelationId, database);
-	prefix_catalog_set(role, database, wanted);
+	prefix_catalog_set(get_role_oid(prefix->role, false), database,
+					   wanted_prefix(prefix));
 }
 
 /* Writes only what differs, so that a locked row holds up no other role */
@@ -252,7 +264,21 @@ void
 logins_role_set_prefixes(const Quorum__Login *login)
 {
 	for (size_t i = 0; i < login->n_prefixes; i++)
-		set_prefix(login->prefixes[i]);
+	{
+		if (!prefix_is_applied(login->prefixes[i]))
+			set_prefix(login->prefixes[i]);
+	}
+}
+
+bool
+logins_role_has_prefixes(const Quorum__Login *login)
+{
+	for (size_t i = 0; i < login->n_prefixes; i++)
+	{
+		if (!prefix_is_applied(login->prefixes[i]))
+			return false;
+	}
+	return true;
 }
 
 void

@@ -50,6 +50,9 @@ extern void logins_role_set(char *name, const RoleAccess *wanted);
 extern void logins_role_drop(const char *name);
 extern void logins_role_set_prefixes(const Quorum__Login *login);
 
+/* Would logins_role_set_prefixes() change nothing?  The role must exist. */
+extern bool logins_role_has_prefixes(const Quorum__Login *login);
+
 /* Is the present statement one of theirs? */
 extern bool logins_role_is_changing(void);
 
