@@ -60,8 +60,11 @@ sub follow_screen
 		type_with_password($etcdctl =~ s/22379/$_/r),
 		qr/^0 state\/web1\ndraining$/m,
 		"and so has port $_") for @etcd_ports;
-	like(type_with_password('etcdctl endpoint health --cluster'),
-		qr/^0 /, 'the members tell addresses that the host reaches');
+	my $urls = join(',', type_with_password('etcdctl member list') =~ m{(http://[\w.]+:\d*2379)}g);
+	like(
+		type_with_password("etcdctl --endpoints=$urls endpoint health"),
+		qr/\A0 (?:.*?is healthy){3}/s,
+		'the members tell addresses that the host reaches');
 	like(type("curl -sSf $console"), qr/^0 .*<title>pg_quorum/s, 'the console is there');
 	my ($site) = $console =~ m{(http://[^/]+)};
 	my $headers = "-H 'Origin: $site' -H 'pg-quorum-console: 1'";
