@@ -165,9 +165,11 @@ sub try_to_read_all
 {
 	my ($self, $visit) = @_;
 	my $revision = $visit->{stock}->first_revision;
+
+	# The first read makes the member catch up, which a serializable one would not wait for.
 	$self->expect_read($visit, '', @$_)
-	  for [ 'KV/Range', below('', serializable => YES) ],
-	  [ 'KV/Range', below('', revision => $revision, keys_only => YES) ],
+	  for [ 'KV/Range', below('', revision => $revision, keys_only => YES) ],
+	  [ 'KV/Range', below('', serializable => YES) ],
 	  [ 'KV/Txn', { success => [ { request_range => below('') } ] } ],
 	  [ 'Watch/Watch', { create_request => below('', start_revision => $revision) } ];
 	$self->inspect($visit, $_, {})
