@@ -168,9 +168,9 @@ sub try_to_read_all
 
 	# The first read makes the member catch up, which a serializable one would not wait for.
 	$self->expect_read($visit, '', @$_)
-	  for [ 'KV/Range', below('', revision => $revision, keys_only => YES) ],
+	  for [ 'KV/Txn', { success => [ { request_range => below('') } ] } ],
 	  [ 'KV/Range', below('', serializable => YES) ],
-	  [ 'KV/Txn', { success => [ { request_range => below('') } ] } ],
+	  [ 'KV/Range', below('', revision => $revision, keys_only => YES) ],
 	  [ 'Watch/Watch', { create_request => below('', start_revision => $revision) } ];
 	$self->inspect($visit, $_, {})
 	  for
