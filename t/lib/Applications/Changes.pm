@@ -84,10 +84,11 @@ sub privileges
 	return change($step, privileges => $privileges);
 }
 
+# The prefix is a new one, since crash() waits for a change.
 sub prefix
 {
 	my ($step) = @_;
-	my $prefix = $step->{dice}->one_of(AREAS);
+	my $prefix = $step->{dice}->one_of(grep { $_ ne (application($step)->{prefix} // '') } AREAS);
 	my $privileges = is_admin($step) ? 'writer' : application($step)->{privileges};
 	command($step, '', 'role', '--prefix', $prefix, '--privileges', $privileges, '--yes');
 	return change($step, prefix => $prefix, grants => undef, privileges => $privileges);

@@ -167,7 +167,11 @@ sub await_service
 sub set_up
 {
 	my ($self, $member) = @_;
-	my %settings = (election_timeout => '3s', request_timeout => '60s', console => 'edit');
+	my %settings = (
+		election_timeout => '3s',
+		request_timeout => '60s',
+		auth_token_ttl => '1h',
+		console => 'edit');
 	$self->sql($member, "ALTER SYSTEM SET pg_quorum.$_ = '$settings{$_}'") for sort keys %settings;
 	$self->sql($member, 'SELECT pg_reload_conf()');
 	delete $self->{sessions}{$member};
