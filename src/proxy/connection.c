@@ -271,8 +271,8 @@ connect_to(const char *conninfo, Search *search)
 		GetDatabaseEncodingName(), PROXY_APPLICATION, NULL};
 	Dial	   *dial = dial_start(keywords, values, true, CONNECT_MS);
 
-	proxy_connection.conn = proxy_await_connection(dial, &search->problem,
-&search->login_refused);
+	proxy_connection.conn =
+		proxy_await_connection(dial, &search->problem, &search->login_refused);
 	if (proxy_connection.conn == NULL)
 		return false;
 	if (proxy_loopback)

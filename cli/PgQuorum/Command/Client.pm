@@ -277,9 +277,8 @@ sub set_up_role
 	my @steps =
 	  map { "SELECT quorum.$_->[1] WHERE NOT $_->[0];\n" } requirements($member, $option, $name);
 	run_secretly($member, join('', @steps)) if @steps;
-	if ($is_new
-		? !PgQuorum::Command::Roles::is_made_by_hand($member, $name)
-		: login_of($member, $name))
+	my $gets_login = $is_new && !PgQuorum::Command::Roles::is_made_by_hand($member, $name);
+	if ($gets_login || login_of($member, $name))
 	{
 		PgQuorum::Command::Roles::store_login($member, {}, $name, $is_new ? $password : undef);
 		PgQuorum::Command::Roles::apply_logins($member, $name);

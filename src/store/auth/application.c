@@ -264,8 +264,8 @@ has_other_holder(Store *store, const char *role, const char *name)
 }
 
 /*
- * Take all roles from a user.  The role of its own name, which "pg_quorum client"
- * makes, goes with its last holder.
+ * Take all roles from a user.  "pg_quorum client" makes a role of the user's
+ * name, which goes with its last holder.
  */
 static void
 take_roles(Store *store, const char *name, Authpb__User *user)

@@ -19,8 +19,8 @@
 extern bool application_command_is_valid(const Quorum__Command *command);
 
 /*
- * Apply a command of store/policy.c, and make its user follow.  A prefix that the
- * user's permissions exceed is refused with STORE_FOLLOWS_LOGIN.
+ * Apply a command of store/policy.c, and make its user follow.  A prefix that
+ * the user's permissions exceed is refused with STORE_FOLLOWS_LOGIN.
  */
 extern StoreError application_apply_policy(Store *store,
 										   const Quorum__Command *command);
