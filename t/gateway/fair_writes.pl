@@ -75,7 +75,7 @@ sub while_stopped
 	return;
 }
 
-# About 250 small commands get a slot at once, and the others wait.
+# About 500 small commands get a slot at once, and the others wait.
 {
 	my ($flood, $costly, $modest) = map { client() } 1 .. 3;
 	my $txn = field(2, field(2, field(1, 'costly'))) . field(3, field(1, field(1, 'x'))) x 99;
@@ -88,8 +88,8 @@ sub while_stopped
 	is($_->status(shift @last, 120), 0, 'all writes of a connection are done') for $flood, $costly, $modest;
 	my $revision = created('modest');
 	my $before = sub { sql("SELECT version FROM quorum.range('$_[0]', prefix => true, revision => $revision)") };
-	cmp_ok($before->('flood'), '<', 500, 'a connection does not wait for all writes of another');
-	cmp_ok($before->('costly'), '<=', 2, 'large transactions use up several turns');
+	cmp_ok($before->('flood'), '<', 1000, 'a connection does not wait for all writes of another');
+	cmp_ok($before->('costly'), '<', 25, 'nor for all large transactions');
 	is($before->('some'), 100, 'the writes of a connection keep their order');
 }
 
@@ -133,9 +133,9 @@ sub while_stopped
 	my $call;
 	while_stopped(sub {
 			my @floods = map { client() } 1 .. 7;
-			my @last = map { put($floods[$_], 'flood', $_ == 1 ? 9900 : 9350) } 0 .. 6;
+			my @last = map { put($_, 'flood', 9500) } @floods;
 			$call = put($modest, 'modest');
-			is($floods[1]->status($last[1], 120), 2, 'a full queue refuses the connection that has most in it');
+			is($floods[-1]->status($last[-1], 120), 2, 'a queue that is nearly full refuses those that have much in it');
 		});
 	is($modest->status($call, 120), 0, 'and takes the write of a newcomer');
 }

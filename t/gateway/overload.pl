@@ -1,5 +1,4 @@
-# Writes that have waited for half of their time: they are refused while such writes come too late
-# for their callers, and carried out otherwise.
+# Writes that have waited for their turn for half of their time are refused, and have no effect.
 #
 # Tier: ci
 # Needs: nothing
@@ -22,8 +21,8 @@ use Test::More;
 # In seconds.  The second half is for the steps of the test, which need a fraction of one.
 use constant TIMEOUT => 20;
 
-# More commands than get a slot at once
-use constant MANY => 400;
+# More commands than get a slot at once, which are more than go to the log at once
+use constant MANY => 700;
 
 # "Too many requests" has the code UNKNOWN, as in etcd.
 use constant { DONE => 0, REFUSED => 2, CANCEL => 8 };
@@ -81,45 +80,35 @@ sub count_status
 	return scalar grep { ($client->status($_, 120) // -1) == $status } @streams;
 }
 
-# Keep all slots busy until the puts of a connection are late, and then give these some slots.
-# Those of a second connection have waited as long, but have no deadline.  Nothing is applied yet.
-sub make_late
+# Nothing is applied, so the first puts fill the window.  Others wait on slots, and the rest for one.
 {
-	my ($name) = @_;
 	append_to_file($hold, '');
-	my $blocker = begin_puts("$name/blocker");
-	my $late = begin_puts("$name/late", 'grpc-timeout', TIMEOUT . 'S');
-	my $patient = begin_puts("$name/patient");
-	sleep(TIMEOUT / 2);
-
-	# The connections take turns of about 30 commands.
-	my $before = last_index();
-	cancel($blocker, reverse @{ $blocker->{puts} });
-	$cluster->wait_until('late puts in the log', sub { last_index() > $before + 100 })
-	  or die "no puts\n";
-	return ($late, $patient);
-}
-
-{
-	my ($late, $patient) = make_late('wasted');
-	my ($first, @others) = @{ $late->{puts} };
-	cancel($late, $first);
+	my $hasty = begin_puts('hasty', 'grpc-timeout', TIMEOUT . 'S');
+	my $patient = begin_puts('patient');
+	is($hasty->status($hasty->{puts}[$_], 120), REFUSED, "put $_ is refused before its deadline")
+	  for 400, MANY - 1;
 	unlink($hold) or die "could not remove $hold: $!\n";
-	is($late->status($others[-1], 120),
-		REFUSED, 'after a late put was sent in vain, those that still wait are refused');
 	is(count_status($patient, DONE, @{ $patient->{puts} }), MANY, 'puts with time left are done');
 
-	my $done = count_status($late, DONE, @others);
-	cmp_ok($done, '>', 0, 'late puts that have a slot are done');
-	is(writes_of('wasted/late'), 1 + $done, 'refused puts have no effect');
+	my $done = count_status($hasty, DONE, @{ $hasty->{puts} });
+	cmp_ok($done, '>', 0, 'and so are those that were in the log');
+	is(count_status($hasty, REFUSED, @{ $hasty->{puts} }), MANY - $done, 'no outcome is unknown');
+	is(writes_of('hasty'), $done, 'refused puts have no effect');
 }
 
+# Clients that give up must not make room for more of their kind.
 {
-	my ($late, $patient) = make_late('useful');
-	cancel($patient, $patient->{puts}[0]);
+	append_to_file($hold, '');
+	my $before = last_index();
+	for (1 .. 3)
+	{
+		my $client = begin_puts('gone');
+		cancel($client, @{ $client->{puts} });
+	}
+	cmp_ok(last_index() - $before, '<', 300, 'puts that were given up count until they are applied');
 	unlink($hold) or die "could not remove $hold: $!\n";
-	is(count_status($late, DONE, @{ $late->{puts} }),
-		MANY, 'once the queue has been empty, late puts are done, even if another is given up');
+	my $client = begin_puts('after');
+	is(count_status($client, DONE, @{ $client->{puts} }), MANY, 'and no longer');
 }
 
 $cluster->stop;

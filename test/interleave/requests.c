@@ -23,7 +23,7 @@
 #include "util/fault.h"
 #include "interleave.h"
 #include "member/links/peers.h"
-#include "member/requests/admission.h"
+#include "member/admission/admission.h"
 #include "member/requests/borrow.h"
 #include "member/requests/generation.h"
 #include "member/requests/owner.h"
@@ -343,7 +343,7 @@ raft_propose(struct raft *raft, const struct raft_entry *batch, size_t n,
 }
 
 bool
-admission_admits(RequestSlot *slot, uint64 term)
+admission_admits(RequestSlot *slot, const struct raft_status *status)
 {
 	if (!one_in(5))
 		return true;
@@ -471,13 +471,28 @@ void
 timer_clear(Timer *timer)
 {
 }
+Application
+usage_of_session(void)
+{
+	return APPLICATION_UNNAMED;
+}
 void
 admission_create(void)
 {
 }
 void
-admission_begin(void)
+admission_begin(const struct raft_status *status)
 {
+}
+bool
+admission_has_waiting(void)
+{
+	return false;
+}
+RequestSlot *
+admission_next(const struct raft_status *status)
+{
+	return NULL;
 }
 void
 questions_create(const QuestionType *types)

@@ -17,6 +17,7 @@
 
 #include "backend.h"
 #include "lockfree/parking.h"
+#include "member/shmem/usage.h"
 #include "server.h"
 
 typedef struct Backend
@@ -98,6 +99,12 @@ backend_call(void (*function) (void *arg), void *arg)
 }
 
 /* ---------- what they call ---------- */
+
+Application
+usage_of_session(void)
+{
+	return APPLICATION_UNNAMED;
+}
 
 void
 parking_init(Parking *parking)

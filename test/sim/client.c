@@ -141,8 +141,9 @@ static Outcome
 gateway_execute(Quorum__Command *command, Quorum__Result **result)
 {
 	Waiter		waiter = {.process = sim.process, .memory = CurrentMemoryContext};
+	MemberClient client = {usage_of_session(), sim.process, 0};
 
-	(void) member_call_execute(gateway_calls(), sim.process, command,
+	(void) member_call_execute(gateway_calls(), &client, command,
 							   choose_timeout(), call_done, &waiter);
 	if (await(&waiter))
 	{

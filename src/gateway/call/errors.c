@@ -207,6 +207,7 @@ errors_of_outcome(MemberCallOutcome outcome)
 		case MEMBER_CALL_DISKS_LOW:
 			return &error_no_space;
 		case MEMBER_CALL_OVERLOADED:
+		case MEMBER_CALL_BUSY:
 			return &error_too_many_requests;
 		case MEMBER_CALL_UNSUPPORTED:
 			return &error_not_capable;

@@ -172,10 +172,8 @@ propose(Call *call, Quorum__Command *command, ReplyToResult reply)
 	request_of(call)->held = quorum__command__get_packed_size(command);
 	call_hold(call, (ssize_t) request_of(call)->held);
 	request_of(call)->pending =
-		member_call_execute(gateway_requests, call_connection(call), command,
+		member_call_execute(gateway_requests, REQUEST_CLIENT(call), command,
 							-1, executed, call);
-	if (call->deadline != 0)
-		member_call_note_deadline(request_of(call)->pending, call->deadline);
 }
 
 void
@@ -261,7 +259,7 @@ request_ask_leader(Call *call, QuestionKind kind, const char *question,
 	Assert(request->pending == NULL);
 	request->answered = answered;
 	request->pending =
-		member_call_ask_leader(gateway_requests, call_connection(call), kind,
+		member_call_ask_leader(gateway_requests, REQUEST_CLIENT(call), kind,
 							   question, len, -1, leader_answered, call);
 }
 

@@ -22,6 +22,10 @@
 /* All requests of the gateway to the raft worker */
 extern MemberCalls *gateway_requests;
 
+/* The client of a call, for such a request */
+#define REQUEST_CLIENT(call) \
+	(&(MemberClient) {APPLICATION_UNNAMED, call_connection(call), (call)->deadline})
+
 /* Send the response for a command that succeeded.  Must not raise an ERROR */
 typedef void (*ReplyToResult) (Call *call, Quorum__Result *result);
 

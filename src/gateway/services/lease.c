@@ -181,7 +181,7 @@ ask_time_to_live(Call *call)
 	kv_body_finish(&ttl->body);
 	lease_put_word(question, 0, ttl->id);
 	ttl->request.pending =
-		member_call_ask_leader(gateway_requests, call_connection(call),
+		member_call_ask_leader(gateway_requests, REQUEST_CLIENT(call),
 							   QUESTION_LEASE_TTL, question, sizeof(question),
 							   -1, reply_time_to_live, call);
 }

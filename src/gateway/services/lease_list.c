@@ -212,7 +212,7 @@ ask_times(Call *call)
 	for (i = 0; i < n; i++)
 		lease_put_word(question, i, list->leases[list->asked + i].id);
 	list->request.pending =
-		member_call_ask_leader(gateway_requests, call_connection(call),
+		member_call_ask_leader(gateway_requests, REQUEST_CLIENT(call),
 							   QUESTION_LEASE_TTL, question, n * sizeof(int64),
 							   -1, times_answered, call);
 }

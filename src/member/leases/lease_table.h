@@ -70,11 +70,7 @@ typedef struct Lessor
 	ClockTime	confirmed;		/* a round that began then has succeeded */
 	ReadTicket	round;			/* the one that is under way, or none */
 	ClockTime	round_began;
-	uint64		batch_first;	/* the revocations in progress; or 0 */
-	uint64		batch_last;
-	int64		batch_usec;		/* spent on applying them so far */
-	int			batch_limit;
-	Timer		batch_pause;
+	uint64		batch_last;		/* of the revocations in progress; or 0 */
 } Lessor;
 
 /* lease_table.c */

@@ -17,6 +17,7 @@
 
 #include "utils/memutils.h"
 
+#include "member/admission/window.h"
 #include "member/leases/lease_table.h"
 #include "member/reports/tenures.h"
 #include "member/shmem/stats.h"
@@ -26,11 +27,8 @@
 
 #define CHECKPOINTS_PER_ENTRY	1000
 
-/* Size of a batch of revocations; a lease can have many keys */
-#define REVOKE_BATCH_MIN		4
-#define REVOKE_BATCH_MAX		512
-#define REVOKE_BATCH_FIRST		64
-#define REVOKE_BATCH_STEP		16
+/* A batch of revocations that are overdue may cost so many windows */
+#define MAX_WINDOWS				8
 
 static void
 lessor_create(void)
@@ -44,7 +42,6 @@ lessor_create(void)
 	worker->lessor->term = worker->meta.term;
 	worker->lessor->ran_at = staleness_clock();
 	worker->lessor->first_index = worker->applied + 1;
-	worker->lessor->batch_limit = REVOKE_BATCH_FIRST;
 	tenures_begin(worker->lessor->first_index);
 	lease_table_create();
 	worker_again();				/* questions may have waited for it */
@@ -61,7 +58,6 @@ lessor_stop(void)
 		return;
 	worker->lessor_term = worker->lessor->term;
 	worker->lessor_index = worker->lessor->last_proposed;
-	timer_clear(&worker->lessor->batch_pause);
 	MemoryContextDelete(worker->lessor->context);
 	worker->lessor = NULL;
 }
@@ -75,19 +71,18 @@ first_lease(LeaseState state)
 	return dlist_is_empty(list) ? NULL : dlist_head_element(Lease, node, list);
 }
 
-/* Add the first leases of a state to a list, if they expire by a time */
+/* The first leases that are due for a checkpoint */
 static List *
-take_leases(List *leases, int limit, LeaseState state, ClockTime expiry)
+idle_leases(void)
 {
+	List	   *leases = NIL;
 	dlist_iter	iter;
 
-	dlist_foreach(iter, &worker->lessor->in_state[state])
+	dlist_foreach(iter, &worker->lessor->in_state[LEASE_IDLE])
 	{
-		Lease	   *lease = dlist_container(Lease, node, iter.cur);
-
-		if (list_length(leases) >= limit || lease->expiry > expiry)
+		if (list_length(leases) == CHECKPOINTS_PER_ENTRY)
 			break;
-		leases = lappend(leases, lease);
+		leases = lappend(leases, dlist_container(Lease, node, iter.cur));
 	}
 	return leases;
 }
@@ -183,37 +178,67 @@ confirm_expiry(Lessor *lessor)
 	}
 }
 
+static Quorum__Command *
+revocation_of(const Lease *lease)
+{
+	Quorum__Command *command = palloc(sizeof(Quorum__Command));
+
+	quorum__command__init(command);
+	command->op_case = QUORUM__COMMAND__OP_LEASE_REVOKE;
+	command->lease_revoke = palloc(sizeof(Etcdserverpb__LeaseRevokeRequest));
+	etcdserverpb__lease_revoke_request__init(command->lease_revoke);
+	command->lease_revoke->id = lease->stored.id;
+	return command;
+}
+
 /*
- * Propose the next batch of revocations.  Leases that were given up go first,
- * and do not wait for the pause: clients may wait for what they protect.
+ * Add the first leases of a state to a batch, if they expire by a time.
+ *
+ * Other writes wait for the batch, so it costs no more than a window of theirs.
+ * But all members have such a window, and their grants would outrun the
+ * revocations.  So the batch grows while leases are overdue.
+ */
+static List *
+add_to_batch(List *leases, LeaseState state, ClockTime expiry)
+{
+	Lessor	   *lessor = worker->lessor;
+	int64		revision = store_meta(worker->store)->revision;
+	int64		cost = 0;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &lessor->in_state[state])
+	{
+		Lease	   *lease = dlist_container(Lease, node, iter.cur);
+		int64		overdue_ms = Max(lessor->now - lease->expiry, 0) / 1000;
+		int64		windows = Min(1 + overdue_ms / RETRY_MS, MAX_WINDOWS);
+
+		if (lease->expiry > expiry || cost >= windows * WINDOW_MAX)
+			break;
+		cost += LEAST_COST + store_command_estimate(worker->tree_rel, revision,
+													revocation_of(lease));
+		leases = lappend(leases, lease);
+	}
+	return leases;
+}
+
+/*
+ * Propose the next batch of revocations, without waiting for admission.  Leases
+ * that were given up go first: clients may wait for what they protect.
  */
 static void
 revoke_batch(Lessor *lessor)
 {
-	List	   *leases = take_leases(NIL, lessor->batch_limit, LEASE_GIVEN_UP,
-									 CLOCK_NEVER);
-	bool		pausing = timer_is_set(&lessor->batch_pause);
+	List	   *leases = add_to_batch(NIL, LEASE_GIVEN_UP, CLOCK_NEVER);
 	struct raft_entry *entries;
 	raft_index	first;
 	int			n;
 
-	if (!pausing)
-		leases = take_leases(leases, lessor->batch_limit, LEASE_EXPIRED,
-							 lessor->confirmed);
+	leases = add_to_batch(leases, LEASE_EXPIRED, lessor->confirmed);
 	if ((n = list_length(leases)) == 0)
 		return;
 	entries = palloc(n * sizeof(struct raft_entry));
 	for (int i = 0; i < n; i++)
-	{
-		Quorum__Command command = QUORUM__COMMAND__INIT;
-		Etcdserverpb__LeaseRevokeRequest request =
-			ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
-
-		request.id = ((Lease *) list_nth(leases, i))->stored.id;
-		command.op_case = QUORUM__COMMAND__OP_LEASE_REVOKE;
-		command.lease_revoke = &request;
-		entries[i] = make_entry(&command);
-	}
+		entries[i] = make_entry(revocation_of(list_nth(leases, i)));
 	if (raft_propose(worker->raft, entries, n, &first) != RAFT_OK)
 		return;
 	for (int i = 0; i < n; i++)
@@ -223,20 +248,15 @@ revoke_batch(Lessor *lessor)
 		stats_add(STAT_EXPIRED_LEASES, lease->state == LEASE_EXPIRED);
 		lease_set_state(lease, LEASE_REVOKING);
 	}
-	lessor->batch_first = first;
 	lessor->batch_last = first + n - 1;
 	lessor->last_proposed = lessor->batch_last;
-	lessor->batch_usec = 0;
-	if (!pausing)
-		worker_wake_at(&lessor->batch_pause,
-					   clock_plus_ms(clock_now(), REVOKE_EVERY_MS));
 }
 
 /*
- * lessor_applied() -- the store has published a batch, which took so long.
+ * lessor_applied() -- the store has published a batch.
  */
 void
-lessor_applied(int64 usec)
+lessor_applied(void)
 {
 	Lessor	   *lessor = worker->lessor;
 	Lease	   *lease;
@@ -244,21 +264,13 @@ lessor_applied(int64 usec)
 	if (lessor == NULL)
 		return;
 	lease_table_follow();
-	if (lessor->batch_first == 0 || worker->applied < lessor->batch_first)
-		return;
-	lessor->batch_usec += usec;
-	if (worker->applied < lessor->batch_last)
+	if (lessor->batch_last == 0 || worker->applied < lessor->batch_last)
 		return;
 
-	lessor->batch_first = 0;
+	lessor->batch_last = 0;
 	/* the store has refused to revoke these */
 	while ((lease = first_lease(LEASE_REVOKING)) != NULL)
 		lease_set_state(lease, LEASE_HELD);
-	if (lessor->batch_usec > REVOKE_FOR_MS * 1000)
-		lessor->batch_limit = Max(lessor->batch_limit / 2, REVOKE_BATCH_MIN);
-	else if (lessor->batch_usec < REVOKE_FOR_MS * 1000 / 2)
-		lessor->batch_limit = Min(lessor->batch_limit + REVOKE_BATCH_STEP,
-								  REVOKE_BATCH_MAX);
 }
 
 /*
@@ -321,12 +333,11 @@ lessor_run(ClockTime turn_began)
 	lease_table_advance();
 	if (first_lease(LEASE_IDLE) != NULL &&
 		worker->applied >= lessor->last_checkpoint)
-		(void) lessor_checkpoint(take_leases(NIL, CHECKPOINTS_PER_ENTRY,
-											 LEASE_IDLE, CLOCK_NEVER), false);
+		(void) lessor_checkpoint(idle_leases(), false);
 	confirm_expiry(lessor);
 
 	/* while the alarm is raised, the store refuses revocations */
-	if (lessor->batch_first == 0 &&
+	if (lessor->batch_last == 0 &&
 		!store_alarm_active(store_meta(worker->store),
 							ETCDSERVERPB__ALARM_TYPE__CORRUPT))
 		revoke_batch(lessor);

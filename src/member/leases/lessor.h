@@ -22,7 +22,7 @@ extern void lessor_stop(void);
 /* The apply shows the lessor each committed command, and then its effect */
 extern bool lessor_wants_entries(uint64 *first, uint64 *last);
 extern void lessor_note(uint64 index, const Quorum__Command *command);
-extern void lessor_applied(int64 usec);
+extern void lessor_applied(void);
 
 /* Handlers for questions to the leader */
 extern bool lessor_is_certain(const Question *question);

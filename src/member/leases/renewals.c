@@ -143,7 +143,7 @@ renewals_allow(void)
 	if (lessor != NULL && lessor->term == worker->meta.term &&
 		phase_takes_part() && worker->log_rel != NULL && !lessor->loading &&
 		dlist_is_empty(&lessor->in_state[LEASE_GIVEN_UP]) &&
-		lessor->batch_first == 0 &&
+		lessor->batch_last == 0 &&
 		worker->applied >= lessor->last_checkpoint && lessor_is_current())
 		set_allowed(member_shared->renewals, clock_now());
 }

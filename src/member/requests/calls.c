@@ -3,15 +3,15 @@
  * calls.c
  *	  Requests of the gateway: many at a time, without blocking.
  *
- * A call has one of the gateway's slots, or waits for one in the fair queue, or
- * has been refused.  Its timer ends it if no answer does.
+ * A call has one of the gateway's slots, or waits for one, or has been refused.
+ * Its timer ends it if no answer does.
  *
- * A client can have thousands of writes under way.  So that they do not delay
- * the reads of others, nor the renewals of their leases, some slots are
- * reserved for these, and they do not wait behind other calls.
+ * There are far fewer slots than calls, and admission sees only those on slots.
+ * So calls get their slots by the rules of admission, with a wider window: the
+ * worker then always has the next commands of each application before it.
  *
- * Under overload, commands that have waited long are refused; see "Overload" in
- * README.md.
+ * Some slots are reserved for reads and renewals of leases.  These, and the
+ * gateway's own commands, go before all that wait.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -25,9 +25,9 @@
 #include "storage/ipc.h"
 #include "utils/memutils.h"
 
-#include "member/requests/admission.h"
+#include "fairness/share.h"
+#include "member/admission/window.h"
 #include "member/requests/calls.h"
-#include "member/requests/fair_queue.h"
 #include "member/requests/owner.h"
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
@@ -37,13 +37,17 @@
 /* Slots that only urgent calls may use */
 #define URGENT_SLOTS			16
 
+/* Bytes for all calls that wait.  The minimum for each limits their number. */
+#define WAITING_ROOM			((Size) 256 * 1024 * 1024)
+#define LEAST_ROOM				(WAITING_ROOM / 65536)
+
 typedef struct CallSlot
 {
 	Timer		timer;			/* first; set while it cannot be released */
 	MemberCalls *calls;
 	RequestSlot *shared;
 	dlist_head	users;			/* one call, or several reads */
-	int			work;			/* of its command */
+	Work		work;			/* that is in the window; cost 0: none */
 } CallSlot;
 
 struct MemberCall
@@ -51,11 +55,12 @@ struct MemberCall
 	Timer		timer;			/* first */
 	MemberCalls *calls;
 	SlotRequest request;		/* with a copy of its bytes while it waits */
-	FairItem	item;			/* while it waits */
-	ClockTime	late_at;		/* when half of its time is over */
-	bool		got_slot_late;
+	bool		waits;
+	Work		work;
+	ClockTime	deadline;
 	CallSlot   *slot;			/* NULL if it has none */
-	dlist_node	node;			/* among the users of the slot */
+	dlist_node	user_node;		/* among the users of the slot */
+	dlist_node	first_node;		/* in MemberCalls.first */
 	MemberCallOutcome refusal;	/* MEMBER_CALL_DONE: none */
 	MemberCallDone done;
 	void	   *arg;
@@ -66,11 +71,13 @@ struct MemberCalls
 	MemoryContext context;
 	MemoryContext answer_context;	/* reset after each answer */
 	Timers	   *timers;
-	FairQueue  *waiting;
+	Window	   *window;			/* with the calls that take turns */
+	dlist_head	first;			/* those that wait, but go before these */
+	Size		room;			/* for both */
+	Size		used_room;
+	Size		room_of[MAX_APPLICATIONS];
 	MemberCallCounts counts;
 	bool		wake;			/* is the worker to be woken? */
-	bool		overloaded;		/* are late commands refused? */
-	int			work;			/* of all commands on slots */
 	CallSlot   *read_slot;		/* the one that was last given to a read */
 	int			nfree;
 	CallSlot   *free[CALL_SLOTS];
@@ -90,8 +97,8 @@ release(CallSlot *slot)
 	bool		sent;
 
 	Assert(dlist_is_empty(&slot->users) && calls->nfree < CALL_SLOTS);
-	calls->work -= slot->work;
-	slot->work = 0;
+	window_leave(calls->window, &slot->work);
+	slot->work.cost = 0;
 	if (owner_release(slot->shared, &sent))
 		calls->free[calls->nfree++] = slot;
 	else
@@ -124,7 +131,9 @@ member_calls_create(Timers *timers)
 												  "pg_quorum answer",
 												  ALLOCSET_DEFAULT_SIZES);
 	calls->timers = timers;
-	calls->waiting = fair_queue_create();
+	calls->window = window_create(2 * WINDOW_MAX);
+	dlist_init(&calls->first);
+	calls->room = WAITING_ROOM;
 	calls->read_slot = calls->slots;
 	for (int i = 0; i < CALL_SLOTS; i++)
 	{
@@ -139,7 +148,7 @@ member_calls_create(Timers *timers)
 void
 member_calls_limit_waiting(MemberCalls *calls, Size bytes)
 {
-	fair_queue_limit(calls->waiting, bytes);
+	calls->room = Min(bytes, WAITING_ROOM);
 }
 
 /* A slot that the worker is just using is left to the next gateway */
@@ -173,12 +182,10 @@ member_calls_attach(Timers *timers)
 
 /* ---------- the places of a call ---------- */
 
-/* The call of an item of the queue; NULL for NULL */
 static MemberCall *
-call_of(FairItem *item)
+call_of(Work *work)
 {
-	return item == NULL ? NULL :
-		(MemberCall *) ((char *) item - offsetof(MemberCall, item));
+	return (MemberCall *) ((char *) work - offsetof(MemberCall, work));
 }
 
 static bool
@@ -186,6 +193,12 @@ is_urgent(const MemberCall *call)
 {
 	return call->request.head.kind == SLOT_READ ||
 		call->request.head.question == QUESTION_LEASE_KEEPALIVE;
+}
+
+static bool
+takes_turns(const MemberCall *call)
+{
+	return !request_is_own(&call->request.head);
 }
 
 /* The callback must not be called at once, so the timer does it */
@@ -213,8 +226,7 @@ place(MemberCall *call)
 		slot->shared->head.kind != SLOT_READ ||
 		!slot_is(slot->shared, SLOT_QUEUED))
 	{
-		if (is_urgent(call) ? calls->nfree == 0 :
-			calls->nfree <= URGENT_SLOTS || calls->work >= ADMISSION_WINDOW)
+		if (calls->nfree <= (is_urgent(call) ? 0 : URGENT_SLOTS))
 			return false;
 		slot = calls->free[calls->nfree - 1];
 		if (!owner_submit(slot->shared, &call->request, &calls->wake))
@@ -223,54 +235,126 @@ place(MemberCall *call)
 			return true;
 		}
 		calls->nfree--;
-		slot->work = head->cost.work;
-		if (head->kind == SLOT_COMMAND)
-			slot->work += ADMISSION_OVERHEAD;
-		calls->work += slot->work;
+		if (takes_turns(call))
+		{
+			window_enter(calls->window, &call->work);
+			slot->work = call->work;
+		}
 		if (head->kind == SLOT_READ)
 			calls->read_slot = slot;
 	}
 	call->slot = slot;
-	dlist_push_tail(&slot->users, &call->node);
+	dlist_push_tail(&slot->users, &call->user_node);
 	return true;
 }
 
-static void
-stop_waiting(MemberCall *call, int cost)
+static Size
+room_for(const MemberCall *call)
 {
-	fair_queue_remove(call->calls->waiting, &call->item, cost);
-	pfree(unconstify(char *, call->request.bytes));
+	return Max(call->request.len, LEAST_ROOM);
 }
 
 /*
- * Make a call wait for a slot.  If the queue is full, refuse calls of clients
- * that have more there, or else this one.
+ * An application can have many connections, and all callers of an open store
+ * are one.  So one short call of each connection waits beyond their share.
  */
-static void
-begin_waiting(MemberCall *call, const void *client)
+static bool
+has_room(MemberCall *call)
 {
-	FairQueue  *waiting = call->calls->waiting;
+	MemberCalls *calls = call->calls;
+	Size		held = calls->room_of[call->work.application];
+
+	if (!takes_turns(call) ||
+		(work_length(&call->work) == WORK_SHORT &&
+		 !fair_queue_has_lane(calls->window->waiting[WORK_SHORT], &call->work)))
+		held = 0;
+	return calls->used_room == 0 ||
+		share_has_room(held, calls->used_room, room_for(call), calls->room);
+}
+
+static void
+stop_waiting(MemberCall *call)
+{
+	MemberCalls *calls = call->calls;
+
+	if (!takes_turns(call))
+		dlist_delete(&call->first_node);
+	else if (fair_item_waits(&call->work))
+		window_stop_waiting(calls->window, &call->work);
+	call->waits = false;
+	calls->used_room -= room_for(call);
+	calls->room_of[call->work.application] -= room_for(call);
+	pfree(unconstify(char *, call->request.bytes));
+}
+
+/* Without a leader, load is not why the call waits */
+static void
+call_is_late(Timer *timer)
+{
+	MemberCall *call = (MemberCall *) timer;
+	ClockTime	now = clock_now();
+	ClockTime	next = request_late_at(&call->request.head, now);
+	MemberStatus status;
+
+	member_get_status(&status);
+	if (status.leader_id != 0)
+	{
+		stop_waiting(call);
+		refuse(call, MEMBER_CALL_BUSY);
+	}
+	else if (next > clock_plus_ms(now, POLL_MS))
+		timers_add(call->calls->timers, timer, next, call_is_late);
+	else
+		timers_add(call->calls->timers, timer, call->deadline, call_expires);
+}
+
+/* Make a call wait for a slot, or refuse it */
+static void
+begin_waiting(MemberCall *call)
+{
+	MemberCalls *calls = call->calls;
 	SlotRequest *request = &call->request;
 	char	   *copy;
 
-	while (!fair_queue_has_room(waiting, request->len))
+	if (!has_room(call))
 	{
-		MemberCall *victim =
-			call_of(fair_queue_victim(waiting, client, request->len));
-
-		refuse(victim != NULL ? victim : call, MEMBER_CALL_OVERLOADED);
-		if (victim == NULL)
-			return;
-		stop_waiting(victim, 0);
+		refuse(call, MEMBER_CALL_OVERLOADED);
+		return;
 	}
-	copy = MemoryContextAlloc(call->calls->context, request->len + 1);
+	copy = MemoryContextAlloc(calls->context, request->len + 1);
 	if (request->command != NULL)
 		quorum__command__pack(request->command, (uint8_t *) copy);
 	else if (request->len > 0)
 		memcpy(copy, request->bytes, request->len);
 	request->command = NULL;
 	request->bytes = copy;
-	fair_queue_add(waiting, &call->item, client, request->len, is_urgent(call));
+	call->waits = true;
+	calls->used_room += room_for(call);
+	calls->room_of[call->work.application] += room_for(call);
+	if (is_urgent(call))
+		dlist_push_head(&calls->first, &call->first_node);
+	else if (!takes_turns(call))
+		dlist_push_tail(&calls->first, &call->first_node);
+	else
+	{
+		window_wait(calls->window, &call->work);
+		timers_add(calls->timers, &call->timer,
+				   request_late_at(&request->head, clock_now()), call_is_late);
+	}
+}
+
+/* NULL if no call that waits may have a slot */
+static MemberCall *
+next_call(MemberCalls *calls)
+{
+	Work	   *work;
+
+	if (!dlist_is_empty(&calls->first))
+		return dlist_head_element(MemberCall, first_node, &calls->first);
+	work = window_next(calls->window, WORK_SHORT);
+	if (work == NULL)
+		work = window_next(calls->window, WORK_LONG);
+	return work != NULL ? call_of(work) : NULL;
 }
 
 /* Give the waiting calls slots in their turns, as long as there are any */
@@ -279,22 +363,13 @@ place_waiting(MemberCalls *calls)
 {
 	MemberCall *call;
 
-	while ((call = call_of(fair_queue_next(calls->waiting))) != NULL)
+	while ((call = next_call(calls)) != NULL && place(call))
 	{
-		bool		is_late = clock_now() >= call->late_at;
-
-		if (is_late && calls->overloaded)
-		{
-			refuse(call, MEMBER_CALL_OVERLOADED);
-			stop_waiting(call, 0);
-			continue;
-		}
-		if (!place(call))
-			return;
-		call->got_slot_late = is_late;
-		stop_waiting(call, Max(call->request.head.cost.work, STORE_WRITE_COST));
+		stop_waiting(call);
+		if (call->slot != NULL)
+			timers_add(calls->timers, &call->timer, call->deadline,
+					   call_expires);
 	}
-	calls->overloaded = false;
 }
 
 /* Take a call from wherever it is.  Returns whether it may have been sent */
@@ -302,60 +377,59 @@ static bool
 withdraw(MemberCall *call)
 {
 	CallSlot   *slot = call->slot;
-	bool		was_too_late;
-	bool		sent;
 
-	if (member_call_waits(call))
-		stop_waiting(call, 0);
+	if (call->waits)
+		stop_waiting(call);
 	if (slot == NULL)
 		return false;
 	call->slot = NULL;
-	dlist_delete(&call->node);
-	if (!dlist_is_empty(&slot->users))
-		return true;
-	was_too_late = call->got_slot_late && !owner_has_answer(slot->shared);
-	sent = release(slot);
-
-	/* the cluster works for nobody, and would do so for the next in line too */
-	if (was_too_late && sent)
-		call->calls->overloaded = true;
-	return sent;
+	dlist_delete(&call->user_node);
+	return !dlist_is_empty(&slot->users) || release(slot);
 }
 
 /* ---------- beginning ---------- */
 
-static ClockTime
-halfway(ClockTime from, ClockTime to)
+static bool
+may_pass(MemberCall *call)
 {
-	return from + (to - from) / 2;
+	MemberCalls *calls = call->calls;
+
+	return is_urgent(call) ||
+		(dlist_is_empty(&calls->first) &&
+		 (!takes_turns(call) || window_lets_pass(calls->window, &call->work)));
 }
 
 static MemberCall *
-call_begin(MemberCalls *calls, const void *client, SlotRequest request,
+call_begin(MemberCalls *calls, const MemberClient *client, SlotRequest request,
 		   int timeout_ms, MemberCallDone done, void *arg)
 {
 	MemberCall *call = MemoryContextAlloc(calls->context, sizeof(MemberCall));
 	MemberCallOutcome outcome = owner_check(&request);
-	ClockTime	now = clock_now();
-	ClockTime	deadline = clock_plus_ms(now, timeout_ms < 0 ?
+	ClockTime	deadline = clock_plus_ms(clock_now(), timeout_ms < 0 ?
 										 setting_request_timeout : timeout_ms);
 
+	if (client != NULL)
+	{
+		request.head.application = client->application;
+		request.head.connection = (uintptr_t) client->connection;
+		request.head.deadline = client->deadline == 0 ? deadline :
+			Min(client->deadline, deadline);
+	}
 	*call = (MemberCall) {.calls = calls, .request = request, .done = done,
-		.arg = arg, .late_at = CLOCK_NEVER};
-	if (client != NULL && request.head.kind == SLOT_COMMAND)
-		call->late_at = halfway(now, deadline);
+		.arg = arg, .deadline = deadline,
+		.work = work_of_request(&request.head)};
+	Assert(!is_urgent(call) || !takes_turns(call));
 	calls->counts.under_way++;
 	timers_add(calls->timers, &call->timer, deadline, call_expires);
 	if (outcome != MEMBER_CALL_DONE)
 		refuse(call, outcome);
-	else if ((!is_urgent(call) && fair_queue_next(calls->waiting) != NULL) ||
-			 !place(call))
-		begin_waiting(call, client);
+	else if (!may_pass(call) || !place(call))
+		begin_waiting(call);
 	return call;
 }
 
 MemberCall *
-member_call_execute(MemberCalls *calls, const void *client,
+member_call_execute(MemberCalls *calls, const MemberClient *client,
 					Quorum__Command *command, int timeout_ms,
 					MemberCallDone done, void *arg)
 {
@@ -373,7 +447,7 @@ member_call_read(MemberCalls *calls, int timeout_ms, MemberCallDone done,
 }
 
 MemberCall *
-member_call_ask_leader(MemberCalls *calls, const void *client,
+member_call_ask_leader(MemberCalls *calls, const MemberClient *client,
 					   QuestionKind kind, const char *question, uint32 len,
 					   int timeout_ms, MemberCallDone done, void *arg)
 {
@@ -381,17 +455,6 @@ member_call_ask_leader(MemberCalls *calls, const void *client,
 		.bytes = question, .len = len};
 
 	return call_begin(calls, client, request, timeout_ms, done, arg);
-}
-
-void
-member_call_note_deadline(MemberCall *call, ClockTime deadline)
-{
-	ClockTime	late_at;
-
-	if (!member_call_waits(call))
-		return;
-	late_at = halfway(clock_now(), deadline);
-	call->late_at = Min(call->late_at, late_at);
 }
 
 bool
@@ -409,7 +472,7 @@ member_calls_send(MemberCalls *calls)
 bool
 member_call_waits(const MemberCall *call)
 {
-	return call->item.lane != NULL;
+	return call->waits;
 }
 
 void
@@ -473,7 +536,7 @@ member_calls_run(MemberCalls *calls)
 		CallSlot   *slot = &calls->slots[shared->index - MaxBackends];
 
 		while (!dlist_is_empty(&slot->users) && owner_has_answer(shared))
-			call_end(dlist_head_element(MemberCall, node, &slot->users),
+			call_end(dlist_head_element(MemberCall, user_node, &slot->users),
 					 shared->outcome, shared);
 	}
 	(void) member_calls_send(calls);

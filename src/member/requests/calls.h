@@ -21,10 +21,21 @@
 
 #include "member/requests/client.h"
 #include "member/requests/outcome.h"
+#include "member/shmem/usage.h"
 #include "util/timers.h"
 
 typedef struct MemberCalls MemberCalls;
 typedef struct MemberCall MemberCall;
+
+/* For whom a call is made */
+typedef struct MemberClient
+{
+	Application application;
+	const void *connection;		/* only compared */
+
+	/* when it gives up, or 0.  That ends no call, but shortens the wait. */
+	ClockTime	deadline;
+} MemberClient;
 
 /*
  * Callback that receives the outcome of a call.  member_calls_run() or a timer
@@ -59,27 +70,21 @@ extern void member_calls_detach(void);
  * later.  The time for which a call waits for a slot counts towards its
  * timeout.  timeout_ms < 0 means pg_quorum.request_timeout.
  *
- * client stands for the connection that the call is for, and is only compared.
- * Clients whose calls wait take turns, and the commands of each get their slots
- * in order.  NULL is the gateway itself, whose calls go first.  It must be used
- * for renewals of leases.
+ * Clients whose calls wait take turns (../admission/README.md).  NULL is the
+ * gateway itself, whose calls go first.  It must be used for renewals of leases.
  */
-extern MemberCall *member_call_execute(MemberCalls *calls, const void *client,
+extern MemberCall *member_call_execute(MemberCalls *calls,
+									   const MemberClient *client,
 									   Quorum__Command *command, int timeout_ms,
 									   MemberCallDone done, void *arg);
 extern MemberCall *member_call_read(MemberCalls *calls, int timeout_ms,
 									MemberCallDone done, void *arg);
 extern MemberCall *member_call_ask_leader(MemberCalls *calls,
-										  const void *client, QuestionKind kind,
+										  const MemberClient *client,
+										  QuestionKind kind,
 										  const char *question, uint32 len,
 										  int timeout_ms, MemberCallDone done,
 										  void *arg);
-
-/*
- * The client of a command that has just begun will give it up at this time.
- * That does not end the call, but under overload it is refused sooner.
- */
-extern void member_call_note_deadline(MemberCall *call, ClockTime deadline);
 
 /* Refuse calls when those that wait for a slot hold so many bytes */
 extern void member_calls_limit_waiting(MemberCalls *calls, Size bytes);

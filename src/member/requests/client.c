@@ -63,6 +63,11 @@ static const struct
 		"overloaded",
 		"shared memory for requests is used up", NULL,
 		"Set pg_quorum.queue_size higher."},
+	[MEMBER_CALL_BUSY] = {ERRCODE_INSUFFICIENT_RESOURCES,
+		"overloaded",
+		"the cluster has more writes than it can take",
+		"The request has waited for its turn for half of its time, and was not carried out.",
+		"Repeat it after a pause, and send fewer writes at a time."},
 	[MEMBER_CALL_UNSUPPORTED] = {ERRCODE_FEATURE_NOT_SUPPORTED,
 		"version_mismatch",
 		"the leader does not support this request", NULL,
@@ -545,10 +550,21 @@ member_execute(Quorum__Command *command)
 	return member_execute_permitted(command);
 }
 
+static SlotRequest
+session_command(Quorum__Command *command)
+{
+	SlotRequest request = owner_command(command);
+
+	request.head.application = usage_of_session();
+	request.head.connection = my_slot()->index + 1;
+	request.head.deadline = clock_plus_ms(clock_now(), setting_request_timeout);
+	return request;
+}
+
 Quorum__Result *
 member_execute_permitted(Quorum__Command *command)
 {
-	SlotRequest request = owner_command(command);
+	SlotRequest request = session_command(command);
 	RequestSlot *slot = exchange(&request, -1);
 	Quorum__Result *result = likely(slot->history == 0) ?
 		owner_result(slot) : complete_result(slot);

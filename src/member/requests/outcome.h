@@ -25,6 +25,7 @@ typedef enum MemberCallOutcome
 	MEMBER_CALL_NO_SPACE,		/* this member has reached its quota */
 	MEMBER_CALL_DISKS_LOW,		/* those of most members are almost full */
 	MEMBER_CALL_OVERLOADED,		/* no memory for it, or for an answer */
+	MEMBER_CALL_BUSY,			/* its turn has not come in time */
 	MEMBER_CALL_UNSUPPORTED,	/* the leader does not know its kind */
 
 	/* With these, it may have been carried out. */

@@ -16,7 +16,9 @@
  */
 #include "postgres.h"
 
+#include "fairness/share.h"
 #include "util/fault.h"
+#include "member/admission/window.h"
 #include "member/requests/owner.h"
 #include "settings/settings.h"
 #include "util/pbmem.h"
@@ -91,14 +93,49 @@ pack_command(const SlotRequest *request, uint64 number, char *room)
 	return len;
 }
 
+/* Long requests wait on their slots, and must leave memory for the others */
+static bool
+has_share(const SlotRequest *request)
+{
+	RequestsShared *shared = member_shared->requests;
+
+	return share_has_room(gauge_get(&shared->long_bytes_of[request->head.application]),
+						  gauge_get(&shared->long_bytes), request->len,
+						  slots_memory());
+}
+
+static void
+count_long_bytes(const RequestSlot *slot, int64 bytes)
+{
+	RequestsShared *shared = member_shared->requests;
+
+	if (bytes == 0)
+		return;
+	(void) gauge_add(&shared->long_bytes, bytes);
+	(void) gauge_add(&shared->long_bytes_of[slot->head.application], bytes);
+}
+
+static void
+free_contents(RequestSlot *slot)
+{
+	count_long_bytes(slot, -(int64) slot->long_bytes);
+	slot->long_bytes = 0;
+	slot_bytes_free(&slot->request);
+	slot_bytes_free(&slot->result);
+}
+
 bool
 owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
 {
 	SlotKind	kind = request->head.kind;
+	Work		work = work_of_request(&request->head);
+	bool		is_long = work_length(&work) == WORK_LONG;
 	Size		len = 0;
 	char	   *room;
 
 	Assert(slot_state(slot) == SLOT_FREE);
+	if (is_long && !has_share(request))
+		return false;
 	room = slot_bytes_reserve(&slot->request, request->len + NUMBER_BYTES);
 	if (room == NULL)
 		return false;
@@ -113,7 +150,8 @@ owner_submit(RequestSlot *slot, const SlotRequest *request, bool *wake)
 	Assert(len <= slot->request.len);
 	slot->request.len = len;
 	slot->head = request->head;
-	slot->estimate = -1;
+	slot->long_bytes = is_long ? request->len : 0;
+	count_long_bytes(slot, slot->long_bytes);
 	slot->failures = 0;
 	slot->term = 0;
 	slot->sent_at = 0;
@@ -164,8 +202,7 @@ owner_release(RequestSlot *slot, bool *sent)
 	/* a command is queued again only if it is in no log; a question always */
 	if (state == SLOT_QUEUED)
 		*sent = slot->head.kind == SLOT_QUESTION && slot->sent_at != 0;
-	slot_bytes_free(&slot->request);
-	slot_bytes_free(&slot->result);
+	free_contents(slot);
 	return true;
 }
 
@@ -175,8 +212,7 @@ owner_withdraw(RequestSlot *slot)
 	Assert(slot->head.kind == SLOT_COMMAND);
 	if (!slot_move(slot, SLOT_QUEUED, SLOT_FREE))
 		return false;
-	slot_bytes_free(&slot->request);
-	slot_bytes_free(&slot->result);
+	free_contents(slot);
 	return true;
 }
 

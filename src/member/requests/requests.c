@@ -13,7 +13,7 @@
 #include "postgres.h"
 
 #include "util/fault.h"
-#include "member/requests/admission.h"
+#include "member/admission/admission.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
 
@@ -101,7 +101,7 @@ take_slot(RequestSlot *slot, const struct raft_status *status)
 	}
 	else if (kind == SLOT_QUESTION)
 		take_question(slot, status);
-	else if (admission_admits(slot, status->term))
+	else if (admission_admits(slot, status))
 		propose_slot(slot, status);
 	return WAY_OUT_NONE;
 }
@@ -115,7 +115,7 @@ take_queue(void)
 	worker->requests->taken_at = clock_now();
 	if (worker->raft != NULL)
 		raft_status(worker->raft, &status);
-	admission_begin();
+	admission_begin(&status);
 	for (int n = queue_collect(QUEUE_TO_WORKER); n > 0; n--)
 	{
 		RequestSlot *slot = queue_pop(QUEUE_TO_WORKER);
@@ -125,6 +125,8 @@ take_queue(void)
 		if (first == WAY_OUT_NONE)
 			first = way_out;
 	}
+	for (RequestSlot *slot; (slot = admission_next(&status)) != NULL;)
+		(void) take_slot(slot, &status);
 	propose_batch(status.term);
 	FAULT_POINT("proposed");
 	return first;
@@ -142,14 +144,14 @@ requests_take(void)
 	WayOut		way_out = WAY_OUT_NONE;
 
 	pending_retry();
-	if (!queue_is_empty(QUEUE_TO_WORKER))
+	if (!queue_is_empty(QUEUE_TO_WORKER) || admission_has_waiting())
 		way_out = take_queue();
 	if (phase_takes_part())
 		reads_start_round();
 	return way_out;
 }
 
-/* When the worker last found requests in the queue */
+/* When the worker last found requests that waited */
 ClockTime
 requests_taken_at(void)
 {

@@ -55,8 +55,8 @@ count_slots(void)
 	return MaxBackends + (settings_want_gateway() ? CALL_SLOTS : 0);
 }
 
-static Size
-dsa_bytes(void)
+Size
+slots_memory(void)
 {
 	return mul_size((Size) setting_queue_size * 1024, DSA_FACTOR);
 }
@@ -77,7 +77,7 @@ Size
 requests_shmem_size(void)
 {
 	return add_size(offsetof(RequestsShared, slots) +
-					count_slots() * sizeof(RequestSlot), dsa_bytes());
+					count_slots() * sizeof(RequestSlot), slots_memory());
 }
 
 /*
@@ -96,6 +96,9 @@ requests_shmem_init(void)
 	memset(shared, 0, (char *) slot_at(count_slots()) - (char *) shared);
 	shared->slot_count = count_slots();
 	SpinLockInit(&shared->mutex);
+	gauge_init(&shared->long_bytes, 0);
+	for (int i = 0; i < MAX_APPLICATIONS; i++)
+		gauge_init(&shared->long_bytes_of[i], 0);
 	for (int group = 0; group < WAKE_GROUPS; group++)
 		parking_init(&shared->groups[group]);
 	foreach_slot(slot)
@@ -104,7 +107,7 @@ requests_shmem_init(void)
 		SpinLockInit(&slot->mutex);
 		gauge_init(&slot->state, SLOT_FREE);
 	}
-	world_dsa_create(slot_at(shared->slot_count), dsa_bytes());
+	world_dsa_create(slot_at(shared->slot_count), slots_memory());
 }
 
 bool

@@ -19,6 +19,7 @@
 #include "member/requests/client.h"
 #include "member/requests/outcome.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/usage.h"
 #include "store/command.h"
 
 /* Number of requests that the gateway can have in progress */
@@ -88,6 +89,9 @@ typedef struct RequestHead
 	bool		detached;		/* see member_execute_detached() */
 	bool		any_cluster;	/* if SLOT_REJOIN */
 	StoreCost	cost;			/* if SLOT_COMMAND */
+	Application application;	/* these three are for admission */
+	uint64		connection;		/* only compared; see request_is_own() */
+	ClockTime	deadline;		/* when its client gives up */
 	int64		skip_revisions; /* if SLOT_NEW_CLUSTER */
 } RequestHead;
 
@@ -132,10 +136,10 @@ typedef struct RequestSlot
 	/* set by the owner */
 	uint64		number;			/* never reused */
 	RequestHead head;
+	uint32		long_bytes;		/* its part of RequestsShared.long_bytes */
 
 	/* set by the worker */
 	MemberCallOutcome outcome;
-	int			estimate;		/* see admission.c; -1: none yet */
 	uint32		failures;		/* of workers while they handled the request */
 	uint64		term;			/* in which it was proposed or asked, */
 	ClockTime	sent_at;		/* and when; 0: never */
@@ -189,6 +193,10 @@ typedef struct RequestsShared
 
 	Parking		groups[WAKE_GROUPS];
 
+	/* what the long requests on slots take of the DSA (owner.c) */
+	Gauge		long_bytes;
+	Gauge		long_bytes_of[MAX_APPLICATIONS];
+
 	/* the command whose result is being built, in case the worker fails */
 	uint64		building;
 
@@ -222,8 +230,18 @@ request_has_effect(const RequestHead *head)
 		head->question == QUESTION_MEMBER_CHANGE : head->kind != SLOT_READ;
 }
 
+/* The member itself takes something back for a client, and waits for no turn */
+static inline bool
+request_is_own(const RequestHead *head)
+{
+	return head->connection == 0;
+}
+
 extern Size requests_shmem_size(void);
 extern void requests_shmem_init(void);
+
+/* The size of the DSA */
+extern Size slots_memory(void);
 
 /* After this, no function of this file can fail in this process */
 extern void slots_attach(void);

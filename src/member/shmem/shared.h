@@ -184,6 +184,7 @@ typedef struct MemberShared
 	struct Renewals *renewals;	/* leases/renewals.c */
 	struct ChangeRing *changes; /* recent_changes.c */
 	struct ClientTable *clients;	/* clients.c */
+	struct UsageTable *usage;	/* usage.c */
 } MemberShared;
 
 extern MemberShared *member_shared;

@@ -268,6 +268,9 @@ typedef struct Worker
 	/* requests/ */
 	struct Requests *requests;
 	struct Admission *admission;
+	struct SpaceCheck *space_check;
+	struct InFlight *in_flight;
+	struct Neighbours *neighbours;
 	struct Generations *generations;
 	struct Questions *questions;
 	struct Reads *reads;

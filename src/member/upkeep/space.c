@@ -6,7 +6,7 @@
  * Each member monitors its own store.  It raises the alarm NOSPACE if the pages
  * in use reach pg_quorum.quota_bytes.  Then all members refuse commands that
  * would make the store grow (store/upkeep/alarms.c).  The size is also checked before
- * a client's command is proposed (requests/admission.c).
+ * a client's command is proposed (admission/admission.c).
  *
  * The alarm stops the writes of all members, so space that only this member
  * needs for a while does not count: see exempt_bytes().
@@ -26,7 +26,7 @@
 #include "utils/rel.h"
 
 #include "member/membership/catchup.h"
-#include "member/requests/admission.h"
+#include "member/admission/space_check.h"
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
@@ -154,9 +154,9 @@ space_watch_store(void)
 	in_use = (uint64) (stat.pages - stat.free_pages) * BLCKSZ;
 	has_two_stores = catchup_is_receiving() || stat.garbage_pages > 0;
 	gauge_set(&member_shared->space_in_use, in_use);
-	admission_set_size(in_use - exempt_bytes(space, in_use, has_two_stores));
+	space_check_set_size(in_use - exempt_bytes(space, in_use, has_two_stores));
 	if (is_recent(space))
-		admission_watch_quota();
+		space_check_watch_quota();
 }
 
 uint64

@@ -41,7 +41,10 @@
 #include "member/worker/publish.h"
 #include "member/worker/ready.h"
 #include "member/world/world.h"
-#include "member/requests/admission.h"
+#include "member/admission/admission.h"
+#include "member/admission/in_flight.h"
+#include "member/admission/neighbours.h"
+#include "member/admission/space_check.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests.h"
 #include "member/shmem/stats.h"
@@ -159,6 +162,7 @@ apply_command(Apply *apply, Reader *reader)
 
 	if (command != NULL && !mine)
 		ready_release_held();	/* a client of another member waits for it */
+	neighbours_note_applying(command);
 	MemoryContextSwitchTo(apply->results);
 	error = store_apply(worker->store, reader->index, reader->entry.term,
 						command, wanted, wanted ? &result : NULL);
@@ -202,6 +206,7 @@ apply_batch(void)
 		if (FAULT_WANTED("hold_apply"))
 			store_poll(worker->store);
 	}
+	neighbours_note_applying(NULL);
 	apply->configures = reader.entry.type == RAFT_ENTRY_CONF &&
 		reader.index == worker->applied + 1;
 	if (apply->configures)
@@ -248,7 +253,7 @@ announce_batch(Apply *apply)
 		apply->configures)
 		world_flush_all();
 	if (changes.puts > 0)
-		admission_note_puts();
+		space_check_note_puts();
 	stats_add(STAT_KEYS_PUT, changes.puts);
 	stats_add(STAT_KEYS_DELETED, changes.deletions);
 	stats_add(STAT_APPLIES, meta->applied_index - worker->applied);
@@ -257,8 +262,11 @@ announce_batch(Apply *apply)
 	if (usec > STATS_SLOW_APPLY_MS * 1000)
 		stats_add(STAT_SLOW_APPLIES, 1);
 	Assert(meta->applied_index > worker->applied);
+	neighbours_charge(usec);
+	in_flight_applied(apply->answers, apply->nanswers,
+					  meta->applied_index - worker->applied);
 	worker->applied = meta->applied_index;
-	lessor_applied(usec);
+	lessor_applied();
 	publish_applied();
 
 	publish_revision(meta->revision, store_take_changed_groups(worker->store));
@@ -271,7 +279,7 @@ announce_batch(Apply *apply)
 	}
 	/* a command in the queue may have waited for one of these, or this term */
 	if ((apply->nanswers > 0 || term > worker->applied_term) &&
-		!queue_is_empty(QUEUE_TO_WORKER))
+		(!queue_is_empty(QUEUE_TO_WORKER) || admission_has_waiting()))
 		worker_again();
 	/* takeover_run() may have waited for these entries */
 	if (unlikely(worker->takeover != NULL))

@@ -85,7 +85,7 @@ left(MemberCallOutcome outcome, Quorum__Result *result,
 	Driver	   *driver = arg;
 
 	if (outcome == MEMBER_CALL_NO_LEADER || member_call_is_unknown(outcome) ||
-		outcome == MEMBER_CALL_OVERLOADED)
+		outcome == MEMBER_CALL_OVERLOADED || outcome == MEMBER_CALL_BUSY)
 		timer_set(&driver->timer, clock_plus_ms(gateway_now, RECHECK_MS),
 				  leave);
 	else
@@ -198,7 +198,7 @@ execute(Driver *driver)
 		return;
 	driver->user = MemoryContextStrdup(driver->context, command->user);
 	driver->pending = member_call_execute(gateway_requests,
-										  call_connection(driver->call),
+										  REQUEST_CLIENT(driver->call),
 										  command, -1, answered, driver);
 }
 

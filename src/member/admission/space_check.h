@@ -1,0 +1,38 @@
+/*-------------------------------------------------------------------------
+ *
+ * space_check.h
+ *	  Whether there is space for a command of a client.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/admission/space_check.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_SPACE_CHECK_H
+#define PGQ_MEMBER_SPACE_CHECK_H
+
+#include "member/requests/slots.h"
+
+extern void space_check_create(void);
+
+/*
+ * Is there space for the command of a slot that is TAKING?  If not, it has been
+ * refused or put back into the queue.
+ */
+extern bool space_check_passes(RequestSlot *slot);
+
+/* So many bytes of the store count against the quota now */
+extern void space_check_set_size(uint64 size);
+
+/*
+ * Raise this member's NOSPACE alarm if the store has reached its quota.  As in
+ * etcd, one that was disarmed stays off until the next put.
+ */
+extern void space_check_watch_quota(void);
+
+/* Puts were applied, which other members may have admitted */
+extern void space_check_note_puts(void);
+
+#endif							/* PGQ_MEMBER_SPACE_CHECK_H */
