@@ -100,10 +100,11 @@ backend_call(void (*function) (void *arg), void *arg)
 
 /* ---------- what they call ---------- */
 
+/* The clients of one name are an application */
 Application
 usage_of_session(void)
 {
-	return APPLICATION_UNNAMED;
+	return usage_find(sim_process_name());
 }
 
 void

@@ -182,20 +182,27 @@ backend_execute(Quorum__Command *command, Quorum__Result **result)
 }
 
 Outcome
-client_execute(Quorum__Command *command, Quorum__Result **result)
+client_execute_by(bool gateway, Quorum__Command *command,
+				  Quorum__Result **result)
 {
 	static const char *const names[] = {
 		[OUTCOME_DONE] = "commands done",
 		[OUTCOME_REFUSED] = "commands refused",
 		[OUTCOME_UNKNOWN] = "commands with unknown outcome"
 	};
-	Outcome		outcome = sim_one_in(2) ? gateway_execute(command, result) :
+	Outcome		outcome = gateway ? gateway_execute(command, result) :
 		backend_execute(command, result);
 
 	sim_check(outcome == OUTCOME_DONE || !sim.calm,
 			  "a command has failed, without any fault");
 	sim_count(names[outcome]);
 	return outcome;
+}
+
+Outcome
+client_execute(Quorum__Command *command, Quorum__Result **result)
+{
+	return client_execute_by(sim_one_in(2), command, result);
 }
 
 static void

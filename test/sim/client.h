@@ -32,6 +32,9 @@ extern void client_start_gateway(SimServer *server);
 /* In a process of a server that stops: let its gateway finish, and end it */
 extern void client_stop_gateway(void);
 
+/* Through the gateway or a backend: by choice, or by chance */
+extern Outcome client_execute_by(bool gateway, Quorum__Command *command,
+								 Quorum__Result **result);
 extern Outcome client_execute(Quorum__Command *command,
 							  Quorum__Result **result);
 

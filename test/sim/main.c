@@ -180,7 +180,7 @@ simulate(PG_FUNCTION_ARGS)
 			continue;
 		if (strstr(options, "--slow") != NULL && !IS_SLOW(seed))
 			continue;
-		if (story != NULL && SLOW_STORY(seed) != story[strlen("--slow=")] - '0')
+		if (story != NULL && SLOW_STORY(seed) != atoi(story + strlen("--slow=")))
 			continue;
 		ok = run_in_child(seed, tracing);
 		if (ok && report->lacks_trait)

@@ -45,7 +45,7 @@ extern List *wanted_traits;
 #define HAS_TAKEOVER(seed)		((seed) % 16 == 2)
 #define HAS_DAMAGE(seed)		((seed) % 16 == 10)
 #define IS_SLOW(seed)			((seed) % 8 == 6)
-#define SLOW_STORIES			10
+#define SLOW_STORIES			11
 #define SLOW_STORY(seed)		((int) ((seed) / 8 % SLOW_STORIES))
 
 /* One run, in a process of its own (run.c) */

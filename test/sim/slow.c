@@ -41,7 +41,8 @@ static const Story stories[SLOW_STORIES] = {
 	{"slow: story of firewalls", story_of_firewalls},
 	{"slow: story of falling behind", story_of_falling_behind},
 	{"slow: story of proxies", story_of_proxies},
-	{"slow: story of half connections", story_of_half_connections}
+	{"slow: story of half connections", story_of_half_connections},
+	{"slow: story of greedy applications", story_of_greed}
 };
 
 typedef struct Flicker

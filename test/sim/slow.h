@@ -66,4 +66,8 @@ extern void story_of_firewalls(void);
 extern void story_of_proxies(void);
 extern void story_of_half_connections(void);
 
+/* ---------- slow_neighbours.c ---------- */
+
+extern void story_of_greed(void);
+
 #endif							/* PGQ_SIM_SLOW_H */

@@ -24,7 +24,10 @@
 #include "member/requests/requests_int.h"
 
 /* A new sample has a weight of 1/BASE_PART in a base latency that rises */
-#define BASE_PART				8
+#define BASE_PART				4
+
+/* What a burst may bring at once, before its latency is known */
+#define BURST_WINDOW			(WINDOW_MAX / 8)
 
 typedef struct Flight
 {
@@ -32,7 +35,7 @@ typedef struct Flight
 	uint64		number;			/* of its request */
 	Work		work;
 	ClockTime	admitted_at;
-	bool		is_unhindered;	/* by other commands of this member */
+	int64		landed_before;	/* InFlight.landed at that time */
 } Flight;
 
 typedef struct InFlight
@@ -40,7 +43,7 @@ typedef struct InFlight
 	Window	   *window;
 	dlist_head	flights;		/* in the order of their admission */
 	int64		base_usec;		/* the latency without load; 0: not known */
-	ClockTime	resized_at;
+	int64		landed;			/* the cost of all that were applied */
 
 	/* after a command that has filled the window */
 	Application resting;
@@ -64,8 +67,7 @@ in_flight_add(uint64 number, const Work *work)
 
 	*flight = (Flight) {.number = number, .work = *work,
 		.admitted_at = requests_taken_at(),
-		.is_unhindered = dlist_is_empty(&in_flight->flights) ||
-		in_flight->window->size == WINDOW_MIN};
+		.landed_before = in_flight->landed};
 	dlist_push_tail(&in_flight->flights, &flight->node);
 }
 
@@ -89,35 +91,44 @@ forget(Flight *flight)
 /* ---------- the size of the window ---------- */
 
 /*
- * Only a command that has not queued may raise the base.  Otherwise a lasting
- * load would raise it, with it the window, and so the base again.
+ * Only a command that has had little company may raise the base.  Otherwise a
+ * lasting load would raise it, with it the window, and so the base again.
  */
 static void
-follow_base(InFlight *in_flight, const Flight *flight, int64 latency)
+follow_base(InFlight *in_flight, int64 landed, int64 latency)
 {
 	if (in_flight->base_usec == 0 || latency < in_flight->base_usec)
 		in_flight->base_usec = latency;
-	else if (flight->is_unhindered && work_length(&flight->work) == WORK_SHORT)
+	else if (landed <= 2 * WINDOW_MIN)
 		in_flight->base_usec += (latency - in_flight->base_usec) / BASE_PART;
 }
 
-/* Once in a round trip, since older commands say nothing of the present size */
-static void
-resize(InFlight *in_flight, const Flight *flight, int64 latency, ClockTime now)
+/*
+ * So much work has landed during one latency.  The window gets what lands in
+ * the target latency at that rate, and a little more, as in FAST TCP: without
+ * that, the window of one member could push those of the others to nothing.
+ */
+static int64
+fitting_size(const InFlight *in_flight, int64 landed, int64 latency)
 {
 	int64		target = 3 * in_flight->base_usec + 2 * BATCH_MS * 1000;
-	int64		size = in_flight->window->size;
+	int64		size = landed * target / latency + WINDOW_MIN;
 
-	if (flight->admitted_at < in_flight->resized_at)
-		return;
-	if (!neighbours_exist())
-		size = WINDOW_MAX;
-	else if (latency > target)
-		size = Max(size * target / latency, size / 2);
-	else
-		size += size / 4;
-	in_flight->window->size = Min(Max(size, WINDOW_MIN), WINDOW_MAX);
-	in_flight->resized_at = now;
+	/* little work that was fast says nothing about the rate */
+	if (latency <= target)
+		size = Max(size, Min(in_flight->window->size, BURST_WINDOW));
+	return Min(size, WINDOW_MAX);
+}
+
+/* By the last command of a batch */
+static void
+resize(InFlight *in_flight, const Flight *last, int64 latency)
+{
+	int64		landed = in_flight->landed - last->landed_before;
+
+	follow_base(in_flight, landed, latency);
+	in_flight->window->size = neighbours_exist() ?
+		fitting_size(in_flight, landed, latency) : WINDOW_MAX;
 }
 
 /* ---------- the end of a flight ---------- */
@@ -137,43 +148,44 @@ find(uint64 number)
 	return NULL;
 }
 
-/* Returns whether the command has filled the window */
-static bool
-land(Flight *flight, ClockTime now)
+/* The commands of a member keep their order, so the earlier ones are lost */
+static void
+land(Flight *flight)
 {
-	InFlight   *in_flight = worker->in_flight;
-	int64		latency = Max(now - flight->admitted_at, 1);
-	bool		has_filled = work_length(&flight->work) == WORK_LONG &&
-		flight->work.cost >= in_flight->window->size;
-
-	/* the commands of a member keep their order, so the earlier ones are lost */
 	while (oldest() != flight)
 		forget(oldest());
-	follow_base(in_flight, flight, latency);
-	resize(in_flight, flight, latency, now);
-	if (has_filled)
-	{
-		in_flight->resting = flight->work.application;
-		in_flight->rest_ends = now + latency - in_flight->base_usec;
-	}
+	worker->in_flight->landed += flight->work.cost;
 	forget(flight);
-	return has_filled;
 }
 
 void
 in_flight_applied(const uint64 *numbers, int n, int nentries)
 {
+	InFlight   *in_flight = worker->in_flight;
 	ClockTime	now = clock_now();
+	Flight		last = {0};
 
 	for (int i = 0; i < n; i++)
 	{
 		Flight	   *flight = find(numbers[i]);
 
-		if (flight != NULL && land(flight, now))
+		if (flight == NULL)
+			continue;
+		last = *flight;
+		land(flight);
+		if (work_length(&last.work) == WORK_LONG &&
+			last.work.cost >= in_flight->window->size)
+		{
+			in_flight->resting = last.work.application;
+			in_flight->rest_ends = now +
+				(now - last.admitted_at - in_flight->base_usec);
 			nentries--;
+		}
 	}
+	if (last.number != 0)
+		resize(in_flight, &last, Max(now - last.admitted_at, 1));
 	if (nentries > 0)
-		worker->in_flight->others_at = now;
+		in_flight->others_at = now;
 }
 
 /*
