@@ -32,7 +32,7 @@ bin=$("${PG_CONFIG:-pg_config}" --bindir) || exit 1
 library=${SIM_LIBRARY:-$top/build/sim/sim.so}
 data=${SIM_DATA:-$top/build/sim/data}-$("$bin/postgres" --version | awk '{print $3}')
 
-if ! [[ " $*" =~ ^((\ --(trace|counts|hashes|stop|administered|forks|takeovers|damage|slow|slow=[0-9]|with=[a-z_,]+))*)\ ([0-9]+)(-([0-9]+))?$ ]]; then
+if ! [[ " $*" =~ ^((\ --(trace|counts|hashes|stop|administered|forks|takeovers|damage|slow|slow=[0-9]+|with=[a-z_,]+))*)\ ([0-9]+)(-([0-9]+))?$ ]]; then
 	sed -n '2,/^# Copyright/{/Copyright/d;s/^# \{0,1\}//p}' "$0" >&2
 	exit 2
 fi

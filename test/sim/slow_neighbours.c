@@ -24,6 +24,7 @@
 
 #define GREEDY					2
 #define MAX_CLIENTS				60
+#define LONG_BYTES				(60 * KB)
 #define DURATION				(6 * SECOND)
 
 /* Of each application; the others use the gateway, as backends are few */
@@ -121,7 +122,16 @@ check_writes(const Greedy *application)
 	}
 }
 
-/* Only those at one member take turns, and each has a window for each length */
+/* Writes take turns only at one member, and if both are long or both short */
+static int
+least_part(void)
+{
+	if (greedy[0].server != greedy[1].server)
+		return 20;
+	return (greedy[0].value_bytes < LONG_BYTES) ==
+		(greedy[1].value_bytes < LONG_BYTES) ? 3 : 6;
+}
+
 static void
 check_shares(int64 bandwidth)
 {
@@ -133,7 +143,7 @@ check_shares(int64 bandwidth)
 	sim_check(sum >= bandwidth * DURATION / SECOND / 4,
 			  "only %d kB were written, on links of %d kB/s",
 			  (int) (sum / KB), (int) (bandwidth / KB));
-	sim_check(least >= sum / (greedy[0].server == greedy[1].server ? 6 : 20),
+	sim_check(least >= sum / least_part(),
 			  "a greedy application has got only %d of %d kB",
 			  (int) (least / KB), (int) (sum / KB));
 }
