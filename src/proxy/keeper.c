@@ -160,7 +160,7 @@ due_time(SessionLease *lease, int64 now)
 	}
 	if (lease->state != SESSION_LEASE_HELD)
 		return PG_INT64_MAX;
-	if (!session_lease_is_wanted(lease, now, 0))
+	if (!session_lease_is_wanted(lease, now, 0, true))
 		return now + RETRY_MS;
 	return until - ttl_ms + Min(ttl_ms / 3, PROXY_RENEW_MS);
 }
@@ -183,7 +183,7 @@ collect(Round *round, int64 now)
 		due = due_time(lease, now);
 		ends = lease->state == SESSION_LEASE_ENDING;
 		if (ends ? due <= now : lease->state == SESSION_LEASE_HELD &&
-			session_lease_is_wanted(lease, now, 0))
+			session_lease_is_wanted(lease, now, 0, true))
 			round->leases[round->n++] = (Kept) {lease, lease->id, ends, -1};
 		SpinLockRelease(&lease->mutex);
 		first = Min(first, due);

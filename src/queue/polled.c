@@ -171,6 +171,15 @@ polled_needs_barrier(const PolledSet *set, const PolledKey *key)
 	return key->only_if_room;
 }
 
+bool
+polled_is_only_renewed(const PolledKey *key)
+{
+	if (key->answer != POLLED_NO_ANSWER || key->leave || key->granted_ttl <= 0)
+		return false;
+	return !polled_is_queued(key) ||
+		(key->known_token != 0 && key->known_admitted);
+}
+
 void
 polled_barrier_passed(PolledSet *set)
 {

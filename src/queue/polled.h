@@ -136,7 +136,13 @@ extern List *polled_due_keys(const PolledSet *set);
 /* Must a read barrier precede polled_leave() or polled_put() for this key? */
 extern bool polled_needs_barrier(const PolledSet *set, const PolledKey *key);
 
-/* The driver has passed a read barrier; it may do so in any phase. */
+/* Has the key been renewed, and does its answer depend on no other key? */
+extern bool polled_is_only_renewed(const PolledKey *key);
+
+/*
+ * The driver has passed a read barrier; it may do so in any phase.  If all keys
+ * are only renewed, it is enough that the store has their present versions.
+ */
 extern void polled_barrier_passed(PolledSet *set);
 
 /*

@@ -62,8 +62,11 @@ courier_works(void)
 static Serving
 serving_for(const Call *call, Serving serving)
 {
-	if (call->method->renews_leases &&
-		(serving == LAPSE_BEHIND || courier_works()))
+	if (!call->method->renews_leases || serving == SERVING)
+		return serving;
+	if (courier_works() ||
+		(serving_is_lapse(serving) && serving != LAPSE_LOW_VERSION &&
+		 member_reaches_leader()))
 		return SERVING;
 	return serving;
 }

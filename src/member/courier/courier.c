@@ -142,7 +142,7 @@ collect_sessions(Errand *errand)
 		SpinLockAcquire(&lease->mutex);
 		if (lease->state == SESSION_LEASE_HELD &&
 			lease->next_try <= errand->sent_ms &&
-			session_lease_is_wanted(lease, errand->sent_ms, staleness))
+			session_lease_is_wanted(lease, errand->sent_ms, staleness, false))
 			id = lease->id;
 		SpinLockRelease(&lease->mutex);
 		if (id != 0)

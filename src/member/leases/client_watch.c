@@ -37,6 +37,7 @@
 #include "storage/latch.h"
 
 #include "member/leases/client_watch.h"
+#include "member/leases/stakes.h"
 #include "util/clock.h"
 
 /* Since Linux 6.15; the headers may be older than the kernel */
@@ -293,6 +294,7 @@ void
 client_watch_rows(bool locked)
 {
 	has_rows = locked;
+	session_set_stake(STAKE_ROWS, locked);
 	update_limit();
 }
 

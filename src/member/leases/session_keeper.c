@@ -28,6 +28,7 @@
 #include "member/leases/client_watch.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/session_keeper.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "member/requests/questions.h"
 #include "member/shmem/shared.h"
@@ -44,19 +45,38 @@ typedef struct Batch
 	SessionLease *leases[LEASES_PER_QUESTION];
 } Batch;
 
+static int64
+patience_ms(const SessionLease *lease)
+{
+	return Max(lease->ttl * 1000, SESSION_STALL_MS);
+}
+
 /*
- * session_lease_is_wanted() -- has the session lately shown that it lives, and
- * knows what it holds?  A session in doubt can know only what this member knew
- * "staleness" microseconds ago.  The caller holds the mutex.
+ * session_lease_is_blind() -- may the session have held a lock for long without
+ * knowing it?  It can know only what this member knew "staleness" microseconds
+ * ago.
  */
 bool
-session_lease_is_wanted(SessionLease *lease, int64 now, int64 staleness)
+session_lease_is_blind(const SessionLease *lease, int64 now, int64 staleness)
 {
-	int64		patience = Max(lease->ttl * 1000, SESSION_STALL_MS);
+	return lease->doubt != DOUBT_NONE &&
+		Min(staleness / 1000, now - lease->doubt_since) > patience_ms(lease);
+}
 
-	if (lease->kept || (lease->in_doubt && staleness / 1000 > patience))
+/*
+ * session_lease_is_wanted() -- has the session lately shown that it lives, and
+ * does its lease block no lock unawares?
+ */
+bool
+session_lease_is_wanted(SessionLease *lease, int64 now, int64 staleness,
+						bool reaches_leader)
+{
+	bool		leaves = lease->doubt == DOUBT_LEAVING && reaches_leader;
+
+	if (lease->kept ||
+		(!leaves && session_lease_is_blind(lease, now, staleness)))
 		return false;
-	return now - (int64) gauge_get(&lease->seen_alive) <= patience;
+	return now - (int64) gauge_get(&lease->seen_alive) <= patience_ms(lease);
 }
 
 /*
@@ -139,6 +159,15 @@ tell_session(SessionLease *lease, int64 id, int64 token)
 	SpinLockRelease(&lease->mutex);
 	if (pid != 0)
 		client_watch_signal(pid);
+}
+
+void
+sessions_note_unknown_keys(int64 id)
+{
+	SessionLeases *table = member_shared->session_leases;
+
+	for (int i = 0; i < table->size; i++)
+		tell_session(&table->entries[i], id, 0);
 }
 
 void
@@ -281,6 +310,7 @@ sessions_run(void)
 	Batch	   *end = NULL;
 	int64		now;
 	int64		staleness;
+	bool		reaches_leader;
 	bool		changed;
 	bool		due;
 
@@ -292,6 +322,7 @@ sessions_run(void)
 		return;
 	now = clock_now_ms();
 	staleness = member_staleness();
+	reaches_leader = member_reaches_leader();
 	due = first_try(true) <= now;
 	for (int i = 0; i < table->size; i++)
 	{
@@ -312,7 +343,8 @@ sessions_run(void)
 			id = lease->id;
 			lease->next_try = now + RETRY_MS;
 		}
-		renews = renews && session_lease_is_wanted(lease, now, staleness);
+		renews = renews &&
+			session_lease_is_wanted(lease, now, staleness, reaches_leader);
 		SpinLockRelease(&lease->mutex);
 
 		if (renews)

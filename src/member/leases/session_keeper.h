@@ -29,6 +29,7 @@
 #include "storage/spin.h"
 
 #include "lockfree/gauge.h"
+#include "member/leases/session_lease.h"
 
 /* The highest bit in the id of each session's lease, so its keys stand out */
 #define SESSION_LEASE_BIT		(INT64CONST(1) << 52)
@@ -68,7 +69,8 @@ typedef struct SessionLease
 	Gauge		known_until;
 	int64		next_try;		/* when the worker next renews or revokes it */
 	Gauge		seen_alive;		/* see client_watch_lease() */
-	bool		in_doubt;		/* see member_session_in_doubt() */
+	SessionDoubt doubt;
+	int64		doubt_since;
 	bool		kept;			/* a proxy renews it, and not this member */
 
 	/*
@@ -78,6 +80,7 @@ typedef struct SessionLease
 	Gauge		deleted[SESSION_DELETIONS];
 	Gauge		deletions_missed;
 	Gauge		released;		/* a token that the session deletes itself */
+	Gauge		nlocks;			/* that it holds */
 } SessionLease;
 
 typedef struct SessionLeases
@@ -87,6 +90,7 @@ typedef struct SessionLeases
 	int			keeper;			/* process number of a proxy's worker; or -1 */
 	int			size;
 	Gauge	   *ids;			/* for each entry, to find it quickly; or 0 */
+	Gauge	   *stakes;			/* by process number; see stakes.h */
 	SessionLease entries[FLEXIBLE_ARRAY_MEMBER];
 } SessionLeases;
 
@@ -94,8 +98,12 @@ extern Size session_leases_shmem_size(void);
 extern void session_leases_shmem_init(void);
 
 extern void sessions_run(void); /* the raft worker, in a turn */
+
+/* The caller holds the mutex */
+extern bool session_lease_is_blind(const SessionLease *lease, int64 now,
+								   int64 staleness);
 extern bool session_lease_is_wanted(SessionLease *lease, int64 now,
-									int64 staleness);
+									int64 staleness, bool reaches_leader);
 extern void session_lease_renewed(SessionLease *lease, int64 id, int64 sent,
 								  int64 ttl);
 
@@ -109,6 +117,9 @@ extern SessionLease *session_lease_find(int64 id);
  */
 extern void sessions_note_deletion(const char *key, uint32 key_len,
 								   int64 token);
+
+/* The same if any key of this lease may be gone */
+extern void sessions_note_unknown_keys(int64 id);
 
 static inline bool
 session_lease_move(SessionLease *lease, SessionLeaseState from,

@@ -32,6 +32,8 @@
 #include "member/leases/session_lease.h"
 #include "member/leases/session_locks.h"
 #include "member/leases/session_report.h"
+#include "member/leases/stakes.h"
+#include "member/reports/serving.h"
 #include "member/reports/staleness.h"
 #include "member/requests/client.h"
 #include "member/requests/generation.h"
@@ -42,6 +44,7 @@
 #include "member/state/timeouts.h"
 #include "store/store.h"
 #include "util/compat.h"
+#include "util/reason.h"
 
 /* maximum TTL, as in etcd, in s */
 #define MAX_TTL					INT64CONST(9000000000)
@@ -59,7 +62,8 @@ table_size(void)
 Size
 session_leases_shmem_size(void)
 {
-	return add_size(offsetof(SessionLeases, entries),
+	return add_size(offsetof(SessionLeases, entries) +
+					MaxBackends * sizeof(Gauge),
 					mul_size(table_size(),
 							 sizeof(SessionLease) + sizeof(Gauge)));
 }
@@ -82,6 +86,9 @@ session_leases_shmem_init(void)
 	table->keeper = -1;
 	table->size = table_size();
 	table->ids = (Gauge *) &table->entries[table->size];
+	table->stakes = &table->ids[table->size];
+	for (int i = 0; i < MaxBackends; i++)
+		gauge_init(&table->stakes[i], 0);
 	for (int i = 0; i < table->size; i++)
 	{
 		SessionLease *lease = &table->entries[i];
@@ -94,6 +101,7 @@ session_leases_shmem_init(void)
 			gauge_init(&lease->deleted[j], 0);
 		gauge_init(&lease->deletions_missed, 0);
 		gauge_init(&lease->released, 0);
+		gauge_init(&lease->nlocks, 0);
 	}
 }
 
@@ -147,6 +155,7 @@ give_up(bool revoke)
 	SessionLease *lease = own_lease;
 
 	session_locks_forget();
+	session_set_stake(STAKE_LEASE, false);
 	if (lease == NULL)
 		return;
 	session_locks_watch((LockWatch) {0});
@@ -303,7 +312,7 @@ grant(int64 ttl)
 
 	if (!again)
 		lease->ttl = Max(ttl, member_min_lease_ttl());
-	lease->in_doubt = false;
+	lease->doubt = DOUBT_NONE;
 	client_watch_lease(lease->ttl, &lease->seen_alive);
 	for (;;)
 	{
@@ -432,7 +441,7 @@ member_adopt_session_lease(int64 id, int64 ttl, int64 sent)
 	SpinLockRelease(&lease->mutex);
 	lease->id = id;
 	lease->ttl = ttl;
-	lease->in_doubt = false;
+	lease->doubt = DOUBT_NONE;
 	gauge_set(&lease->known_until, 0);
 	known_for(lease, sent, ttl);
 	client_watch_lease(ttl, &lease->seen_alive);
@@ -440,13 +449,43 @@ member_adopt_session_lease(int64 id, int64 ttl, int64 sent)
 }
 
 void
-member_session_in_doubt(bool in_doubt)
+member_set_session_doubt(SessionDoubt doubt)
 {
+	int64		now = clock_now_ms();
+
 	if (own_lease == NULL)
 		return;
 	SpinLockAcquire(&own_lease->mutex);
-	own_lease->in_doubt = in_doubt;
+	if (own_lease->doubt == DOUBT_NONE || doubt == DOUBT_IN_CALL)
+		own_lease->doubt_since = now;
+	own_lease->doubt = doubt;
 	SpinLockRelease(&own_lease->mutex);
+}
+
+static bool
+is_blind(const SessionLease *lease)
+{
+	return session_lease_is_blind(lease, clock_now_ms(), member_staleness());
+}
+
+void
+member_refuse_blind_wait(void)
+{
+	SessionLease lease = own_entry();
+
+	if (is_blind(&lease) && member_reaches_leader())
+		ereport(ERROR,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errreason("too_stale"),
+				 errmsg("this member is too far behind to tell when a lock becomes free"),
+				 errdetail("The session has left the queue, and keeps its lease."),
+				 errhint("Call again later, or use another member.")));
+}
+
+int64
+member_session_lease_ttl(void)
+{
+	return own_entry().ttl;
 }
 
 int64
@@ -465,8 +504,7 @@ member_session_lease_lost(void)
 	SessionLease lease = own_entry();
 
 	/* the proxy would renew a place of whose turn this member cannot tell it */
-	if (lease.kept && lease.in_doubt &&
-		member_staleness() / 1000 > Max(lease.ttl * 1000, SESSION_STALL_MS))
+	if (lease.kept && is_blind(&lease) && !member_reaches_leader())
 		return true;
 	return own_lease != NULL && lease.state != SESSION_LEASE_CLAIMED &&
 		member_session_lease_id() == 0;

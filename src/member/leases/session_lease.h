@@ -32,11 +32,27 @@
 extern int64 member_session_lease(int64 ttl_seconds);
 
 /*
- * The session begins to take or release a lock, or has learned the outcome.
- * In between, and so also after an error, it may hold a lock without knowing
- * it.  Its lease is then renewed only while this member follows the cluster.
+ * May the session hold a lock without knowing it?  That lock must pass on, so
+ * the lease is then renewed only on a condition.
  */
-extern void member_session_in_doubt(bool in_doubt);
+typedef enum SessionDoubt
+{
+	DOUBT_NONE,
+	DOUBT_IN_CALL,				/* it takes or releases a lock; renewed while
+								 * this member follows the cluster */
+	DOUBT_LEAVING				/* the raft worker deletes its key; renewed
+								 * while that reaches the leader */
+} SessionDoubt;
+
+extern void member_set_session_doubt(SessionDoubt doubt);
+
+/*
+ * For a session that waits in a queue: ERROR 57P03 if this member is too far
+ * behind to tell it of its turn.  It then loses its place, but not its lease.
+ * Call it at intervals of a third of the lease's TTL, which is in s.
+ */
+extern void member_refuse_blind_wait(void);
+extern int64 member_session_lease_ttl(void);
 
 /* The id of the session's lease; 0 if there is none, or it may have expired */
 extern int64 member_session_lease_id(void);

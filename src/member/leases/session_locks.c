@@ -33,6 +33,7 @@
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_locks.h"
 #include "member/leases/session_report.h"
+#include "member/leases/stakes.h"
 #include "member/process/sent_write.h"
 #include "member/reports/staleness.h"
 #include "member/requests/client.h"
@@ -218,6 +219,14 @@ session_locks_init(void)
 
 /* ---------- what the session holds ---------- */
 
+static void
+publish_count(void)
+{
+	if (watch.entry != NULL)
+		gauge_set(&watch.entry->nlocks, nlocks);
+	session_set_stake(STAKE_LOCKS, nlocks > 0);
+}
+
 void
 session_locks_watch(LockWatch new_watch)
 {
@@ -270,6 +279,7 @@ session_locks_add(int64 token)
 	if (token == newest_deleted)
 		session_locks_lose(LOSS_KEY_DELETED);
 	end_use();
+	publish_count();
 	session_report(REPORT_TAKEN, token, 0);
 }
 
@@ -286,6 +296,7 @@ session_locks_remove(int64 token)
 	begin_use();
 	*place = tokens[--nlocks];
 	end_use();
+	publish_count();
 	session_report(REPORT_RELEASED, token, 0);
 }
 
@@ -296,6 +307,7 @@ session_locks_forget(void)
 	nlocks = 0;
 	newest_deleted = 0;
 	end_use();
+	publish_count();
 }
 
 int

@@ -39,7 +39,7 @@
 #include "member/leases/keywait.h"
 #include "member/shmem/recent_changes.h"
 #include "member/leases/released.h"
-#include "member/leases/session_keeper.h"
+#include "member/leases/session_places.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
 #include "member/requests/requests.h"
@@ -639,11 +639,13 @@ void
 catchup_install(const struct raft_snap *snap)
 {
 	Incoming   *in = worker->catchup->incoming;
+	List	   *places;
 	MemoryContext old;
 
 	if (in == NULL || !in->complete)
 		elog(ERROR, "no state is there to be installed");
 	Assert(snap->index == in->snap.index && snap->index > worker->applied);
+	places = session_places_list(worker->tree_rel);
 	/* before the state is replaced: the worker may fail after that */
 	requests_overtaken();
 	worker->lsn_written =
@@ -663,7 +665,7 @@ catchup_install(const struct raft_snap *snap)
 	worker->applied = worker->apply_to = snap->index;
 	worker->applied_term = snap->term;
 	released_forget();
-	sessions_note_deletion(NULL, 0, 0);
+	session_places_check(worker->tree_rel, places);
 	publish_store_replaced(store_meta(worker->store)->revision);
 	publish_revision(store_meta(worker->store)->revision, ALL_KEY_GROUPS);
 	keywait_start();

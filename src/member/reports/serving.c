@@ -114,6 +114,13 @@ member_serving(void)
 	return LAPSE_BEHIND;
 }
 
+/* Unlike LAPSE_BEHIND, this lasts through an ordinary election */
+bool
+member_reaches_leader(void)
+{
+	return !is_older(get_times().confirmed, SERVES_FOR_MS);
+}
+
 const char *
 serving_describe(Serving lapse)
 {
@@ -134,7 +141,7 @@ member_fails_renewals(ClockTime unanswered_since)
 	if (member_lacks_leader(setting_election_timeout))
 		return true;
 	return clock_exceeds(unanswered_since, clock_now(), ELECTION_OVER_MS) &&
-		is_older(get_times().applied, ELECTION_OVER_MS);
+		is_older(get_times().confirmed, ELECTION_OVER_MS);
 }
 
 /* A member that has not served yet has had no lapse */

@@ -38,6 +38,12 @@ serving_is_lapse(Serving serving)
 
 extern Serving member_serving(void);
 
+/*
+ * Do this member's commands and questions get to a leader, however far behind
+ * its state is?  Then its lapse must cost no client a lease.
+ */
+extern bool member_reaches_leader(void);
+
 /* The cause of a lapse, as a sentence */
 extern const char *serving_describe(Serving lapse);
 

@@ -100,10 +100,11 @@ typedef enum QuestionKind
 	QUESTION_ROLL_CALL = 8,
 	QUESTION_HOLD_ROWS = 9,
 	QUESTION_RENEW_ROWS = 10,
-	QUESTION_RECLAIM_ROWS = 11
+	QUESTION_RECLAIM_ROWS = 11,
+	QUESTION_UNCHANGED = 12
 } QuestionKind;
 
-#define QUESTION_KINDS			(QUESTION_RECLAIM_ROWS + 1)
+#define QUESTION_KINDS			(QUESTION_UNCHANGED + 1)
 
 /*
  * Largest question or answer; small, since heartbeats use the same connection.

@@ -11,6 +11,9 @@
  * The cause can be a stalled disk, which may have the server's log too.  So
  * nobody logs these ends during the lapse, and the watchdog does so afterwards.
  *
+ * A member that is only behind still renews leases.  It spares the sessions
+ * that would lose something, or anybody's bulk load could take their locks.
+ *
  * If all members lapse, the sessions lose nothing that they could have used, and
  * their next logins are refused before they cost a session.
  *
@@ -31,6 +34,7 @@
 #include "storage/shmem.h"
 
 #include "lockfree/gauge.h"
+#include "member/leases/stakes.h"
 #include "member/reports/serving.h"
 #include "member/upkeep/lapse_sessions.h"
 #include "settings/settings.h"
@@ -94,6 +98,7 @@ lapse_sessions_end(void)
 {
 	static Serving cause = SERVING; /* of ends that are not logged yet */
 	Serving		serving = member_serving();
+	bool		renews = member_reaches_leader();
 
 	if (serving == SERVING && cause != SERVING)
 	{
@@ -109,7 +114,9 @@ lapse_sessions_end(void)
 	{
 		pid_t		pid = (pid_t) gauge_get(&pids[i]);
 
-		if (pid != 0 && kill(pid, SIGTERM) == 0)
+		if (pid == 0 || (renews && session_has_stakes(i)))
+			continue;
+		if (kill(pid, SIGTERM) == 0)
 			cause = serving;
 	}
 }

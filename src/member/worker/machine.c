@@ -38,6 +38,7 @@
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
 #include "member/leases/session_keeper.h"
+#include "member/leases/unchanged.h"
 #include "member/network/network.h"
 #include "member/lineage/search.h"
 #include "member/links/peers.h"
@@ -102,7 +103,8 @@ static const QuestionType question_types[QUESTION_KINDS] = {
 		.asked = row_lock_keeper_note
 	},
 	[QUESTION_RENEW_ROWS] = {.handler = row_lock_queue_renew},
-	[QUESTION_RECLAIM_ROWS] = {.handler = row_lock_queue_reclaim}
+	[QUESTION_RECLAIM_ROWS] = {.handler = row_lock_queue_reclaim},
+	[QUESTION_UNCHANGED] = {.confirm = true, .handler = unchanged_answer}
 };
 
 static const PeerCallbacks link_callbacks = {

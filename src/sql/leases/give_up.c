@@ -110,7 +110,7 @@ carry_out(void)
 			do_without_command(item);
 		answers = answers && member_try_await_detached(AWAIT_MS);
 		if (!answers && item->kind == SESSION_KEY)
-			member_session_in_doubt(true);
+			member_set_session_doubt(DOUBT_LEAVING);
 	}
 	MemoryContextReset(context);
 }

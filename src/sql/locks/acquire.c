@@ -33,6 +33,7 @@
 #include "sql/locks/leased.h"
 #include "sql/sql.h"
 #include "proxy/proxy.h"
+#include "member/leases/unchanged.h"
 #include "member/member.h"
 #include "util/reason.h"
 
@@ -62,7 +63,8 @@ renew_place(Contender *place, int64 ttl, bool shorten)
 	if (ttl == 0 || ttl == granted || (ttl < granted && !shorten))
 	{
 		place->ttl = granted;
-		member_read_barrier(-1);
+		if (!member_keys_are_unchanged(&place->key, 1))
+			member_read_barrier(-1);
 		return queue_known_token(place->key) == place->token;
 	}
 	place->renewed = clock_now();

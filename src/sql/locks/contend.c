@@ -109,7 +109,10 @@ static bool
 lease_lost(Contender *place)
 {
 	if (place->ttl == 0)
+	{
+		member_refuse_blind_wait();
 		return member_session_lease_lost();
+	}
 	place->renewed = clock_now();
 	return member_lease_keepalive(place->lease) <= 0;
 }
@@ -122,17 +125,15 @@ static bool
 sleep_in_queue(Driver *driver)
 {
 	Contender  *place = driver->place;
-	long		check_ms = CHECK_MS;
+	int64		ttl = place->ttl != 0 ? place->ttl : member_session_lease_ttl();
+	long		check_ms = ttl != 0 ? Min(CHECK_MS, ttl * 1000 / 3) : CHECK_MS;
 	long		since_look = 0;
 
 	if (driver->commit)
 		procedure_commit();
 	give_up_refuse_queue(place->prefix);
 	if (place->ttl != 0)
-	{
-		check_ms = Min(check_ms, place->ttl * 1000 / 3);
 		client_watch_wait(true);
-	}
 	while (since_look < LOOK_ANYWAY_MS)
 	{
 		long		left = left_until(driver->deadline);
@@ -264,7 +265,7 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 	quorum__command__init(&driver.space.write.command);
 	running = &driver;
 	if (place->ttl == 0)
-		member_session_in_doubt(true);
+		member_set_session_doubt(DOUBT_IN_CALL);
 	PG_TRY();
 	{
 		step = drive(&driver);
@@ -275,12 +276,14 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 			geterrcode() == ERRCODE_CANNOT_CONNECT_NOW)
 			(void) contender_executed(place, NULL);
 		stop(&driver);
+		if (place->ttl == 0)
+			member_set_session_doubt(DOUBT_LEAVING);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
 	stop(&driver);
 	if (place->ttl == 0)
-		member_session_in_doubt(false);
+		member_set_session_doubt(DOUBT_NONE);
 	if (step == CONTENDER_HELD)
 		give_up_take_back(place);
 	return step;

@@ -90,19 +90,20 @@ delete_place(const Contender *place)
 
 	request.key = place->key;
 	held_remove(place);
-	member_session_in_doubt(true);
+	member_set_session_doubt(DOUBT_IN_CALL);
 	PG_TRY();
 	{
 		result = sql_try_execute(sql_command(&request.base));
 	}
 	PG_CATCH();
 	{
+		member_set_session_doubt(DOUBT_LEAVING);
 		if (place->token != 0)
 			rethrow_given_up(place, context);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	member_session_in_doubt(false);
+	member_set_session_doubt(DOUBT_NONE);
 
 	/* after a refusal, as for lack of permission, the session keeps the lock */
 	if (result->error != STORE_OK && place->token != 0)

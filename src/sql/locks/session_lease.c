@@ -18,6 +18,7 @@
 #include "member/leases/session_keeper.h"
 #include "member/leases/session_locks.h"
 #include "member/leases/session_report.h"
+#include "member/leases/stakes.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
@@ -161,7 +162,7 @@ adopt(Adoption *adoption)
  * session_lease(ttl): the id of the session's lease, which is granted first if
  * the session has none.  NULL if an adoption has failed.
  */
-SQL_FUNCTION(quorum_session_lease)
+PROXY_FUNCTION(static, session_lease)
 {
 	const char *text = session_lease_to_adopt();
 	Adoption	adoption;
@@ -180,4 +181,15 @@ SQL_FUNCTION(quorum_session_lease)
 	session_report(REPORT_LOST, loss, 0);
 	(void) member_end_session_lease();
 	PG_RETURN_NULL();
+}
+
+/* In a member's other databases, too, the client's own session has the stake */
+PG_FUNCTION_INFO_V1(quorum_session_lease);
+Datum
+quorum_session_lease(PG_FUNCTION_ARGS)
+{
+	Datum		id = session_lease(fcinfo);
+
+	session_set_stake(STAKE_LEASE, !fcinfo->isnull);
+	return id;
 }

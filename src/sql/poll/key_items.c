@@ -18,6 +18,7 @@
 
 #include "utils/memutils.h"
 
+#include "member/leases/unchanged.h"
 #include "member/member.h"
 #include "settings/prefix.h"
 #include "sql/locks/leased.h"
@@ -239,6 +240,26 @@ key_items_renew(Poll *poll)
 		leases[i] = ((PolledKey *) list_nth(keys, i))->lease;
 	was_barrier = member_lease_keepalive_many(leases, nkeys, ttls);
 	polled_renewed(&poll->polled, keys, ttls, was_barrier);
+}
+
+bool
+key_items_need_no_barrier(const Poll *poll)
+{
+	int			n = poll->nitems;
+	ProtobufCBinaryData *keys;
+
+	if (n == 0 || n != list_length(poll->polled.keys))
+		return false;
+	keys = palloc(n * sizeof(*keys));
+	for (int i = 0; i < n; i++)
+	{
+		const PolledKey *key = list_nth(poll->polled.keys, i);
+
+		if (!polled_is_only_renewed(key))
+			return false;
+		keys[i] = key->key;
+	}
+	return member_keys_are_unchanged(keys, n);
 }
 
 /* ---------- commands ---------- */

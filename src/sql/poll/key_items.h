@@ -39,6 +39,12 @@ extern void key_items_write(Poll *poll);
 extern void key_items_renew(Poll *poll);
 
 /*
+ * Are all items renewals that this member can answer although it is behind?
+ * Waits for the leader too.
+ */
+extern bool key_items_need_no_barrier(const Poll *poll);
+
+/*
  * PollItemStep: answer the item from poll->source, and add a waiter to
  * poll->awaited.  To be called in the order of queue, capacity and token.
  */

@@ -39,6 +39,16 @@ pass_read_barrier(Poll *poll)
 	polled_barrier_passed(&poll->polled);
 }
 
+/* LeaderStep: the last before the answers */
+static void
+prepare_answers(Poll *poll)
+{
+	if (key_items_need_no_barrier(poll))
+		polled_barrier_passed(&poll->polled);
+	else
+		pass_read_barrier(poll);
+}
+
 static bool
 ensure_up_to_date(Poll *poll)
 {
@@ -238,7 +248,7 @@ poll_serve_items(Poll *poll)
 		if (phase == POLLED_RENEW)
 			leader_answered = leader_wait_short(poll, key_items_renew);
 		else if (phase == POLLED_BARRIER)
-			leader_answered = leader_wait_short(poll, pass_read_barrier);
+			leader_answered = leader_wait_short(poll, prepare_answers);
 		else
 			leader_answered = write_keys(poll);
 		if (!leader_answered)
