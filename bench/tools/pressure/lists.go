@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"log"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -73,27 +72,17 @@ func lists() {
 
 // puts is the client beside the lists.
 func puts() {
-	client := connect()
-	var mutex sync.Mutex
-	var times []time.Duration
-	var failed int
-	steadily(begin(), putRate, func(number int, due time.Time) {
-		err := put(background, client, number, putBytes, due)
-		took := time.Since(due)
-		mutex.Lock()
-		defer mutex.Unlock()
-		if err != nil {
-			failed++
-			took = max(took, *timeout) // a quick refusal must not look good
-		}
-		times = append(times, took)
+	api := openAPI(1, fastLine)
+	running := begin()
+	began := time.Now()
+	probe := startProbe(putRate, func(ctx context.Context, number int) error {
+		return api.put(ctx, randomText(putBytes), putKey(number))
 	})
-	if len(times) == 0 {
-		log.Fatal("no put was due")
-	}
-	slices.Sort(times)
-	figure("puts", len(times))
-	figure("puts that failed", failed)
-	figure("puts, p50, ms", 1000*times[(len(times)-1)/2].Seconds())
-	figure("puts, p99, ms", 1000*times[(len(times)-1)*99/100].Seconds())
+	<-running.Done()
+	probe.stop()
+	all := since(began)
+	figure("puts", len(probe.during(all)))
+	figure("puts that failed", probe.failed())
+	figure("puts, p50, ms", milliseconds(probe.percentile(50, all)))
+	figure("puts, p99, ms", milliseconds(probe.percentile(99, all)))
 }

@@ -1,13 +1,12 @@
 // The clients of bench/pressure; bench/README.md has the method.
 //
 // A client prints "ready", begins with a line of input, and prints its figures and "done".
-// A second line, or the end of the input, stops it.
+// Further lines take it from one phase to the next, or stop it.
 package main
 
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"flag"
 	"fmt"
@@ -24,19 +23,25 @@ import (
 )
 
 var (
-	role     = flag.String("role", "", "lists, puts, ranges, overload or leases")
+	role     = flag.String("role", "", "lists, puts, ranges, overload, leases, modest, holder or greedy")
 	url      = flag.String("url", "", "of the member")
+	user     = flag.String("user", "", "NAME:PASSWORD in etcd's API; by default none")
+	conninfo = flag.String("sql", "", "the connection string of the member, for a client that uses SQL")
+	ttl      = flag.Duration("ttl", 10*time.Second, "of the locks and leases that are kept")
+	limit    = flag.Duration("limit", 30*time.Second, "of the wait until calls are normal again")
 	keys     = flag.Int("keys", 0, "in the store")
 	duration = flag.Duration("time", 5*time.Second, "of a measurement")
 	timeout  = flag.Duration("timeout", 5*time.Second, "of a call; the default is that of etcdctl")
 
 	background = context.Background()
+	input      = bufio.NewReader(os.Stdin)
 )
 
 func main() {
 	flag.Parse()
 	roles := map[string]func(){
 		"lists": lists, "puts": puts, "ranges": ranges, "overload": overload, "leases": leases,
+		"modest": modest, "holder": holder, "greedy": greedy,
 	}
 	if roles[*role] == nil || *url == "" {
 		log.Fatal("a role and the URL of a member are required")
@@ -60,6 +65,7 @@ func must[T any](value T, err error) T {
 // connect returns a client with a connection of its own, which has been used once.
 func connect(options ...grpc.DialOption) *etcd.Client {
 	config := etcd.Config{Endpoints: []string{*url}, Logger: zap.NewNop(), DialOptions: options}
+	config.Username, config.Password, _ = strings.Cut(*user, ":")
 	if strings.HasPrefix(*url, "https:") {
 		config.TLS = &tls.Config{InsecureSkipVerify: true}
 	}
@@ -70,18 +76,22 @@ func connect(options ...grpc.DialOption) *etcd.Client {
 	return client
 }
 
-func connectMany(count int) (clients []*etcd.Client) {
+func connectMany(count int, options ...grpc.DialOption) (clients []*etcd.Client) {
 	for range count {
-		clients = append(clients, connect())
+		clients = append(clients, connect(options...))
 	}
 	return clients
 }
 
+// await says how far the client is, and waits for a line of input.
+func await(state string) {
+	fmt.Println(state)
+	must(input.ReadString('\n'))
+}
+
 // begin waits for the first line of input.  The context ends with the second.
 func begin() context.Context {
-	fmt.Println("ready")
-	input := bufio.NewReader(os.Stdin)
-	must(input.ReadString('\n'))
+	await("ready")
 	running, stop := context.WithCancel(background)
 	go func() {
 		defer stop()
@@ -103,16 +113,8 @@ func steadily(running context.Context, rate float64, call func(number int, due t
 	calls.Wait()
 }
 
-// put writes random bytes to one of 1,000 keys.  Its timeout counts from the given moment.
-func put(parent context.Context, client *etcd.Client, number, bytes int, due time.Time) error {
-	ctx, cancel := context.WithDeadline(parent, due.Add(*timeout))
-	defer cancel()
-	value := make([]byte, bytes)
-	must(rand.Read(value))
-	_, err := client.Put(ctx, fmt.Sprint("put/", number%1000), string(value))
-	failures.note(err)
-	return err
-}
+// putKey is one of the 1,000 keys that single puts write.
+func putKey(number int) string { return fmt.Sprint("put/", number%1000) }
 
 func figure(name string, value any) { fmt.Printf("figure %s\t%v\n", name, value) }
 

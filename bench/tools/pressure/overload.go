@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"flag"
 	"log"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,72 +13,116 @@ import (
 )
 
 const (
-	writers    = 20
 	valueBytes = 1000
+	batchKeys  = 100
 	factor     = 10
 
 	// For the measurement of the capacity
-	inFlight     = 200
 	warmUp       = time.Second
-	capacityTime = 4 * time.Second
+	capacityTime = 3 * time.Second
 
-	holders    = 10
-	ttlSeconds = 10
+	// The calls a second that show when the member is back to normal
+	probeRate = 10
+
+	holders = 10
 )
 
-// measureCapacity returns the puts a second of callers that wait for their answers.
-func measureCapacity(clients []*etcd.Client) float64 {
-	var calls sync.WaitGroup
-	var next, succeeded atomic.Int64
-	var stopped atomic.Bool
-	for caller := range inFlight {
-		calls.Go(func() {
-			for !stopped.Load() {
-				number := int(next.Add(1))
-				if put(background, clients[caller%writers], number, valueBytes, time.Now()) == nil {
-					succeeded.Add(1)
-				}
-			}
-		})
+var (
+	work     = flag.String("work", "puts", "of the overload: puts, batches or scans")
+	callers  = flag.Int("callers", 200, "that measure the capacity")
+	sessions = flag.Int("sessions", math.MaxInt, "the most calls of the overload at a time")
+)
+
+// prepareWork returns one call of the overload.
+func prepareWork(door door) func(ctx context.Context, number int) error {
+	switch *work {
+	case "puts":
+		return func(ctx context.Context, number int) error {
+			return door.put(ctx, randomText(valueBytes), putKey(number))
+		}
+	case "batches":
+		return func(ctx context.Context, _ int) error {
+			return door.put(ctx, randomText(smallBytes), newKeys("batches/", batchKeys)...)
+		}
+	case "scans":
+		provide("sorted/", rangeKeys, smallBytes)
+		return func(ctx context.Context, _ int) error {
+			_, err := door.list(ctx, "sorted/", sorted)
+			return err
+		}
 	}
-	time.Sleep(warmUp)
-	began := time.Now()
-	succeeded.Store(0)
-	time.Sleep(capacityTime)
-	capacity := float64(succeeded.Load()) / time.Since(began).Seconds()
-	stopped.Store(true)
-	calls.Wait()
-	if capacity == 0 {
-		log.Fatal("no put has succeeded")
-	}
-	return capacity
+	log.Fatalf("there is no work %q", *work)
+	return nil
 }
 
-func overload() {
-	clients := connectMany(writers)
-	capacity := measureCapacity(clients)
-	begin()
+// inTime tells whether a call succeeds within its timeout, which counts from the given moment.
+type inTime func(parent context.Context, number int, due time.Time) bool
 
+// measureCapacity returns the calls a second of callers that wait for their answers.
+func measureCapacity(call inTime) float64 {
+	var next, succeeded atomic.Int64
+	from := time.Now().Add(warmUp)
+	to := from.Add(capacityTime)
+	together(*callers, func(int) {
+		for time.Now().Before(to) {
+			if call(background, int(next.Add(1)), time.Now()) && time.Now().After(from) && time.Now().Before(to) {
+				succeeded.Add(1)
+			}
+		}
+	})
+	if succeeded.Load() == 0 {
+		log.Fatal("no call has succeeded")
+	}
+	return float64(succeeded.Load()) / capacityTime.Seconds()
+}
+
+// offer starts calls at a rate, and gives up those that are left at the end.  It returns how many it
+// has started and how many have succeeded, each a second.  A call that finds no idle session is not made.
+func offer(rate float64, call inTime) (float64, float64) {
 	// Until the first timeout has passed, even a member that only queues would look good.
 	countedFrom := time.Now().Add(*timeout)
 	running, stop := context.WithCancel(background)
 	time.AfterFunc(*duration, stop)
-	var offered, succeeded atomic.Int64
-	steadily(running, factor*capacity, func(number int, due time.Time) {
-		if running.Err() != nil || time.Since(due) >= *timeout {
+	var offered, succeeded, inFlight atomic.Int64
+	steadily(running, rate, func(number int, due time.Time) {
+		defer inFlight.Add(-1)
+		if inFlight.Add(1) > int64(*sessions) || running.Err() != nil || time.Since(due) >= *timeout {
 			return
 		}
 		offered.Add(1)
-		err := put(running, clients[number%writers], number, valueBytes, due)
-		if err == nil && time.Now().After(countedFrom) {
+		if call(running, number, due) && time.Now().After(countedFrom) {
 			succeeded.Add(1)
 		}
 	})
-	rate := float64(succeeded.Load()) / (*duration - *timeout).Seconds()
+	return float64(offered.Load()) / duration.Seconds(), float64(succeeded.Load()) / (*duration - *timeout).Seconds()
+}
+
+// overload prints "measured" when it knows the capacity, and goes on with a line of input.
+func overload() {
+	oneCall := prepareWork(openDoor(*sessions, fastLine))
+	call := func(parent context.Context, number int, due time.Time) bool {
+		ctx, cancel := context.WithDeadline(parent, due.Add(*timeout))
+		defer cancel()
+		err := oneCall(ctx, number)
+		failures.note(err)
+		return err == nil
+	}
+	await("ready")
+	before := startProbe(probeRate, oneCall)
+	atRest := rest()
+	before.stop()
+	capacity := measureCapacity(call)
+
+	await("measured")
+	offered, succeeded := offer(factor*capacity, call)
+	ended := time.Now()
+	after := startProbe(probeRate, oneCall)
+	becameNormal := after.awaitNormal(before.percentile(99, atRest), ended)
 	figure("capacity, a second", capacity)
-	figure("succeeded, a second", rate)
-	figure("succeeded, % of the capacity", 100*rate/capacity)
-	figure("offered, a second", float64(offered.Load())/duration.Seconds())
+	figure("succeeded, a second", succeeded)
+	figure("succeeded, % of the capacity", 100*succeeded/capacity)
+	figure("offered, times the capacity", offered/capacity)
+	figure("back to normal, s", becameNormal.Seconds())
 }
 
 // hold lets the client renew a lease until the context ends.  It fails if the client gives the
@@ -88,7 +134,7 @@ func hold(running context.Context, client *etcd.Client, lease etcd.LeaseID) bool
 		log.Print("the client has given up a lease")
 		return false
 	}
-	ctx, cancel := context.WithTimeout(background, ttlSeconds*time.Second)
+	ctx, cancel := context.WithTimeout(background, *ttl)
 	defer cancel()
 	_, err := client.KeepAliveOnce(ctx, lease)
 	failures.note(err)
@@ -102,7 +148,7 @@ func leases() {
 	var lost atomic.Int32
 	for _, client := range clients {
 		calls.Go(func() {
-			lease := must(client.Grant(running, ttlSeconds))
+			lease := must(client.Grant(running, int64(ttl.Seconds())))
 			if !hold(running, client, lease.ID) {
 				lost.Add(1)
 			}

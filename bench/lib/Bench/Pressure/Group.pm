@@ -11,6 +11,7 @@ use strict;
 use warnings;
 use Bench::Common qw(file_content write_file wait_until);
 use File::Basename 'dirname';
+use File::Temp 'tempdir';
 use List::Util qw(first sum0);
 
 use constant TOP => '/sys/fs/cgroup';
@@ -24,7 +25,21 @@ my @groups;
 END
 {
 	local $? = $?;
-	$_->remove for @groups;
+	remove_all();
+}
+
+sub remove_all
+{
+	$_->remove for splice(@groups);
+	return;
+}
+
+# Why no group with this controller can be made here, or undef.
+sub obstacle
+{
+	my ($controller) = @_;
+	return if eval { __PACKAGE__->new('trial', controller => $controller); remove_all(); 1 };
+	return $@ =~ s/\n//r;
 }
 
 # The folder in which a new group gets this controller.  In version 2, a group that has processes
@@ -55,8 +70,11 @@ sub parent_for
 sub new
 {
 	my ($class, $name, %args) = @_;
-	my $folder = parent_for($args{controller} // 'memory') . "/pg_quorum-bench-$$-$name";
-	mkdir($folder) or die "could not create $folder: $!\n";
+
+	# Tests have namespaces of their own, so a process id would not be unique.
+	my $folder =
+	  tempdir("pg_quorum-bench-$name-XXXXXX", DIR => parent_for($args{controller} // 'memory'));
+	chmod(0755, $folder) or die "could not open $folder to the members: $!\n";
 	my $self = bless { folder => $folder }, $class;
 	push @groups, $self;
 	$self->limit_memory($args{bytes}) if $args{bytes};
@@ -76,11 +94,11 @@ sub limit_memory
 	return;
 }
 
-# This needs the controller "cpu".
+# This needs the controller "cpu".  0 ends the limit.
 sub limit_cores
 {
 	my ($self, $cores) = @_;
-	my $quota = int($cores * PERIOD);
+	my $quota = int($cores * PERIOD) || ($is_unified ? 'max' : -1);
 	return $self->put('cpu.max', "$quota " . PERIOD) if $is_unified;
 	$self->put('cpu.cfs_period_us', PERIOD);
 	$self->put('cpu.cfs_quota_us', $quota);

@@ -91,7 +91,7 @@ sub figures
 
 sub at_once
 {
-	my (@sides) = @_;
+	my (undef, @sides) = @_;
 	my @runs = map { start_clients($_) } @sides;
 	$_->send_line('begin') for map { @$_{qw(writer lister)} } @runs;
 	my $have_all_ended = sub {
@@ -105,8 +105,8 @@ sub at_once
 
 sub one_after_another
 {
-	my (@sides) = @_;
-	return map { at_once($_) } @sides;
+	my ($seed, @sides) = @_;
+	return map { at_once($seed, $_) } @sides;
 }
 
 1;

@@ -1,4 +1,4 @@
-# Bench::Pressure::Overload - the rows that offer ten times the writes that members can take.
+# Bench::Pressure::Overload - the rows that offer ten times the calls that members can take.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -9,68 +9,80 @@ package Bench::Pressure::Overload;
 
 use strict;
 use warnings;
-use List::Util qw(max pairvalues sum0);
+use List::Util qw(min pairvalues sum0);
 
-use constant { MEGABITS => 10, CORES => 0.1, SECONDS => 15 };
+use constant { MEGABITS => 10, CORES => 0.1 };
+
+# The most sessions of an overload in SQL, and the connections that it leaves to others
+use constant { SESSIONS => 400, SPARE_CONNECTIONS => 40 };
 
 # Both products have this counter.
 use constant PUTS_STARTED => 'grpc_server_started_total\{[^}]*"Put"[^}]*\}';
 
 sub rows
 {
-	my %both = (measure => \&one_after_another, fresh => 1);
+	my $narrow = sub { my ($host, $is_on) = @_; $host->limit_bandwidth($is_on * MEGABITS) };
+	my $throttle = sub { my ($host, $is_on) = @_; $host->group->limit_cores($is_on * CORES) };
+	my %throttled = (group => { controller => 'cpu' }, cluster => 'shared');
+	my %load = (limit => $throttle, seconds => 9);
+	my %batches = (%load, work => 'batches', callers => 16);
 	return (
-		overload => { %both, prepare => \&narrow_links },
-		throttled => { %both, prepare => \&throttle, group => { controller => 'cpu' } });
+		overload =>
+		  { measure => in_turn(limit => $narrow, seconds => 15, work => 'puts'), fresh => 1 },
+		throttled => { %throttled, measure => in_turn(%load, work => 'puts') },
+		throttled_batches => { %throttled, measure => in_turn(%batches) },
+		throttled_scans => { %throttled, measure => in_turn(%load, work => 'scans', callers => 8) },
+		throttled_sql => { %throttled, measure => in_turn(%batches, uses_sql => 1) });
 }
 
-sub narrow_links
+sub in_turn
 {
-	my ($side) = @_;
-	$_->limit_bandwidth(MEGABITS) for $side->cluster->hosts;
-	return;
+	my (%load) = @_;
+	return sub {
+		my (undef, @sides) = @_;
+		return map { $load{uses_sql} && !$_->has_sql ? [] : measure($_, %load) } @sides;
+	};
 }
 
-sub throttle
+sub start_callers
 {
-	my ($side) = @_;
-	$_->group->limit_cores(CORES) for $side->cluster->hosts;
-	return;
+	my ($side, $leader, %load) = @_;
+	my %flag = (work => $load{work}, time => "$load{seconds}s", callers => $load{callers} // 200);
+	if ($load{uses_sql})
+	{
+		my $sessions = min(SESSIONS, $leader->sql('SHOW max_connections') - SPARE_CONNECTIONS);
+		%flag = (%flag, $side->access($leader), sessions => $sessions);
+	}
+	return $side->client($leader, 'overload', %flag, limit => '15s');
 }
 
 sub measure
 {
-	my ($side) = @_;
+	my ($side, %load) = @_;
 	my $cluster = $side->cluster;
+	$side->require_names(1);
 	my ($term, $leader) = $cluster->settle;
-	my @holders = map { $side->client($_, 'leases') } $cluster->hosts;
+	my @holders = map { $side->client($_, 'leases', ttl => '5s') } $cluster->hosts;
+	my $callers = start_callers($side, $leader, %load);
 	$_->send_line('begin') for @holders;
+	$load{limit}->($_, 1) for $cluster->hosts;
 
-	my $writer = $side->client($leader, 'overload', time => SECONDS . 's');
+	$side->advance($callers, 'measured');
 	my $before = $cluster->metric($leader, PUTS_STARTED);
-	$writer->send_line('begin');
-	$writer->hear(qr/^done$/m);
+	$side->advance($callers, 'done');
+	$load{limit}->($_, 0) for $cluster->hosts;
 	my $arrived = $cluster->metric($leader, PUTS_STARTED) - $before;
 	$_->send_line('stop') for @holders;
 
-	my @figures = $side->figures($writer);
+	my @figures = $side->figures($callers);
+	push @figures, 'seen by the member, a second' => $arrived / $load{seconds}
+	  if $load{work} eq 'puts';
 	my $lost = sum0(pairvalues(map { $side->figures($_) } @holders));
-	my $last_term = max(map { $cluster->status($_, 60)->{raftTerm} } $cluster->hosts);
+	my ($last_term) = $cluster->settle;
 
 	# What the members still have to do must not disturb the other side.
-	$_->power_cut for $cluster->hosts;
-	return [
-		@figures,
-		'seen by the member, a second' => $arrived / SECONDS,
-		'leases lost' => $lost,
-		'elections' => $last_term - $term
-	];
-}
-
-sub one_after_another
-{
-	my (@sides) = @_;
-	return map { measure($_) } @sides;
+	$side->await_rest;
+	return [ @figures, 'leases lost' => $lost, 'elections' => $last_term - $term ];
 }
 
 1;

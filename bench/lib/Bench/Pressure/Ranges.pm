@@ -32,7 +32,7 @@ sub measure
 
 sub one_after_another
 {
-	my (@sides) = @_;
+	my (undef, @sides) = @_;
 	return map { measure($_) } @sides;
 }
 

@@ -19,6 +19,8 @@ use Hosts::Job;
 # Members are at rest if together they use less than this share of a core.
 use constant AT_REST => 0.1;
 
+use constant { PASSWORD => 'only-for-this-benchmark', ERRORS => '/var/log/clients.log' };
+
 # Each member is made and started in a control group with these options.
 sub start
 {
@@ -71,7 +73,12 @@ sub fill
 	my @command = (tool('grpcload'), qw(--workload fill_scattered --clients 16));
 	push @command, '--port', Bench::OnHosts::PORT, '--keys', $keys, '--size', $bytes;
 	$self->finish(start_beside($self->leader, @command));
+	return $self->await_rest;
+}
 
+sub await_rest
+{
+	my ($self) = @_;
 	my $usage = $self->usage;
 	my $from = $usage->sample_now;
 	wait_until(
@@ -86,16 +93,76 @@ sub fill
 	return;
 }
 
+sub has_sql { my ($self) = @_; return $self->product eq 'pg_quorum' }
+
+# Close the cluster as "create" leaves it, or open it.  etcd stays open: names give its clients nothing.
+sub require_names
+{
+	my ($self, $has_names) = @_;
+	return if !$self->has_sql;
+	$self->leader->sql($has_names ? 'SELECT quorum.auth_close()' : 'SELECT quorum.auth_disable()');
+	return;
+}
+
+sub add_role
+{
+	my ($self, $name) = @_;
+	return if $self->{roles}{$name}++;
+	$self->leader->must([ qw(pg_quorum role), $name, '--password' ], stdin => PASSWORD . "\n");
+	for my $host ($self->cluster->hosts)
+	{
+		wait_until(
+			120,
+			"the role $name",
+			sub { $host->sql("SELECT 1 FROM pg_roles WHERE rolname = '$name'") });
+	}
+	return;
+}
+
+# The flags with which an application calls the member on a host.  All without a name share a role in SQL.
+sub access
+{
+	my ($self, $host, $name) = @_;
+	return if !$self->has_sql;
+	my $role = $name // 'everybody';
+	$self->add_role($role);
+	my $conninfo = join(' ',
+		'host=127.0.0.1 dbname=postgres sslmode=require',
+		"port=${\$host->port} user=$role password=${\PASSWORD}",
+		"options='-c pg_quorum.require_leader=always'");
+	return (sql => $conninfo, defined $name ? (user => "$name:" . PASSWORD) : ());
+}
+
 # Start a client of tools/pressure on a host, by default for the member there.  Returns its job
-# when it is ready.  It begins with a line of input.
+# when it is ready.  It begins with a line of input.  A flag with a list of values is repeated.
 sub client
 {
 	my ($self, $host, $role, %flag) = @_;
 	$flag{url} //= 'http://' . Bench::OnHosts::ENDPOINT;
-	my @flags = map { "-$_=$flag{$_}" } sort keys %flag;
+	my @flags;
+	for my $name (sort keys %flag)
+	{
+		push @flags, map { "-$name=$_" } ref $flag{$name} ? @{ $flag{$name} } : $flag{$name};
+	}
 	my $job = start_beside($host, $self->option('clients'), "-role=$role", @flags);
-	$job->hear(qr/^ready$/m, 120) or $self->finish($job);
+	$self->await($job, 'ready');
 	return $job;
+}
+
+# Wait until a client prints this word.
+sub await
+{
+	my ($self, $job, $word) = @_;
+	$job->hear(qr/^$word$/m, 300) or $self->finish($job);
+	return;
+}
+
+# Let a client go on until then.
+sub advance
+{
+	my ($self, $job, $word) = @_;
+	$job->send_line('go on');
+	return $self->await($job, $word);
 }
 
 sub is_done { my ($job) = @_; return !$job->is_running || $job->output =~ /^done$/m }
@@ -105,8 +172,10 @@ sub figures
 {
 	my ($self, $job) = @_;
 	$self->finish($job);
-	($self->cluster->hosts)[0]->append_file('/var/log/clients.log', $job->errors);
+	($self->cluster->hosts)[0]->append_file(ERRORS, $job->errors);
 	return $job->output =~ /^figure (.*)\t(.*)$/mg;
 }
+
+sub errors { my ($self) = @_; return ($self->cluster->hosts)[0]->read_file(ERRORS) }
 
 1;
