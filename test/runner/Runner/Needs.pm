@@ -152,6 +152,7 @@ my %NEEDS = (
 	'go-client' => client_programs('clients/go'),
 	'java-client' => client_programs('clients/java'),
 	'node-client' => client_programs('clients/node'),
+	'pressure-client' => client_programs('clients/pressure'),
 	'rust-client' => client_programs('clients/rust', 'protoc'),
 	pools => client_programs('clients/pools', 'activerecord'),
 	console => client_programs('clients/console', 'browser'),
