@@ -190,7 +190,8 @@ in_flight_applied(const uint64 *numbers, int n, int nentries)
 
 /*
  * A command that is refused or lost comes back to the queue.  Nothing tells of
- * one whose client has gone, or that a snapshot may include.
+ * one whose client has gone, or that a snapshot may include.  And a client may
+ * wait for minutes for a receipt that does not come, which the others must not.
  */
 static bool
 is_lost(const Flight *flight)
@@ -208,7 +209,8 @@ is_lost(const Flight *flight)
 	}
 	if (!clock_exceeds(flight->admitted_at, clock_now(), setting_election_timeout))
 		return false;
-	if (slot_begin_filling(flight->number) != NULL)
+	if (!clock_exceeds(flight->admitted_at, clock_now(), DEFAULT_REQUEST_TIMEOUT) &&
+		slot_begin_filling(flight->number) != NULL)
 	{
 		is_awaited = (slot->term & TERM_OVERTAKEN) == 0;
 		slot_set(slot, SLOT_PROPOSED);
