@@ -121,9 +121,20 @@ member_min_lease_ttl(void)
 	return ((int64) setting_election_timeout * 3 / 2 + 999) / 1000;
 }
 
-/* Most parsers of JSON would round an id of more bits to that of no lease. */
+/*
+ * Most parsers of JSON would round an id of more bits to that of no lease.  To
+ * draw many random numbers at once costs hardly more than to draw one.
+ */
 int64
 member_new_lease_id(void)
 {
-	return 1 + (int64) (world_random_number() % MAX_EXACT_DOUBLE);
+	static uint64 drawn[32];
+	static int	left = 0;
+
+	if (left == 0)
+	{
+		world_random(drawn, sizeof(drawn));
+		left = lengthof(drawn);
+	}
+	return 1 + (int64) (drawn[--left] % MAX_EXACT_DOUBLE);
 }
