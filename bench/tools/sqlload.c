@@ -49,6 +49,8 @@ typedef struct Session
 } Session;
 
 #define GRANT	"SELECT quorum.lease_grant(86400::bigint)"
+#define INSERT	"INSERT INTO leases (ttl, expires) " \
+	"VALUES ('24 hours', now() + '24 hours') RETURNING id"
 
 static const Workload workloads[] = {
 	{"select", NOTHING, {"SELECT 1"}, NULL},
@@ -57,6 +59,10 @@ static const Workload workloads[] = {
 	{"upsert", RANDOM_PAIR,
 		{"INSERT INTO plain VALUES ($1, $2) ON CONFLICT (key) "
 	"DO UPDATE SET value = excluded.value RETURNING 1"}, NULL},
+	{"insert", NOTHING, {INSERT}, NULL},
+	{"update", OWN,
+		{"UPDATE leases SET expires = now() + ttl WHERE id = $1 RETURNING ttl"},
+	INSERT},
 	{"put", RANDOM_PAIR, {PUT}, NULL},
 	{"get", RANDOM_KEY, {"SELECT quorum.get($1::bytea)"}, NULL},
 	{"serializable_get", RANDOM_KEY,

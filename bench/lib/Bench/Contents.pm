@@ -61,6 +61,16 @@ sub table
 	return (keys => $keys);
 }
 
+sub leases
+{
+	my ($cluster, $keys) = @_;
+	my $leader = $cluster->leader;
+	$cluster->sql($leader,
+		'CREATE TABLE leases (id bigserial PRIMARY KEY, ttl interval, expires timestamptz)')
+	  unless $cluster->{contains}{"leases on $leader"}++;
+	return (keys => $keys);
+}
+
 # Locks and lists share these keys, because it takes long to make them.
 sub deleted
 {

@@ -40,6 +40,7 @@ my %curve = (%aged, fewer => [ 0, 10_000, 100_000 ]);
 my %pages = (%aged, store => 'filled', series => 'pages', contents => 'pages', fewer => [100]);
 my %table =
   (store => 'table', series => 'table', etcd => '', keys => 10_000, rounds => 3, seconds => 5);
+my %leases = (%table, series => 'leases', seconds => 3);
 my @workloads = (
 	[
 		grpc_aged_lock => 'lock and unlock after deleted keys',
@@ -95,6 +96,15 @@ my @workloads = (
 		base => 'upsert',
 		compact => 1
 	],
+	[ update => 'renewals in a table', [ 1, 64 ], %leases, contents => 'leases' ],
+	[
+		table_keepalive => 'renewals beside the table',
+		[ 1, 64 ], %leases,
+		load => 'keepalive',
+		base => 'update'
+	],
+	[ insert => 'grants in a table', [64], %leases, contents => 'leases' ],
+	[ table_lease => 'grants beside the table', [64], %leases, load => 'lease', base => 'insert' ],
 	[ grpc_put => 'puts', [ 1, 200 ], %long ],
 	[
 		grpc_put_4k => 'puts of 4 kB',
