@@ -216,7 +216,7 @@ mix_peer(uint64_t h, const struct raft_peer *p)
 	h = mix(mix(h, p->recent_active), p->app_paused);
 	h = mix(mix(mix(h, p->silent_ticks), p->last_echo), p->read_ack);
 	h = mix(mix(mix(h, p->vote), p->window.count), p->window.limit);
-	h = mix(h, p->pre_vote);
+	h = mix(mix(mix(h, p->pre_vote), p->made_commit), p->made_round);
 	for (i = 0; i < p->window.count; i++)
 	{
 		const struct raft_inflight *f =

@@ -49,6 +49,8 @@ raft_progress_init(struct raft_peer *p, raft_index match, raft_index next)
 	p->app_paused = false;
 	p->last_echo = 0;
 	p->read_ack = 0;
+	p->made_commit = false;
+	p->made_round = false;
 	raft_window_reset(&p->window);
 	raft_window_open(&p->window);
 }

@@ -301,6 +301,11 @@ enum raft_msg_type
  * message, after it has written rd.append of that ready, and before the next
  * call that may change the log.
  *
+ * A host may hold back a message with can_wait for a moment, to save work.  It
+ * may join such an append with the next ones, if the term is still the same
+ * when it reads their entries.  It may drop such a heartbeat once no read is
+ * pending.  The heartbeats of a tick never have the mark.
+ *
  * Outgoing RAFT_MSG_SNAP: the host opens a stream and sends the state as of
  * snap->index or any later applied index.  Incoming: the host first receives
  * the whole state and stores it separately from the state in use.  Only then
@@ -313,6 +318,9 @@ struct raft_msg
 	bool		reject;
 	bool		force;			/* vote request of a leadership transfer:
 								 * granted even while a leader is active */
+	bool		can_wait;		/* outgoing APP or HEARTBEAT only: the quorum
+								 * that answered first last time does not
+								 * include the receiver; not transmitted */
 	raft_id		from;
 	raft_id		to;
 	raft_id		target;

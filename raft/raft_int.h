@@ -174,6 +174,8 @@ struct raft_peer
 	uint64_t	last_echo;		/* latest of our ticks that a heartbeat
 								 * response returned */
 	uint64_t	read_ack;		/* latest read round that it confirmed */
+	bool		made_commit;	/* it was in the quorum of the latest commit, */
+	bool		made_round;		/* or of the latest read round (spare.c) */
 	enum raft_vote vote;		/* for us, in the current term */
 	enum raft_vote pre_vote;	/* in our latest pre-vote */
 	struct raft_window window;
@@ -527,6 +529,15 @@ extern void raft_handle_heartbeat_resp(struct raft *r, struct raft_peer *p,
 									   const struct raft_msg *m);
 extern void raft_tick_leader(struct raft *r);
 extern bool raft_quorum_active(const struct raft *r);
+
+/* spare.c */
+extern void raft_spare_note_commit(struct raft *r);
+extern void raft_spare_note_round(struct raft *r);
+extern void raft_spare_forget_round(struct raft *r);
+extern bool raft_spare_for_appends(const struct raft *r,
+								   const struct raft_peer *p);
+extern bool raft_spare_for_round(const struct raft *r,
+								 const struct raft_peer *p);
 
 /* snapshot.c */
 extern bool raft_send_snapshot(struct raft *r, struct raft_peer *p);

@@ -173,6 +173,7 @@ raft_reads_advance(struct raft *r)
 		answer(r, &READS(r)[i], READS(r)[i].index);
 	r->reads_confirmed += n;
 	r->reads.n -= n;
+	raft_spare_note_round(r);
 	memmove(READS(r), READS(r) + n, r->reads.n * sizeof(READS(r)[0]));
 }
 

@@ -58,6 +58,7 @@ send_append(struct raft *r, struct raft_peer *p, bool if_empty, raft_index last)
 	if (m.n_entries == 0 && !if_empty)
 		return false;
 	m.commit = r->commit;
+	m.can_wait = raft_spare_for_appends(r, p);
 	raft_send(r, &m);
 	RAFT_ASSERT(r, raft_progress_sent(p, m.n_entries, m.bytes));
 	p->sent_commit = r->commit;
@@ -164,8 +165,10 @@ raft_bcast_heartbeat(struct raft *r)
 			m.commit = r->commit;
 		m.ctx = round;
 		m.echo = r->now;
+		m.can_wait = raft_spare_for_round(r, p);
 		raft_send(r, &m);
-		p->sent_commit = m.commit;
+		if (!m.can_wait)		/* or the host may drop it */
+			p->sent_commit = m.commit;
 	}
 }
 
@@ -236,6 +239,7 @@ raft_maybe_commit(struct raft *r)
 	raft_uncommitted_reduce(r, raft_trail_bytes(&r->trail, r->commit + 1,
 												index));
 	raft_commit_to(r, index);
+	raft_spare_note_commit(r);
 	return true;
 }
 
@@ -399,6 +403,9 @@ void
 raft_handle_heartbeat_resp(struct raft *r, struct raft_peer *p,
 						   const struct raft_msg *m)
 {
+	bool		repeats_tick = m->echo != 0 && m->echo <= p->last_echo &&
+		p->state == RAFT_REPLICATE && !r->cfg.scripted;
+
 	heard_from(p);
 	p->app_paused = false;
 	if (m->echo <= r->now)
@@ -406,11 +413,14 @@ raft_handle_heartbeat_resp(struct raft *r, struct raft_peer *p,
 
 	/*
 	 * The heartbeat carried the commit index already.  An append is needed
-	 * only if the peer lacks entries, or if we do not know its state.
+	 * only if the peer lacks entries, or if we do not know its state.  Once in
+	 * a tick is enough to find lost entries.  Otherwise each read round would
+	 * cost two more messages while entries are under way.
 	 */
 	if (p->state == RAFT_PROBE && !r->cfg.scripted)
 		repeat_probe(r, p);
-	else if (p->match < r->trail.last || p->state == RAFT_PROBE)
+	else if ((p->match < r->trail.last && !repeats_tick) ||
+			 p->state == RAFT_PROBE)
 		raft_send_append(r, p, true);
 
 	if (m->ctx > p->read_ack && m->ctx <= raft_read_round(r))
@@ -507,6 +517,7 @@ raft_tick_leader(struct raft *r)
 	if (r->role == RAFT_LEADER && r->heartbeat_elapsed >= r->cfg.heartbeat_tick)
 	{
 		r->heartbeat_elapsed = 0;
+		raft_spare_forget_round(r);
 		raft_bcast_heartbeat(r);
 	}
 }

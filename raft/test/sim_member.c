@@ -530,6 +530,7 @@ take_ready(struct sim_world *w, struct sim_member *m)
 		else
 			sim_net_send(w, m, &rd.msgs[i]);
 	}
+	sim_reads_check_marks(w, m, &rd);
 	for (size_t i = 0; i < rd.n_reads; i++)
 		sim_check_read(w, m, &rd.reads[i]);
 

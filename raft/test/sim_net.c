@@ -172,6 +172,8 @@ sim_net_send(struct sim_world *w, struct sim_member *from,
 				 (int) from->id, raft_msg_name(msg->type), (int) to);
 	if (!load_entries(w, from, msg, &entries))
 		return;
+	if (s->drops_spare && msg->type == RAFT_MSG_HEARTBEAT && msg->can_wait)
+		return;
 	if (!w->healing)
 	{
 		if (sim_net_cut(w, from->id, to) ||

@@ -55,6 +55,20 @@ sim_reads_beat(struct sim_world *w, struct sim_member *m,
 	beat->step = w->step;
 }
 
+/* A round must not depend on the heartbeats that the host may hold back. */
+void
+sim_reads_check_marks(struct sim_world *w, struct sim_member *m,
+					  const struct raft_ready *rd)
+{
+	uint32_t	asked = UINT32_MAX;
+
+	for (size_t i = 0; i < rd->n_msgs; i++)
+		if (rd->msgs[i].type == RAFT_MSG_HEARTBEAT && rd->msgs[i].can_wait)
+			asked &= ~(UINT32_C(1) << rd->msgs[i].to);
+	if (asked != UINT32_MAX && !sim_conf_quorum(&m->machine.conf, asked))
+		sim_fail(w, "a round asks a quorum at once", "member %d", (int) m->id);
+}
+
 /*
  * An answer to a heartbeat is about to be delivered.  Find the latest
  * heartbeat that it can belong to.

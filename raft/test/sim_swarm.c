@@ -95,6 +95,7 @@ draw_network(struct sim_swarm *s, struct sim_rng *rng)
 	s->duplicate = maybe(rng, 400, 5, 300);
 	s->straggle = maybe(rng, 400, 4, 100);
 	s->fifo = sim_rng_chance(rng, 300);
+	s->drops_spare = sim_rng_chance(rng, 512);
 	s->link_capacity = maybe(rng, 800, 2, 20);
 	s->cut_in_flight = sim_rng_chance(rng, 512);
 	s->partition_mean = PICK(rng, 1, 3, 10, 25) * SIM_TICK;

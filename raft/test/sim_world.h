@@ -332,6 +332,7 @@ struct sim_swarm
 	uint32_t	duplicate;
 	uint32_t	straggle;		/* arrives very late */
 	bool		fifo;
+	bool		drops_spare;	/* no heartbeat with can_wait is sent */
 	uint32_t	link_capacity;	/* packets; 0 = no limit */
 	bool		cut_in_flight;	/* partitions also drop packets that are on
 								 * their way */
@@ -676,6 +677,8 @@ extern void sim_check_read(struct sim_world *w, struct sim_member *m,
 						   const struct raft_read *read);
 extern void sim_reads_beat(struct sim_world *w, struct sim_member *m,
 						   const struct raft_msg *msg);
+extern void sim_reads_check_marks(struct sim_world *w, struct sim_member *m,
+								  const struct raft_ready *rd);
 extern void sim_reads_beat_answered(struct sim_world *w, struct sim_member *m,
 									const struct raft_msg *msg);
 

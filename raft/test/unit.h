@@ -40,6 +40,7 @@ extern const struct unit_test unit_storage[];
 extern const struct unit_test unit_snapshot[];
 extern const struct unit_test unit_member[];
 extern const struct unit_test unit_read[];
+extern const struct unit_test unit_spare[];
 extern const struct unit_test unit_transfer[];
 extern const struct unit_test unit_api[];
 

@@ -34,7 +34,8 @@ main(int argc, char **argv)
 {
 	static const struct unit_test *const groups[] = {
 		unit_parts, unit_conf, unit_election, unit_log, unit_flow, unit_storage,
-		unit_snapshot, unit_member, unit_read, unit_transfer, unit_api
+		unit_snapshot, unit_member, unit_read, unit_spare, unit_transfer,
+		unit_api
 	};
 	const char *filter = NULL;
 	bool		verbose = false;

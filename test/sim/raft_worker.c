@@ -20,6 +20,7 @@
 #include "disk.h"
 #include "forks.h"
 #include "ledger.h"
+#include "member/links/peers.h"
 #include "member/membership/takeover.h"
 #include "member/worker/leave.h"
 #include "member/worker/machine.h"
@@ -88,6 +89,31 @@ check_applied(void)
 	applied_term = worker->applied_term;
 	if (applied_index >= committed)
 		workloads_applied();
+}
+
+/* The next tick would hide a message that is held for too long */
+static void
+check_held(const HeldMessage *held, const char *what)
+{
+	if (held->until == 0)
+		return;
+	sim_count(what);
+	sim_check(held->until <= clock_plus_ms(clock_now(), SPARE_MS) &&
+			  machine_next_turn() <= held->until,
+			  "a message is held back for too long");
+}
+
+static void
+check_dispatch(void)
+{
+	for (int i = 0; i < worker->npeers && worker->role == MEMBER_LEADER; i++)
+	{
+		const Peer *peer = &worker->peers[i];
+
+		check_held(&peer->held_round, "turns that hold a round back");
+		check_held(&peer->held_append, peer->held_append.msg.n_entries > 0 ?
+				   "turns that hold entries back" : "turns that hold a commit back");
+	}
 }
 
 /* This would do harm only after a crash that no leader follows */
@@ -269,6 +295,8 @@ run_turn(void)
 		check_leader();
 		check_applied();
 	}
+	if (phase_takes_part())
+		check_dispatch();
 	ledger_look();
 	sim.checking = false;
 	if (sim.steps == steps && !wants_turn() && sim_one_in(probe_one_in))

@@ -29,6 +29,13 @@ typedef enum LinkKind
 
 typedef struct Link Link;
 
+/* A message of the core that is not sent yet */
+typedef struct HeldMessage
+{
+	ClockTime	until;			/* 0: there is none */
+	struct raft_msg msg;
+} HeldMessage;
+
 /* Another member, as the worker sees it. */
 typedef struct Peer
 {
@@ -103,10 +110,13 @@ typedef struct Peer
 								 * was last checked (membership.c) */
 	Link	   *links[LINK_COUNT];
 
-	/* an empty append with a new commit index that is held back (ready.c) */
-	bool		holding;
-	struct raft_msg held;
+	/* on the leader (worker/dispatch.c) */
+	HeldMessage held_append;
+	HeldMessage held_round;
 	uint64		sent_commit;
+	ClockTime	entries_at;		/* when entries were last sent */
+	bool		is_hurried;		/* a client may wait for held_append, */
+	ClockTime	hurried_at;		/* and when one last did */
 
 	/*
 	 * times of the peer's clock (staleness.c): asked_* is waiting for proof,

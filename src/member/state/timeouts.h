@@ -28,6 +28,9 @@
 /* Long work, an apply or a compaction, lets the loop run after this time */
 #define STEP_USEC				1500
 
+/* A follower that the quorum can do without gets its messages so much later */
+#define SPARE_MS				3
+
 /* A process looks so often at something that cannot wake it */
 #define POLL_MS					10
 
@@ -124,13 +127,6 @@
 #define REJOIN_MS				30000
 
 /* ---------- leases ---------- */
-
-/*
- * Expired leases are revoked in batches, whose size follows from the time that
- * they should take.  The rest of each period is left to other writes.
- */
-#define REVOKE_FOR_MS			25
-#define REVOKE_EVERY_MS			90
 
 /*
  * The lease of a session that shows no life is renewed for another TTL, and at

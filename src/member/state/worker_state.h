@@ -210,11 +210,10 @@ typedef struct Worker
 	ClockTime	upkeep_at;
 	bool		upkeep_behind;
 	ClockTime	peers_published_at; /* worker/publish.c */
-	bool		holding;		/* ready.c: a new commit index is held back, */
-	Timer		held_until;		/* and until when */
+	Timer		held_until;		/* dispatch.c: the first held message is due */
 	struct Apply *apply;
 	ClockTime	malformed_at;	/* batch.c: when that was last logged */
-	ClockTime	apply_by;		/* applydelay.c; 0: nothing is delayed */
+	ClockTime	apply_by;		/* applydelay.c: when its delay ends */
 	Timer		apply_timer;
 	struct Entries *entries;
 	struct Flush *flush;

@@ -10,6 +10,9 @@
  * them together.  That saves a good part of its work, at a time when the
  * leader, possibly on the same machine, is busy with the next command.
  *
+ * The delay counts from the last apply.  So entries that come after a pause, or
+ * that the leader has collected already, need no wake-up of their own.
+ *
  * The delay breaks no promise.  The follower acknowledges an entry when it is
  * in its log, not when it is applied, and a linearizable read makes it apply
  * at once.  This member's state is at most twice BATCH_MS older than without
@@ -56,15 +59,13 @@ apply_may_wait(void)
 	{
 		ClockTime	now = clock_now();
 
-		if (worker->apply_by == 0)
-			worker->apply_by = clock_plus_ms(now, 2 * BATCH_MS);
 		if (now < worker->apply_by && !somebody_waits(now))
 		{
 			worker_wake_at(&worker->apply_timer, worker->apply_by);
 			return true;
 		}
+		worker->apply_by = clock_plus_ms(now, 2 * BATCH_MS);
 	}
-	worker->apply_by = 0;
 	timer_clear(&worker->apply_timer);
 	return false;
 }

@@ -20,6 +20,7 @@
  */
 #include "postgres.h"
 
+#include "member/worker/dispatch.h"
 #include "member/worker/entries.h"
 #include "member/links/codec.h"
 #include "member/membership/catchup.h"
@@ -27,7 +28,6 @@
 #include "member/requests/requests.h"
 #include "member/requests/rounds.h"
 #include "member/shmem/stats.h"
-#include "member/state/timeouts.h"
 
 /*
  * ready_check_core() -- end the worker if the core has found its own state to
@@ -131,185 +131,10 @@ write_log(const struct raft_ready *rd)
 	worker->seq_written = rd->seq;
 }
 
-/* ---------- sending ---------- */
-
-/*
- * Add the entries from lo to hi to an append message.
- */
-static void
-attach_entries(Quorum__PeerMessage *out, uint64 lo, uint64 hi)
-{
-	Quorum__PeerEntry *array;
-	uint64		index = lo;
-	int			n = 0;
-
-	array = palloc((hi - lo + 1) * sizeof(Quorum__PeerEntry));
-	out->entries = palloc((hi - lo + 1) * sizeof(Quorum__PeerEntry *));
-	while (index <= hi)
-	{
-		const LogEntry *entry = entries_get(index);
-		LogEntry   *read;
-		int			count = 1;
-		int			i;
-
-		if (entry == NULL)
-		{
-			count = logring_read(worker->log_rel, index, hi, UINT64_MAX, &read);
-			if (count == 0)
-				ereport(ERROR,
-						(errdamage(worker->log_rel),
-						 errmsg("log entry " UINT64_FORMAT " is missing",
-								index)));
-			entry = read;
-		}
-		for (i = 0; i < count; i++)
-		{
-			Quorum__PeerEntry *e = &array[n];
-
-			quorum__peer_entry__init(e);
-			e->term = entry[i].term;
-			e->type = entry[i].type;
-			e->data.data = (uint8_t *) entry[i].data;
-			e->data.len = entry[i].size;
-			out->entries[n++] = e;
-		}
-		index += count;
-	}
-	out->n_entries = n;
-}
-
-/*
- * Delay an append message that has no entries and only tells the follower a
- * new commit index?  Under load the next entries are sent within a moment,
- * with the same commit index.  That saves a message and its answer for each
- * follower and write.
- *
- * Only for voters that are up to date.  Returns true if the message was
- * delayed.
- */
-static bool
-hold_commit_news(Peer *peer, const struct raft_msg *msg)
-{
-	struct raft_peer_status progress[RAFT_MAX_PEERS];
-	size_t		n;
-	size_t		i;
-
-	if (msg->n_entries > 0 || msg->commit <= peer->sent_commit)
-		return false;
-	n = raft_peers(worker->raft, progress, RAFT_MAX_PEERS);
-	for (i = 0; i < n; i++)
-	{
-		if (progress[i].id != peer->id)
-			continue;
-		if (progress[i].state != RAFT_REPLICATE || progress[i].learner)
-			return false;
-		peer->held = *msg;
-		peer->holding = true;
-		if (!worker->holding)
-		{
-			worker->holding = true;
-			worker_wake_at(&worker->held_until,
-						   clock_plus_ms(clock_now(), BATCH_MS));
-		}
-		return true;
-	}
-	return false;
-}
-
-/*
- * ready_release_held() -- send the delayed commit indexes, because somebody
- * waits for them or the delay is over.
- */
 void
 ready_release_held(void)
 {
-	int			i;
-
-	if (!worker->holding)
-		return;
-	worker->holding = false;
-	timer_clear(&worker->held_until);
-	for (i = 0; i < worker->npeers; i++)
-	{
-		Peer	   *peer = &worker->peers[i];
-
-		if (!peer->holding)
-			continue;
-		peer->holding = false;
-		peer->sent_commit = peer->held.commit;
-		peers_queue_message(peer, encode_message(&peer->held));
-	}
-}
-
-/*
- * Is the round-trip time to a peer being measured?  A heartbeat without an
- * answer after a second counts as lost.
- */
-static bool
-heartbeat_under_way(const Peer *peer)
-{
-	return peer->heartbeat_at != 0 &&
-		!clock_exceeds(peer->heartbeat_at, clock_now(), RECHECK_MS);
-}
-
-static void
-send_messages(const struct raft_ready *rd)
-{
-	bool		reader_waits = false;
-	size_t		i;
-
-	for (i = 0; i < rd->n_msgs; i++)
-	{
-		const struct raft_msg *msg = &rd->msgs[i];
-		Peer	   *peer = peers_find(msg->to);
-		Quorum__PeerMessage *out;
-
-		if (peer == NULL)
-		{
-			if (msg->type == RAFT_MSG_SNAP)
-				(void) raft_report_snapshot(worker->raft, msg->to,
-											RAFT_SNAP_FAILED);
-			continue;
-		}
-		if (peer->awaited)
-		{
-			/* the member has not joined yet, so it cannot answer */
-			if (msg->type == RAFT_MSG_SNAP)
-				(void) raft_report_snapshot(worker->raft, msg->to,
-											RAFT_SNAP_FAILED);
-			continue;
-		}
-		if (msg->type == RAFT_MSG_SNAP)
-		{
-			catchup_start(peer, msg);
-			continue;
-		}
-		if (msg->type == RAFT_MSG_HEARTBEAT && !heartbeat_under_way(peer))
-			peer->heartbeat_at = clock_now();
-		if (msg->type == RAFT_MSG_READ_INDEX_RESP)
-			reader_waits = true;	/* for the commit index too */
-		if (msg->type == RAFT_MSG_APP)
-		{
-			if (hold_commit_news(peer, msg))
-				continue;
-			peer->holding = false;
-			peer->sent_commit = msg->commit;
-		}
-		out = encode_message(msg);
-		if (msg->type == RAFT_MSG_APP && msg->n_entries > 0)
-		{
-			raft_index	lo;
-			raft_index	hi;
-
-			if (raft_send_range(worker->raft, msg, &lo, &hi) != RAFT_OK)
-				continue;
-			if (lo <= hi)
-				attach_entries(out, lo, hi);
-		}
-		peers_queue_message(peer, out);
-	}
-	if (reader_waits)
-		ready_release_held();
+	dispatch_hurry();
 }
 
 /* ---------- state changes ---------- */
@@ -372,8 +197,7 @@ ready_run(void)
 
 		ready_require(raft_ready(worker->raft, &rd));
 		remember_entries(&rd);
-		send_messages(&rd);
-		peers_flush();
+		dispatch_ready(&rd);
 		for (i = 0; i < rd.n_reads; i++)
 			rounds_take_answer(&rd.reads[i]);
 		/* a write can take some time, and these reads do not depend on it */

@@ -17,6 +17,7 @@
 #include "util/fault.h"
 #include "member/worker/apply.h"
 #include "member/worker/applydelay.h"
+#include "member/worker/dispatch.h"
 #include "member/worker/flush.h"
 #include "member/leases/lessor.h"
 #include "member/leases/session_keeper.h"
@@ -257,8 +258,7 @@ turn_take_part(ClockTime began)
 	publish_history(worker->meta.cluster_id,
 					store_meta(worker->store)->imported_revision);
 	token_key_turn();
-	if (!timer_is_set(&worker->held_until))
-		ready_release_held();
+	dispatch_flush();
 	catchup_run(!compaction_is_alone());
 	turn_upkeep();
 	flush_write_back();
