@@ -44,6 +44,16 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  */
 
 /**
+ * What an application uses.  The recent figures are of the last minute, and the time is in milliseconds.
+ * @typedef {object} Application
+ * @property {string | null} name
+ * @property {number} recent_calls
+ * @property {number} recent_work_time
+ * @property {number} recent_refusals
+ * @property {string | null} busiest_member
+ */
+
+/**
  * What quorum.diagnose() returns.
  * @typedef {object} Diagnosis
  * @property {string} sentence
@@ -56,6 +66,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @property {string[]} alarms
  * @property {{id: string, severity: string, text: string, command: string | null, run_on: string | null}[]} findings
  * @property {Member[]} members
+ * @property {Application[]} applications
  * @property {{time: string, term: number | string, leader: string | null}[]} leader_changes
  */
 

@@ -3125,6 +3125,43 @@ COMMENT ON COLUMN quorum.pg_stat_quorum.stats_reset IS 'time of the last reset o
 GRANT SELECT ON quorum.pg_stat_quorum
 TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
 
+CREATE FUNCTION quorum.get_applications(
+	OUT name text,
+	OUT calls bigint,
+	OUT work_time double precision,
+	OUT refusals bigint,
+	OUT slow_calls bigint,
+	OUT recent_calls bigint,
+	OUT recent_work_time double precision,
+	OUT recent_refusals bigint,
+	OUT busiest_member text
+)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_get_applications'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 100 ROWS 20;
+COMMENT ON FUNCTION quorum.get_applications
+IS 'rows of the view quorum.applications';
+GRANT EXECUTE ON FUNCTION quorum.get_applications
+TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
+
+CREATE VIEW quorum.applications AS
+SELECT a.name,
+	a.calls, a.work_time, a.refusals, a.slow_calls,
+	a.recent_calls, a.recent_work_time, a.recent_refusals, a.busiest_member
+FROM quorum.get_applications() AS a;
+COMMENT ON VIEW quorum.applications IS 'what each application stores and does';
+COMMENT ON COLUMN quorum.applications.name IS 'role in SQL, or user in etcd''s API; null for callers without a name';
+COMMENT ON COLUMN quorum.applications.calls IS 'calls on this member since its server started';
+COMMENT ON COLUMN quorum.applications.work_time IS 'time that this member has worked for it, in milliseconds';
+COMMENT ON COLUMN quorum.applications.refusals IS 'calls that this member refused for overload or lack of space';
+COMMENT ON COLUMN quorum.applications.slow_calls IS 'calls on this member that were slow';
+COMMENT ON COLUMN quorum.applications.recent_calls IS 'calls on all members in the last minute';
+COMMENT ON COLUMN quorum.applications.recent_work_time IS 'time that all members have worked for it in the last minute, in milliseconds';
+COMMENT ON COLUMN quorum.applications.recent_refusals IS 'calls that were refused on all members in the last minute';
+COMMENT ON COLUMN quorum.applications.busiest_member IS 'member that has got most of its recent calls';
+GRANT SELECT ON quorum.applications
+TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
+
 CREATE FUNCTION quorum.get_stat_peers(
 	OUT id text,
 	OUT name text,

@@ -1,10 +1,11 @@
-// The view "Cluster": the diagnosis, the members, plots, and the changes of leader.
+// The view "Cluster": the diagnosis, the members, the applications, plots, and the changes of leader.
 
 import { badge, card, facts, h, note, patch, svg, table } from '../dom.js';
 import { amount, clock, count, duration, size } from '../format.js';
 import { plots } from '../plots.js';
 import { state, updates } from '../state.js';
 import { name } from '../value.js';
+import { applicationsCard } from './applications.js';
 
 /**
  * @typedef {import('../api.js').Diagnosis} Diagnosis
@@ -264,6 +265,7 @@ export function clusterView(root, _, signal) {
       root,
       verdict(diagnosis),
       membersCard(diagnosis.members),
+      applicationsCard(diagnosis.applications),
       h('div', { class: 'plots' }, ...plots()),
       leadersCard(diagnosis),
     );

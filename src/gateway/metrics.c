@@ -30,6 +30,7 @@
 #include "storage/fd.h"
 #include "utils/timestamp.h"
 
+#include "gateway/application_metrics.h"
 #include "gateway/call/request.h"
 #include "gateway/call/stats.h"
 #include "gateway/certificate_metrics.h"
@@ -736,7 +737,7 @@ process_metrics(StringInfo text)
 }
 
 char *
-metrics_text(void)
+metrics_text(bool with_applications)
 {
 	StringInfoData text;
 	MemberStatus status;
@@ -753,6 +754,8 @@ metrics_text(void)
 	service_metrics(&text);
 	client_metrics(&text);
 	certificate_metrics(&text);
+	if (with_applications)
+		application_metrics(&text, call_store());
 	process_metrics(&text);
 	return text.data;
 }

@@ -23,6 +23,6 @@ extern uint64 metrics_health_failed;
  * Returns the text of /metrics, palloc'd.  Must be called inside the turn's
  * transaction.
  */
-extern char *metrics_text(void);
+extern char *metrics_text(bool with_applications);
 
 #endif							/* PGQ_GATEWAY_METRICS_H */

@@ -33,6 +33,7 @@
 #include "member/member.h"
 #include "member/upkeep/watchdog.h"
 #include "settings/settings.h"
+#include "store/auth/access.h"
 #include "store/read/meta.h"
 #include "store/read/range.h"
 
@@ -465,6 +466,16 @@ get_health(PageRequest *request)
  * ----------------------------------------------------------------
  */
 
+/* Pages need no login, and one application must not learn of the others */
+static bool
+may_name_applications(PageRequest *request)
+{
+	uint64		revision;
+
+	return page_is_for_metrics_url(request) ||
+		(call_store() != NULL && !store_auth_enabled(call_store(), &revision));
+}
+
 static void
 page_get(PageRequest *request)
 {
@@ -477,7 +488,7 @@ page_get(PageRequest *request)
 		page_reply(request, HTTP_OK, TYPE_JSON, version, strlen(version));
 	else if (strcmp(request->path, "/metrics") == 0)
 	{
-		text = metrics_text();
+		text = metrics_text(may_name_applications(request));
 		page_reply_compressed(request, TYPE_METRICS, text, strlen(text));
 	}
 	else if (strcmp(request->path, "/debug/vars") == 0)

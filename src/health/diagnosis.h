@@ -15,6 +15,7 @@
 
 #include "nodes/pg_list.h"
 
+#include "health/applications.h"
 #include "member/reports/serving.h"
 #include "member/shmem/status.h"
 #include "settings/tool.h"
@@ -93,6 +94,10 @@ typedef struct Diagnosis
 	Relative	relative;		/* the foremost that a member finds */
 	bool		yields;			/* this one should join that */
 
+	/* applications.c */
+	const char *viewer;			/* the only one that may be named; NULL: all */
+	List	   *applications;	/* of ApplicationRow */
+
 	/* verdict.c */
 	const char *sentence;
 	Answer		works;
@@ -114,6 +119,9 @@ extern const char *public_address(const char *conninfo);
 extern void relatives_gather(Diagnosis *d, Relation store);
 extern Ruling relatives_judge_founding(const Diagnosis *d, Ruling ruling);
 extern bool examine_relatives(Diagnosis *d);
+
+/* overload.c; names an application within a sentence */
+extern const char *application_subject(const ApplicationRow *row);
 
 /* slow.c */
 extern bool has_slow_disk(const Diagnosis *d, const Known *member);
@@ -167,6 +175,7 @@ extern const char *shell_word(const char *word);
 extern void examine_self(Diagnosis *d);
 extern void examine_members(Diagnosis *d);
 extern void examine_slowness(Diagnosis *d);
+extern void examine_overload(Diagnosis *d);
 extern void examine_store(Diagnosis *d);
 extern void examine_setup(Diagnosis *d);
 extern void examine_names(Diagnosis *d);

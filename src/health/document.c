@@ -329,6 +329,19 @@ put_leader_changes(StringInfo out)
 	appendStringInfoChar(out, ']');
 }
 
+static void
+put_application(StringInfo out, const ApplicationRow *row)
+{
+	put_raw(out, NULL, "{");
+	put_text(out, "name", row->text);
+	put_number(out, "recent_calls", true, row->recent.calls);
+	put_raw(out, "recent_work_time",
+			psprintf("%.3f", (double) row->recent.usec / 1000));
+	put_number(out, "recent_refusals", true, row->recent.refusals);
+	put_text(out, "busiest_member", row->busiest_member);
+	appendStringInfoChar(out, '}');
+}
+
 static char *
 write_document(const Diagnosis *d, bool with_setup)
 {
@@ -360,6 +373,10 @@ write_document(const Diagnosis *d, bool with_setup)
 	for (int i = 0; i < d->nmembers; i++)
 		put_member(&out, d, &d->members[i]);
 	appendStringInfoChar(&out, ']');
+	put_raw(&out, "applications", "[");
+	for (int i = 0; i < list_length(d->applications); i++)
+		put_application(&out, list_nth(d->applications, i));
+	appendStringInfoChar(&out, ']');
 	put_raw(&out, "clients", with_setup ? clients_document() : "null");
 	put_lineage(&out, d);
 	put_leader_changes(&out);
@@ -368,17 +385,20 @@ write_document(const Diagnosis *d, bool with_setup)
 }
 
 char *
-health_diagnose(Relation store, bool with_setup)
+health_diagnose(Relation store, bool with_setup, const char *viewer)
 {
 	Diagnosis  *d = palloc0(sizeof(Diagnosis));
 
 	facts_gather(d, store);
+	d->viewer = viewer;
+	d->applications = applications_list(store, viewer);
 	verdict_reach(d);
 	examine_self(d);
 	examine_store(d);
 	if (!examine_relatives(d))
 		examine_members(d);
 	examine_slowness(d);
+	examine_overload(d);
 	if (with_setup)
 		examine_setup(d);
 	return write_document(d, with_setup);

@@ -21,9 +21,11 @@
 /*
  * The diagnosis as JSON in the database encoding, palloc'd.  It waits for
  * nothing.  store is NULL if it does not exist or is locked.  with_setup: also
- * look at the settings and files of this server.  In a transaction.
+ * look at the settings and files of this server.  viewer is as for
+ * applications_list().  In a transaction.
  */
-extern char *health_diagnose(Relation store, bool with_setup);
+extern char *health_diagnose(Relation store, bool with_setup,
+							 const char *viewer);
 
 /* Ask the judge, on the same terms.  Member 0 is this one. */
 extern Ruling health_judge(Relation store, JudgeStep step, uint64 member);

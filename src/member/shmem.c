@@ -33,6 +33,8 @@
 #include "member/shmem.h"
 #include "member/logins/logins_sessions.h"
 #include "member/upkeep/lapse_sessions.h"
+#include "member/usage/recent_use.h"
+#include "member/usage/slow_calls.h"
 #include "member/volume/notify_queue.h"
 
 Size
@@ -57,6 +59,8 @@ member_shmem_size(void)
 	size = add_size(size, clients_shmem_size());
 	size = add_size(size, usage_shmem_size());
 	size = add_size(size, notify_queue_shmem_size());
+	size = add_size(size, recent_use_shmem_size());
+	size = add_size(size, slow_calls_shmem_size());
 	return size;
 }
 
@@ -84,4 +88,6 @@ member_shmem_init(void)
 	clients_shmem_init();
 	usage_shmem_init();
 	notify_queue_shmem_init();
+	recent_use_shmem_init();
+	slow_calls_shmem_init();
 }

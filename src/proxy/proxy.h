@@ -16,6 +16,7 @@
 #include "fmgr.h"
 
 #include "member/process/session.h"
+#include "member/usage/timed_call.h"
 #include "settings/settings.h"
 #include "util/bytes.h"
 
@@ -102,7 +103,7 @@ name(PG_FUNCTION_ARGS) \
 { \
 	if (unlikely(proxy_is_on())) \
 		return proxy_call(fcinfo, false); \
-	return name##_here(fcinfo); \
+	return timed_call_function(#name, name##_here, fcinfo); \
 } \
 static Datum \
 name##_here(PG_FUNCTION_ARGS)
@@ -114,5 +115,19 @@ name##_here(PG_FUNCTION_ARGS)
 #define SQL_FUNCTION(name) \
 PG_FUNCTION_INFO_V1(name); \
 PROXY_FUNCTION(extern, name)
+
+/* The same for one that passes its calls on by itself, or not at all */
+#define COUNTED_FUNCTION(name) \
+static Datum name##_body(PG_FUNCTION_ARGS); \
+PG_FUNCTION_INFO_V1(name); \
+Datum \
+name(PG_FUNCTION_ARGS) \
+{ \
+	if (unlikely(proxy_is_on())) \
+		return name##_body(fcinfo); \
+	return timed_call_function(#name, name##_body, fcinfo); \
+} \
+static Datum \
+name##_body(PG_FUNCTION_ARGS)
 
 #endif							/* PGQ_PROXY_H */

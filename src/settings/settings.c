@@ -99,6 +99,7 @@ char	   *setting_auth_token;
 int			setting_auth_token_ttl;
 int			setting_watch_progress_notify_interval;
 int			setting_max_client_watches;
+int			setting_slow_call_duration;
 int			setting_request_timeout;
 int			setting_commit_mode = COMMIT_ON_COMMIT;
 bool		setting_allow_drop;
@@ -861,6 +862,11 @@ settings_define(void)
 							"Sets the number of watches that clients of the gateway can have at a time.",
 							NULL, &setting_max_client_watches, 1000000, 1,
 							100000000, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable("pg_quorum.slow_call_duration",
+							"Sets the time from which a call is logged as slow.",
+							"Waiting for a lock or a change does not count.  -1 turns this off.",
+							&setting_slow_call_duration, 300, -1, 3600 * 1000,
+							PGC_SIGHUP, GUC_UNIT_MS, NULL, NULL, NULL);
 	DefineCustomIntVariable("pg_quorum.request_timeout",
 							"Sets the longest time a call waits for the cluster.",
 							NULL, &setting_request_timeout,

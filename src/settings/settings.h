@@ -144,6 +144,8 @@ extern int	setting_auth_token_ttl; /* s */
 extern int	setting_watch_progress_notify_interval; /* ms */
 extern int	setting_max_client_watches;
 
+extern int	setting_slow_call_duration; /* ms; -1: none is slow */
+
 /* Can be set in a session */
 #define DEFAULT_REQUEST_TIMEOUT	7000
 extern int	setting_request_timeout;	/* ms */

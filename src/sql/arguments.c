@@ -23,6 +23,7 @@
 
 #include "util/bytes.h"
 #include "member/member.h"
+#include "member/usage/timed_call.h"
 #include "sql.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
@@ -55,9 +56,13 @@ sql_arg_plain_key(FunctionCallInfo fcinfo, int argno)
 ProtobufCBinaryData
 sql_arg_key(FunctionCallInfo fcinfo, int argno)
 {
+	ProtobufCBinaryData key;
+
 	sql_require_argument(fcinfo, argno, "key");
-	return prefix_add(prefix_current(),
-					  sql_datum_head(PG_GETARG_DATUM(argno), KEY_BYTES_READ));
+	key = prefix_add(prefix_current(),
+					 sql_datum_head(PG_GETARG_DATUM(argno), KEY_BYTES_READ));
+	timed_call_note_key(key);
+	return key;
 }
 
 ProtobufCBinaryData
@@ -176,6 +181,7 @@ sql_arg_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 	read_range(fcinfo, key_argno, end_argno, KEY_BYTES_READ, key, range_end);
 	if (prefix_is_set())
 		prefix_add_to_range(prefix_current(), key, range_end);
+	timed_call_note_key(*key);
 }
 
 static double

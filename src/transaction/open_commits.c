@@ -35,6 +35,7 @@
 #include "utils/wait_event.h"
 
 #include "lockfree/gauge.h"
+#include "member/usage/timed_call.h"
 #include "transaction/open_commits.h"
 #include "util/compat.h"
 #include "util/reason.h"
@@ -295,6 +296,7 @@ open_commits_pause(void)
 
 	(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PAUSE_MS,
 					 pgq_wait_event(&wait_event, "QuorumRevision"));
+	timed_call_note_wait();
 	CHECK_FOR_INTERRUPTS();
 }
 

@@ -130,10 +130,10 @@ SQL
 my $keyless = join(
 	'|', qw(
 	  alarm_disarm as_jsonb as_text assess auth_\w+ check compact compacted_revision compare_\w+ defragment diagnose discard_import export
-	  get_(?:alarms|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
+	  get_(?:alarms|applications|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
 	  op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
 	  apply_logins login_\w+ logins retention set_retention restore_dump_row assert_inserted_token
-	  alarms members mvcc pg_stat_\w+ raft_log roles status users named_watch proxy));
+	  alarms applications members mvcc pg_stat_\w+ raft_log roles status users named_watch proxy));
 
 # Behind a view or a table, or tested further down
 my $elsewhere =

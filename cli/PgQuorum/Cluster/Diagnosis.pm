@@ -76,7 +76,7 @@ sub blank_diagnosis
 	my ($member, $sentence, @findings) = @_;
 	my %unknown =
 	  map { ($_ => undef) } qw(works survives cluster role leader revision keys clients lineage);
-	my %empty = map { ($_ => []) } qw(alarms members leader_changes);
+	my %empty = map { ($_ => []) } qw(alarms members applications leader_changes);
 	return {
 		%unknown, %empty,
 		sentence => $sentence,

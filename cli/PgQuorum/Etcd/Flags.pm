@@ -125,6 +125,13 @@ my @GENERAL_ROWS = (
 		zero => 20_000
 	],
 	[
+		'warning-unary-request-duration', 'duration', '300ms',
+		setting => 'slow_call_duration',
+		limits => [ 0, 3_600_000 ],
+		zero => 300,
+		experimental => 1
+	],
+	[
 		'watch-progress-notify-interval', 'duration', '10m',
 		setting => 'watch_progress_notify_interval',
 		limits => [ 100, 86_400_000 ],
@@ -276,9 +283,7 @@ my @GENERAL_ROWS = (
 	rows(
 		ignored => 'the log is that of PostgreSQL',
 		text => ['logger'],
-		duration =>
-		  [qw([experimental-]warning-apply-duration [experimental-]warning-unary-request-duration)]
-	),
+		duration => ['[experimental-]warning-apply-duration']),
 	rows(
 		ignored => 'no traces are sent',
 		bool => ['[experimental-]enable-distributed-tracing'],

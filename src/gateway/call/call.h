@@ -40,6 +40,7 @@
 #include "gateway/memory/congestion.h"
 #include "gateway/transport/shared_bytes.h"
 #include "gateway/transport/timer.h"
+#include "member/shmem/usage.h"
 
 /* gRPC's status codes */
 typedef enum GrpcCode
@@ -138,6 +139,7 @@ struct Call
 {
 	const Method *method;
 	MemoryContext context;		/* lives as long as the call */
+	Application application;
 	void	   *state;			/* belongs to the service */
 	bool		only_reads;		/* a Txn without writes, for the metrics */
 

@@ -39,11 +39,11 @@ const CallError error_cancelled = {GRPC_CANCELLED,
 const CallError error_too_many_requests = {GRPC_UNKNOWN,
 	"etcdserver: too many requests"};
 
-static const CallError error_no_space =
+const CallError error_no_space =
 {GRPC_RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded"};
 const CallError error_corrupt = {GRPC_DATA_LOSS,
 	"etcdserver: corrupt cluster"};
-static const CallError error_no_memory = {GRPC_RESOURCE_EXHAUSTED,
+const CallError error_no_memory = {GRPC_RESOURCE_EXHAUSTED,
 	"etcdserver: out of memory"};
 static const CallError error_internal =
 {GRPC_UNKNOWN, "etcdserver: internal error, see the server's log"};

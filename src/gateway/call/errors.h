@@ -34,6 +34,8 @@ extern const CallError error_stopped;
 extern const CallError error_learner;	/* learners do not serve this call */
 extern const CallError error_not_capable;
 extern const CallError error_too_many_requests;
+extern const CallError error_no_space;
+extern const CallError error_no_memory;
 extern const CallError error_too_large; /* the request is too large */
 extern const CallError error_cancelled;
 

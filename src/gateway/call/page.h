@@ -51,6 +51,9 @@ typedef struct PageService
 	void		(*ended) (PageRequest *request);
 } PageService;
 
+/* Has it come to one of pg_quorum.listen_metrics_urls? */
+extern bool page_is_for_metrics_url(PageRequest *request);
+
 /* Answer a request, and end it.  The body is copied */
 extern void page_reply(PageRequest *request, int status,
 					   const char *content_type, const char *body, size_t len);

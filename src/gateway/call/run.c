@@ -211,6 +211,22 @@ count_context(ServerCall *sc)
 	sc->context_bytes = size;
 }
 
+static pg_noinline void
+report_slow(const ServerCall *sc, int64 usec)
+{
+	char		address[INET6_ADDRSTRLEN];
+	SlowCall	slow = {
+		.application = sc->call.application,
+		.address = client_host_text(&sc->stream.host, address),
+		.name = sc->call.method->path,
+		.key = &sc->key,
+		.usec = usec,
+		.failed = sc->code != GRPC_OK
+	};
+
+	slow_calls_report(&slow);
+}
+
 static void
 count_call(const ServerCall *sc)
 {
@@ -221,6 +237,10 @@ count_call(const ServerCall *sc)
 	sc->stats->handled[sc->code]++;
 	times->buckets[stats_bucket(usec)]++;
 	times->sum_usec += usec;
+
+	/* the other calls wait for changes, for locks or for their clients */
+	if (unlikely(call_is_slow((int64) usec)) && sc->stream.brief)
+		report_slow(sc, (int64) usec);
 }
 
 static void
@@ -302,6 +322,8 @@ run_message(ServerCall *sc)
 			server_call_finish(sc, sc->codec->decode_error, error);
 		return;
 	}
+	usage_add(call->application, USAGE_CALLS, 1);
+	call_key_note_request(&sc->key, message);
 	if (!sc->started && !admit_call(call, message))
 		return;
 	sc->started = true;

@@ -16,6 +16,7 @@
  */
 #include "postgres.h"
 
+#include "gateway/call/errors.h"
 #include "gateway/call/gzip.h"
 #include "gateway/call/run.h"
 #include "gateway/call/server_call.h"
@@ -111,6 +112,17 @@ note_failure(ServerCall *sc)
 		stream_note_failure(&sc->stream);
 }
 
+/* Count the refusals that are for lack of something, and not for a mistake */
+static void
+count_refusal(const Call *call, const char *message)
+{
+	if (strcmp(message, error_no_space.text) == 0)
+		usage_add(call->application, USAGE_SPACE_REFUSALS, 1);
+	else if (strcmp(message, error_too_many_requests.text) == 0 ||
+			 strcmp(message, error_no_memory.text) == 0)
+		usage_add(call->application, USAGE_REFUSALS, 1);
+}
+
 void
 server_call_end(ServerCall *sc, GrpcCode code)
 {
@@ -137,7 +149,10 @@ server_call_finish(ServerCall *sc, GrpcCode code, const char *message)
 	sc->finished = true;
 	sc->code = code;
 	if (message != NULL && code != GRPC_OK)
+	{
 		keep_error(sc, message);
+		count_refusal(&sc->call, message);
+	}
 	stream_drop_input(&sc->stream);
 	if (sc->unwritten != NULL && sc->stream.conn != NULL)
 	{
@@ -228,6 +243,14 @@ static ServerCall *
 server_call_of_page(PageRequest *request)
 {
 	return (ServerCall *) ((char *) request - offsetof(ServerCall, page));
+}
+
+bool
+page_is_for_metrics_url(PageRequest *request)
+{
+	const Stream *stream = &server_call_of_page(request)->stream;
+
+	return stream->conn != NULL && stream_purpose(stream) == PURPOSE_METRICS;
 }
 
 /*

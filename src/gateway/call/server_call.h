@@ -27,6 +27,7 @@
 #include "gateway/call/stats.h"
 #include "gateway/transport/stream.h"
 #include "gateway/transport/timer.h"
+#include "member/usage/slow_calls.h"
 
 typedef struct ServerCall ServerCall;
 
@@ -101,6 +102,7 @@ struct ServerCall
 	const Codec *codec;			/* NULL: a page, or not routed yet */
 	MethodStats *stats;			/* NULL: unknown method */
 	ClockTime	began;
+	CallKey		key;
 	bool		started;		/* message() was called, so ended() must be
 								 * called */
 	bool		half_closed_told;

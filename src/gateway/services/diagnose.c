@@ -44,6 +44,8 @@ diagnose_message(Call *call, const ProtobufCMessage *message)
 {
 	Relation	store = call_store();
 	StoreError	error = store != NULL ? caller_require_user(call) : STORE_OK;
+	StoreCaller caller = {.user = ""};
+	bool		is_admin;
 	char	   *json;
 
 	if (error != STORE_OK)
@@ -51,8 +53,10 @@ diagnose_message(Call *call, const ProtobufCMessage *message)
 		errors_finish(call, error);
 		return;
 	}
-	json = health_diagnose(store, store != NULL &&
-						   caller_require_admin(call) == STORE_OK);
+	is_admin = store != NULL && caller_require_admin(call) == STORE_OK;
+	if (store != NULL)
+		(void) caller_of_call(call, &caller);
+	json = health_diagnose(store, is_admin, is_admin ? NULL : caller.user);
 	reply_json(call, pg_server_to_any(json, (int) strlen(json), PG_UTF8));
 }
 

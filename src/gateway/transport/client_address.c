@@ -15,7 +15,7 @@
  */
 #include "postgres.h"
 
-#include <netinet/in.h>
+#include <arpa/inet.h>
 #include <sys/socket.h>
 
 #include "common/hashfn.h"
@@ -28,6 +28,29 @@
 #define IPV4_PREFIX		UINT64CONST(0xffffffff00000000)
 
 static dlist_head buckets[BUCKETS];
+
+ClientHost
+client_host_of(const struct sockaddr_storage *from)
+{
+	ClientHost	host = {0};
+
+	if (from != NULL && from->ss_family == AF_INET)
+		memcpy(&host.bytes, &((const struct sockaddr_in *) from)->sin_addr,
+			   sizeof(struct in_addr));
+	else if (from != NULL && from->ss_family == AF_INET6)
+		host.bytes = ((const struct sockaddr_in6 *) from)->sin6_addr;
+	else
+		return host;
+	host.family = from->ss_family;
+	return host;
+}
+
+const char *
+client_host_text(const ClientHost *host, char *text)
+{
+	return host->family == AF_UNSPEC ? "[local]" :
+		inet_ntop(host->family, &host->bytes, text, INET6_ADDRSTRLEN);
+}
 
 static uint64
 key_of(const struct sockaddr_storage *address)

@@ -15,11 +15,25 @@
 #ifndef PGQ_GATEWAY_CLIENT_ADDRESS_H
 #define PGQ_GATEWAY_CLIENT_ADDRESS_H
 
+#include <netinet/in.h>
+
 #include "lib/ilist.h"
 
 #include "gateway/memory/budget.h"
 
 struct sockaddr_storage;
+
+/* The whole address, for the log.  That of a Unix socket is all zeros. */
+typedef struct ClientHost
+{
+	int			family;
+	struct in6_addr bytes;
+} ClientHost;
+
+extern ClientHost client_host_of(const struct sockaddr_storage *from);
+
+/* "text" has room for INET6_ADDRSTRLEN bytes */
+extern const char *client_host_text(const ClientHost *host, char *text);
 
 typedef struct ClientAddress
 {

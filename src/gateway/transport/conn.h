@@ -82,6 +82,7 @@ struct Conn
 	size_t		queued;			/* those to be sent; see conn_queue() */
 	Reading		reading;		/* of these */
 	ConnClaims	claims[SIZE_CLASSES];
+	ClientHost	host;
 	ClientAddress *address;		/* where the client connects from */
 	uint32		requests;		/* streams whose request has a complete head */
 	bool		idle;			/* in the two lists of conn_idle.c */

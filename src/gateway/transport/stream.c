@@ -74,6 +74,7 @@ stream_new(Conn *conn, int32 id)
 	if (stream == NULL)
 		return NULL;
 	stream->conn = conn;
+	stream->host = conn->host;
 	stream->id = id;
 	stream->content_length = -1;
 	dlist_push_tail(&conn->streams, &stream->conn_node);

@@ -21,6 +21,7 @@
 
 #include "gateway/memory/claim.h"
 #include "gateway/memory/shed.h"
+#include "gateway/transport/client_address.h"
 #include "gateway/transport/protocol.h"
 #include "gateway/transport/shared_bytes.h"
 #include "util/timers.h"
@@ -81,6 +82,7 @@ struct Stream
 {
 	Conn	   *conn;			/* NULL after the protocol has released the
 								 * stream */
+	ClientHost	host;			/* of that connection, also after its end */
 	int32		id;				/* HTTP/2's stream id */
 	dlist_node	conn_node;		/* in conn->streams */
 	size_t		held;			/* bytes of the struct, and those added by

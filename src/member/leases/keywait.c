@@ -48,6 +48,7 @@
 #include "member/shmem/shared.h"
 #include "member/shmem/wakeup.h"
 #include "member/state/worker_state.h"
+#include "member/usage/timed_call.h"
 #include "util/compat.h"
 
 #define KEYWAIT_BUCKETS			1024
@@ -263,6 +264,7 @@ member_queue_wait(uint32 departures, int timeout_ms)
 							  pgq_wait_event(&wait_event, "QuorumQueue")) &
 			WL_SOCKET_CLOSED)
 			session_check_client();
+		timed_call_note_wait();
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 		left = clock_ms_between(clock_now(), deadline);

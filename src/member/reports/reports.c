@@ -30,6 +30,7 @@
 #include "member/reports/reports.h"
 #include "member/reports/standing.h"
 #include "member/state/timeouts.h"
+#include "member/usage/recent_use.h"
 #include "member/volume/sizes.h"
 
 Repair
@@ -242,6 +243,7 @@ encode(Peer *peer)
 	message->clients = report->clients;
 	message->room = report->room;
 	message->client_report = client_report_encode(&report->client_report);
+	recent_use_attach(message);
 	message->damage = encode_damage(&report->damage);
 	message->effort = encode_effort(&report->effort);
 	message->catch_up = encode_catch_up(&report->catch_up);
@@ -323,6 +325,7 @@ reports_receive(uint64 from, const Quorum__PeerBatch *batch)
 		{
 			decode(message, &peer->report);
 			naming_set(peer->id, message->naming);
+			recent_use_take(message);
 		}
 		if (from != status.leader)
 			continue;

@@ -28,6 +28,7 @@
 #include "member/rows/row_claim.h"
 #include "member/rows/row_lock_cycle.h"
 #include "member/rows/row_locks.h"
+#include "member/usage/timed_call.h"
 
 static int64 number = 0;		/* of the last claim */
 static bool in_statement = false;	/* that claim may be made again */
@@ -195,6 +196,24 @@ begin_claim(void)
 	claimed_in = GetCurrentSubTransactionId();
 }
 
+/* The wait for other sessions is not slow, however it ends */
+static bool
+make_claim(const RowLockList *rows, int options)
+{
+	volatile bool is_granted = false;
+
+	PG_TRY();
+	{
+		is_granted = row_claim_make(number, rows, options);
+	}
+	PG_FINALLY();
+	{
+		timed_call_note_wait();
+	}
+	PG_END_TRY();
+	return is_granted;
+}
+
 bool
 row_locks_acquire(const RowLockList *rows, int options)
 {
@@ -203,7 +222,7 @@ row_locks_acquire(const RowLockList *rows, int options)
 	begin_claim();
 	if ((options & (ROW_LOCK_LASTING | ROW_LOCK_FOR_PROXY)) == ROW_LOCK_LASTING)
 		row_lock_cycle_note_holder();
-	if (!row_claim_make(number, rows, options))
+	if (!make_claim(rows, options))
 	{
 		row_locks_release();
 		return false;

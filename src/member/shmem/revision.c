@@ -30,6 +30,7 @@
 #include "member/state/timeouts.h"
 
 #include "member/shmem/wakeup.h"
+#include "member/usage/timed_call.h"
 #include "util/compat.h"
 
 void
@@ -138,6 +139,7 @@ sleep_at(int64 published, KeyGroups groups, long timeout_ms)
 	SpinLockAcquire(&state->mutex);
 	state->sleepers--;
 	SpinLockRelease(&state->mutex);
+	timed_call_note_wait();
 }
 
 /*
@@ -186,6 +188,7 @@ member_wait_change(int64 *seen, KeyGroups groups, int timeout_ms, int *rest_ms)
 {
 	if (*rest_ms > 0)
 		pg_usleep(Min(*rest_ms, timeout_ms) * 1000L);
+	timed_call_note_wait();
 	*rest_ms = Min(*rest_ms * 2 + 1, MAX_REST_MS);
 	(void) wait_for_groups(groups, seen, timeout_ms);
 }

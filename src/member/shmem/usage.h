@@ -28,7 +28,9 @@ typedef enum UsageCounter
 {
 	USAGE_CALLS,
 	USAGE_USEC,					/* of work, not of waiting */
-	USAGE_REFUSALS,				/* for lack of time, memory, space or room */
+	USAGE_REFUSALS,				/* for lack of time, memory or room */
+	USAGE_SPACE_REFUSALS,		/* for a quota, or a full disk */
+	USAGE_SLOW_CALLS,
 	USAGE_COUNTERS
 } UsageCounter;
 

@@ -33,6 +33,8 @@
 #include "member/shmem/shared.h"
 #include "member/state/timeouts.h"
 #include "member/upkeep/suspend.h"
+#include "member/usage/recent_use.h"
+#include "member/usage/slow_calls.h"
 #include "member/volume/sizes.h"
 #include "settings/audit.h"
 
@@ -489,6 +491,8 @@ publish_status(void)
 	if (clock_exceeds(worker->peers_published_at, now, UPKEEP_MS))
 	{
 		worker->peers_published_at = now;
+		recent_use_sample(worker->meta.member_id, now);
+		slow_calls_flush(now);
 		publish_peers(status.role == MEMBER_LEADER && worker->raft != NULL);
 	}
 }

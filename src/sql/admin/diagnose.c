@@ -14,6 +14,7 @@
 
 #include "utils/fmgrprotos.h"
 
+#include "health/applications.h"
 #include "health/health.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
@@ -25,7 +26,7 @@ SQL_FUNCTION(quorum_diagnose)
 
 	sql_require_member();
 	store = sql_open_store_if_any(true);
-	json = health_diagnose(store, true);
+	json = health_diagnose(store, true, applications_viewer());
 	if (store != NULL)
 		sql_end_read(store);
 	return DirectFunctionCall1(jsonb_in, CStringGetDatum(json));

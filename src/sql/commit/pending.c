@@ -696,12 +696,14 @@ needs_conditions(void)
 
 /* Make sure that the local commit may follow, or raise an ERROR */
 static void
-settle(void)
+settle(void *unused)
 {
 	Etcdserverpb__TxnRequest *txn;
 
 	fences_require_in(trial);
 	txn = store_trial_request(trial);
+	if (txn != NULL)
+		timed_call_note_request(&txn->base);
 	if (sequential_calls_count() > 0 || (txn != NULL && txn->n_success > 0))
 	{
 		Etcdserverpb__TxnRequest empty = ETCDSERVERPB__TXN_REQUEST__INIT;
@@ -724,7 +726,7 @@ pending_end_transaction(XactEvent event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
 			PreCommit_CheckForSerializationFailure();
-			settle();
+			timed_call_run("COMMIT", settle, NULL);
 			FAULT_POINT("keys_committed");
 			break;
 		case XACT_EVENT_PRE_PREPARE:

@@ -314,9 +314,7 @@ keys_refetch(EState *estate, ExecRowMark *mark, Datum copy, TupleTableSlot *row,
  * lock_row(key, shared, wait), for a proxy.  Returns the number of the claim, or
  * -1 if it would have to wait.
  */
-PG_FUNCTION_INFO_V1(quorum_lock_row);
-Datum
-quorum_lock_row(PG_FUNCTION_ARGS)
+COUNTED_FUNCTION(quorum_lock_row)
 {
 	ProtobufCBinaryData key = sql_arg_key(fcinfo, 0);
 	bool		shared = sql_arg_bool(fcinfo, 1);

@@ -236,6 +236,23 @@ write_guarded(KeysModify *modify, KeysRepeat *repeat)
 	}
 }
 
+typedef struct Attempt
+{
+	KeysModify *modify;
+	KeysRepeat *repeat;
+} Attempt;
+
+static void
+write_on_member(void *arg)
+{
+	const Attempt *attempt = arg;
+	const List *changes = attempt->modify->changes;
+
+	if (changes != NIL)
+		timed_call_note_key(((const KeysChange *) linitial(changes))->kv.key);
+	write_guarded(attempt->modify, attempt->repeat);
+}
+
 /* A handler of 40001 may run the statement again, which then reads anew */
 static void
 end_changes(KeysModify *modify, KeysRepeat *repeat)
@@ -245,7 +262,11 @@ end_changes(KeysModify *modify, KeysRepeat *repeat)
 	modify->ended = true;
 	PG_TRY();
 	{
-		write_guarded(modify, repeat);
+		if (proxy_is_on())
+			write_guarded(modify, repeat);
+		else
+			timed_call_run("a change of quorum.keys", write_on_member,
+						   &(Attempt) {modify, repeat});
 	}
 	PG_CATCH();
 	{

@@ -191,21 +191,36 @@ return_next(KeysScan *scan, TupleTableSlot *slot)
 	return true;
 }
 
-static void
-read_more(KeysScan *scan)
+static bool
+is_slow(const KeysScan *scan)
 {
-	bool		slow = scan->returned &&
+	return scan->returned &&
 		clock_exceeds(scan->began, clock_now(), SPOOL_AFTER_MS);
+}
 
-	if (proxy_is_on())
-	{
-		if (!keys_prefetched(scan))
-			keys_fetch(scan, slow);
-	}
-	else if (slow)
+static void
+read_from_store(void *arg)
+{
+	KeysScan   *scan = arg;
+
+	if (scan->sought.nkeys > 0)
+		timed_call_note_key(scan->sought.keys[0]);
+	else if (scan->sought.ranges.count > 0)
+		timed_call_note_key(scan->sought.ranges.items[0].start);
+	if (is_slow(scan))
 		keys_read_rest(scan);
 	else
 		keys_read_batch(scan);
+}
+
+static void
+read_more(KeysScan *scan)
+{
+	if (!proxy_is_on())
+		timed_call_step(&scan->call, "a scan of quorum.keys", read_from_store,
+						scan);
+	else if (!keys_prefetched(scan))
+		keys_fetch(scan, is_slow(scan));
 }
 
 static void
@@ -298,6 +313,7 @@ keys_rescan(ForeignScanState *node)
 static void
 end_scan(KeysScan *scan)
 {
+	timed_call_end(&scan->call);
 	keys_guard_stop(scan);
 	ExecDropSingleTupleTableSlot(scan->stored);
 	if (scan->spool != NULL)

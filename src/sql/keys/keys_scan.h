@@ -18,6 +18,7 @@
 #include "utils/tuplestore.h"
 
 #include "util/clock.h"
+#include "member/usage/timed_call.h"
 #include "transaction/reads.h"
 #include "sql/keys/keys.h"
 #include "sql/sql.h"
@@ -74,6 +75,7 @@ typedef struct KeysScan
 	ProtobufCBinaryData prefix; /* quorum.prefix when the query began */
 	KeysSnapshot *snapshot;
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
+	TimedCall	call;			/* its reads on a member */
 	HTAB	   *locked;			/* for keys_lock.c; can be NULL */
 
 	/* for keys_count.c */

@@ -211,11 +211,12 @@ run_with_prefix(WriteMode mode, Etcdserverpb__TxnRequest *request,
 	ProtobufCBinaryData prefix = prefix_current();
 	Quorum__Result *result;
 
-	if (prefix.len == 0)
-		return run_txn(mode, request, fcinfo);
-	prefix_add_to_txn(prefix, request);
+	if (prefix.len > 0)
+		prefix_add_to_txn(prefix, request);
+	timed_call_note_request(&request->base);
 	result = run_txn(mode, request, fcinfo);
-	prefix_remove_from_txn(prefix, result->txn);
+	if (prefix.len > 0)
+		prefix_remove_from_txn(prefix, result->txn);
 	return result;
 }
 
@@ -419,9 +420,7 @@ append_responses(StringInfo buf, const Etcdserverpb__TxnRequest *request,
 }
 
 /* txn(compare, success, failure) returns (succeeded, revision, responses) */
-PG_FUNCTION_INFO_V1(quorum_txn);
-Datum
-quorum_txn(PG_FUNCTION_ARGS)
+COUNTED_FUNCTION(quorum_txn)
 {
 	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Quorum__Result *result;
@@ -491,9 +490,7 @@ show_revisions(const Etcdserverpb__TxnResponse *response)
 }
 
 /* txn(request jsonb) returns jsonb */
-PG_FUNCTION_INFO_V1(quorum_txn_json);
-Datum
-quorum_txn_json(PG_FUNCTION_ARGS)
+COUNTED_FUNCTION(quorum_txn_json)
 {
 	Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;
 	Etcdserverpb__TxnRequest *request;

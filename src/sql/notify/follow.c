@@ -22,6 +22,7 @@
 
 #include "declarations/privilege.h"
 #include "member/member.h"
+#include "member/usage/timed_call.h"
 #include "sql/notify/feed/turns.h"
 #include "sql/notify/follow.h"
 #include "sql/notify/permit.h"
@@ -123,6 +124,7 @@ sleep_for(long timeout_ms)
 				  timeout_ms,
 				  pgq_wait_event(&wait_event, "QuorumRevision")) & WL_TIMEOUT)
 		session_check_client();
+	timed_call_note_wait();
 	ResetLatch(MyLatch);
 }
 

@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 
 #include "member/member.h"
+#include "proxy/proxy.h"
 #include "sql/notify/payload.h"
 #include "sql/notify/permit.h"
 #include "pull.pb-c.h"
@@ -395,9 +396,7 @@ look(bool barrier, WatchSource *source, Quorum__PullResponse *response)
 }
 
 /* pull(request) */
-PG_FUNCTION_INFO_V1(quorum_pull);
-Datum
-quorum_pull(PG_FUNCTION_ARGS)
+COUNTED_FUNCTION(quorum_pull)
 {
 	Quorum__PullResponse response = QUORUM__PULL_RESPONSE__INIT;
 	Quorum__PullRequest *request;

@@ -440,9 +440,7 @@ serve_on_member(Poll *poll)
 }
 
 /* poll(request text) returns text */
-PG_FUNCTION_INFO_V1(quorum_poll);
-Datum
-quorum_poll(PG_FUNCTION_ARGS)
+COUNTED_FUNCTION(quorum_poll)
 {
 	Poll		poll = {0};
 

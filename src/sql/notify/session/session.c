@@ -33,6 +33,7 @@
 
 #include "declarations/privilege.h"
 #include "member/volume/notify_queue.h"
+#include "proxy/proxy.h"
 #include "sql/notify/arguments.h"
 #include "sql/notify/notify.h"
 #include "sql/notify/payload.h"
@@ -411,9 +412,7 @@ require_client(void)
  * watch(key, range_end, prefix, start_revision, events, prev_value, OUT
  * channel, OUT revision)
  */
-PG_FUNCTION_INFO_V1(quorum_watch);
-Datum
-quorum_watch(PG_FUNCTION_ARGS)
+COUNTED_FUNCTION(quorum_watch)
 {
 	WatchSpec	spec;
 	WatchOrder	order = {.role = GetUserId()};

@@ -1,0 +1,171 @@
+/*-------------------------------------------------------------------------
+ *
+ * slow_calls.c
+ *	  The log of slow calls, for SQL and for etcd's API.
+ *
+ * Under overload every call is slow.  So a period has only a few lines, of
+ * which one application cannot take all, and a line at its end counts the rest.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/usage/slow_calls.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "storage/shmem.h"
+#include "storage/spin.h"
+
+#include "member/usage/slow_calls.h"
+#include "util/escape.h"
+
+#define PERIOD_MS				10000
+#define LINES					10
+#define LINES_OF_APPLICATION	3
+
+typedef struct Period
+{
+	ClockTime	began;			/* with its first slow call */
+	int			nlines;
+	Application logged[LINES];
+	uint64		left_out;
+} Period;
+
+typedef struct SlowShared
+{
+	slock_t		mutex;
+	Period		period;
+} SlowShared;
+
+static SlowShared *shared;
+
+Size
+slow_calls_shmem_size(void)
+{
+	return MAXALIGN(sizeof(SlowShared));
+}
+
+void
+slow_calls_shmem_init(void)
+{
+	bool		found;
+
+	shared = ShmemInitStruct("pg_quorum slow calls", sizeof(SlowShared), &found);
+	if (found)
+		return;
+	memset(shared, 0, sizeof(SlowShared));
+	SpinLockInit(&shared->mutex);
+}
+
+/* ---------- the key ---------- */
+
+static void
+note_operations(CallKey *to, Etcdserverpb__RequestOp *const *ops, size_t n)
+{
+	/* each member of the union points to a message */
+	if (n > 0 && ops[0]->request_case != ETCDSERVERPB__REQUEST_OP__REQUEST__NOT_SET)
+		call_key_note_request(to, &ops[0]->request_range->base);
+}
+
+void
+call_key_note_request(CallKey *to, const ProtobufCMessage *request)
+{
+	const ProtobufCMessageDescriptor *type = request->descriptor;
+
+	if (type == &etcdserverpb__range_request__descriptor)
+		call_key_note(to, ((const Etcdserverpb__RangeRequest *) request)->key);
+	else if (type == &etcdserverpb__put_request__descriptor)
+		call_key_note(to, ((const Etcdserverpb__PutRequest *) request)->key);
+	else if (type == &etcdserverpb__delete_range_request__descriptor)
+		call_key_note(to,
+					  ((const Etcdserverpb__DeleteRangeRequest *) request)->key);
+	else if (type == &etcdserverpb__txn_request__descriptor)
+	{
+		const Etcdserverpb__TxnRequest *txn = (const void *) request;
+
+		note_operations(to, txn->success, txn->n_success);
+		note_operations(to, txn->failure, txn->n_failure);
+		if (txn->n_compare > 0)
+			call_key_note(to, txn->compare[0]->key);
+	}
+}
+
+/* ---------- the log ---------- */
+
+/*
+ * The statement and its context can hold values and passwords.  An interrupt
+ * must not turn a call that has succeeded into an error.
+ */
+#define log_line(...) \
+	do { \
+		HOLD_INTERRUPTS(); \
+		ereport(LOG_SERVER_ONLY, \
+				(__VA_ARGS__, errhidestmt(true), errhidecontext(true))); \
+		RESUME_INTERRUPTS(); \
+	} while (0)
+
+void
+slow_calls_flush(ClockTime now)
+{
+	uint64		left_out = 0;
+
+	SpinLockAcquire(&shared->mutex);
+	if (clock_exceeds(shared->period.began, now, PERIOD_MS))
+	{
+		left_out = shared->period.left_out;
+		shared->period = (Period) {0};
+	}
+	SpinLockRelease(&shared->mutex);
+	if (left_out > 0)
+		log_line(errmsg("slow calls that were not logged: %llu",
+						(unsigned long long) left_out));
+}
+
+static bool
+take_line(Application application, ClockTime now)
+{
+	Period	   *period = &shared->period;
+	int			own = 0;
+	bool		is_free;
+
+	SpinLockAcquire(&shared->mutex);
+	if (period->nlines == 0)
+		period->began = now;
+	for (int i = 0; i < period->nlines; i++)
+		own += period->logged[i] == application;
+	is_free = period->nlines < LINES && own < LINES_OF_APPLICATION;
+	if (is_free)
+		period->logged[period->nlines++] = application;
+	else
+		period->left_out++;
+	SpinLockRelease(&shared->mutex);
+	return is_free;
+}
+
+void
+slow_calls_report(const SlowCall *call)
+{
+	ClockTime	now = clock_now();
+	const CallKey *key = call->key;
+	const char *name = usage_name(call->application);
+	char		shown_name[ESCAPED_SIZE(NAMEDATALEN)];
+	char		shown_key[ESCAPED_SIZE(sizeof(key->data))];
+	char		of_key[sizeof(shown_key) + 16] = "";
+
+	usage_add(call->application, USAGE_SLOW_CALLS, 1);
+	slow_calls_flush(now);
+	if (!take_line(call->application, now))
+		return;
+	escape_bytes(shown_name, name, strnlen(name, NAMEDATALEN));
+	escape_bytes(shown_key, key->data, Min(key->len, sizeof(key->data)));
+	if (key->len > 0)
+		snprintf(of_key, sizeof(of_key), ", key \"%s\"%s", shown_key,
+				 key->len > sizeof(key->data) ? "..." : "");
+	log_line(errmsg("slow call: %s %s %lld ms, application \"%s\" at %s%s",
+					call->name, call->failed ? "failed after" : "took",
+					(long long) (call->usec / 1000), shown_name, call->address,
+					of_key));
+}
