@@ -19,10 +19,8 @@
 
 #include "member/admission/neighbours.h"
 #include "member/requests/slots.h"
+#include "member/state/timeouts.h"
 #include "member/state/worker_state.h"
-
-/* An application counts as a neighbour for so long after its last command */
-#define NEIGHBOURS_MS			3000
 
 /* Stands for the members' own commands */
 #define NOBODY					MAX_APPLICATIONS

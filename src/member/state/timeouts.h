@@ -117,6 +117,9 @@
  */
 #define REPEAT_REQUEST_MS		(setting_election_timeout / 2)
 
+/* An application counts as a neighbour for so long after its last command */
+#define NEIGHBOURS_MS			3000
+
 /* A backend sleeps at most so long, since a signal may come just before */
 #define PARK_MS					100
 
