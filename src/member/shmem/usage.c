@@ -35,6 +35,7 @@ typedef struct UsageTable
 	slock_t		mutex;			/* for the next two */
 	int			count;
 	Application buckets[BUCKETS];	/* APPLICATION_UNNAMED: empty */
+	UsageParts	parts;
 	UsageEntry	entries[MAX_APPLICATIONS];
 } UsageTable;
 
@@ -60,6 +61,12 @@ usage_shmem_init(void)
 	for (int i = 0; i < MAX_APPLICATIONS; i++)
 		for (int k = 0; k < USAGE_COUNTERS; k++)
 			gauge_init(&table->entries[i].counters[k], 0);
+}
+
+UsageParts *
+usage_parts(void)
+{
+	return &member_shared->usage->parts;
 }
 
 Application

@@ -34,6 +34,15 @@ typedef enum UsageCounter
 	USAGE_COUNTERS
 } UsageCounter;
 
+/* The shared memory of the files in member/usage/ */
+typedef struct UsageParts
+{
+	struct RecentShared *recent;
+	struct SlowShared *slow;
+} UsageParts;
+
+extern UsageParts *usage_parts(void);
+
 extern Size usage_shmem_size(void);
 extern void usage_shmem_init(void);
 

@@ -50,8 +50,6 @@ typedef struct RecentShared
 	Use			marks[MAX_APPLICATIONS][MARKS];
 } RecentShared;
 
-static RecentShared *shared;
-
 Size
 recent_use_shmem_size(void)
 {
@@ -62,9 +60,10 @@ void
 recent_use_shmem_init(void)
 {
 	bool		found;
+	RecentShared *shared = ShmemInitStruct("pg_quorum recent use", sizeof(RecentShared),
+										   &found);
 
-	shared = ShmemInitStruct("pg_quorum recent use", sizeof(RecentShared),
-							 &found);
+	usage_parts()->recent = shared;
 	if (found)
 		return;
 	memset(shared, 0, sizeof(RecentShared));
@@ -74,6 +73,8 @@ recent_use_shmem_init(void)
 static void
 copy_use(MemberUse *to, const MemberUse *from)
 {
+	RecentShared *shared = usage_parts()->recent;
+
 	SpinLockAcquire(&shared->mutex);
 	memcpy(to, from,
 		   offsetof(MemberUse, uses) + from->count * sizeof(RecentUse));
@@ -89,6 +90,7 @@ is_current(const MemberUse *use)
 List *
 recent_use_list(void)
 {
+	RecentShared *shared = usage_parts()->recent;
 	List	   *list = NIL;
 
 	for (size_t i = 0; i < lengthof(shared->members); i++)
@@ -121,6 +123,7 @@ total_of(Application application)
 static Use
 recent_of(Application application)
 {
+	RecentShared *shared = usage_parts()->recent;
 	Use			total = total_of(application);
 	const Use  *mark = &shared->marks[application][shared->oldest];
 
@@ -131,6 +134,7 @@ recent_of(Application application)
 static void
 move_marks(int count, ClockTime now)
 {
+	RecentShared *shared = usage_parts()->recent;
 	int64		due = clock_ms_between(shared->marked_at, now) / MARK_MS;
 
 	if (shared->marked_at == 0)
@@ -173,6 +177,7 @@ is_used(const Use *use)
 void
 recent_use_sample(uint64 self, ClockTime now)
 {
+	RecentShared *shared = usage_parts()->recent;
 	MemberUse	own;
 	int			count;
 	Use			rest;
@@ -201,6 +206,8 @@ recent_use_sample(uint64 self, ClockTime now)
 static MemberUse *
 find_member(uint64 member)
 {
+	RecentShared *shared = usage_parts()->recent;
+
 	for (size_t i = 0; i < lengthof(shared->members); i++)
 		if (shared->members[i].member == member)
 			return &shared->members[i];
@@ -234,6 +241,7 @@ recent_use_attach(Quorum__Report *report)
 static MemberUse *
 place_for(uint64 member)
 {
+	RecentShared *shared = usage_parts()->recent;
 	MemberUse  *place = &shared->members[1];
 
 	for (size_t i = 1; i < lengthof(shared->members); i++)

@@ -40,8 +40,6 @@ typedef struct SlowShared
 	Period		period;
 } SlowShared;
 
-static SlowShared *shared;
-
 Size
 slow_calls_shmem_size(void)
 {
@@ -52,8 +50,9 @@ void
 slow_calls_shmem_init(void)
 {
 	bool		found;
+	SlowShared *shared = ShmemInitStruct("pg_quorum slow calls", sizeof(SlowShared), &found);
 
-	shared = ShmemInitStruct("pg_quorum slow calls", sizeof(SlowShared), &found);
+	usage_parts()->slow = shared;
 	if (found)
 		return;
 	memset(shared, 0, sizeof(SlowShared));
@@ -110,6 +109,7 @@ call_key_note_request(CallKey *to, const ProtobufCMessage *request)
 void
 slow_calls_flush(ClockTime now)
 {
+	SlowShared *shared = usage_parts()->slow;
 	uint64		left_out = 0;
 
 	SpinLockAcquire(&shared->mutex);
@@ -127,6 +127,7 @@ slow_calls_flush(ClockTime now)
 static bool
 take_line(Application application, ClockTime now)
 {
+	SlowShared *shared = usage_parts()->slow;
 	Period	   *period = &shared->period;
 	int			own = 0;
 	bool		is_free;
