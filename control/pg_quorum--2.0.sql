@@ -3682,6 +3682,24 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
 COMMENT ON FUNCTION quorum.login_rotate
 IS 'start or finish a planned change of a role''s password, during which both work';
 
+CREATE FUNCTION quorum.login_set_quota(name name, bytes bigint)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'quorum_login_set_quota'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_set_quota
+IS 'limit the bytes below the prefix of a role, history included; NULL lifts the limit';
+
+CREATE FUNCTION quorum.login_quotas(
+	OUT name text,
+	OUT bytes bigint,
+	OUT has_effect boolean
+)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'quorum_login_quotas'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.login_quotas
+IS 'the roles that have a quota';
+
 CREATE FUNCTION quorum.login_user_names(
 	OUT name text,
 	OUT user_name text,

@@ -29,6 +29,7 @@
 #include "member/shmem/recent_changes.h"
 #include "member/shmem/shared.h"
 #include "member/shmem/stats.h"
+#include "member/shmem/stored.h"
 #include "member/shmem/usage.h"
 #include "member/shmem.h"
 #include "member/logins/logins_sessions.h"
@@ -57,6 +58,7 @@ member_shmem_size(void)
 	size = add_size(size, logins_sessions_shmem_size());
 	size = add_size(size, lapse_sessions_shmem_size());
 	size = add_size(size, clients_shmem_size());
+	size = add_size(size, stored_shmem_size());
 	size = add_size(size, usage_shmem_size());
 	size = add_size(size, notify_queue_shmem_size());
 	size = add_size(size, recent_use_shmem_size());
@@ -86,6 +88,7 @@ member_shmem_init(void)
 	logins_sessions_shmem_init();
 	lapse_sessions_shmem_init();
 	clients_shmem_init();
+	stored_shmem_init();
 	usage_shmem_init();
 	notify_queue_shmem_init();
 	recent_use_shmem_init();

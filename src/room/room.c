@@ -224,6 +224,12 @@ reserve_for_wal(const DiskSizes *disks)
 	return disks->has_other_tables ? Min(reserve, RESERVE_MAX) : reserve;
 }
 
+static uint64
+least_wal(const DiskSizes *disks)
+{
+	return Max(WAL_MIN, 2 * disks->wal_segment);
+}
+
 /* log_growth is what the log may still add to its file */
 static WalRoom
 plan_wal(const DiskSizes *disks, uint64 log_growth)
@@ -231,7 +237,7 @@ plan_wal(const DiskSizes *disks, uint64 log_growth)
 	WalRoom		wal = {ROOM_UNLIMITED, ROOM_UNLIMITED, ROOM_UNLIMITED};
 	Volume		volume = disks->volumes[VOLUME_WAL];
 	uint64		file = disks->wal_segment;
-	uint64		least = Max(WAL_MIN, 2 * file);
+	uint64		least = least_wal(disks);
 	uint64		possible = disks->wal_files + volume.free;
 	uint64		room = less(possible, reserve_for_wal(disks));
 	uint64		beside_log = less(room, log_growth);
@@ -277,6 +283,26 @@ store_allowance(const Sizes *sizes, const Room *room)
 	return sizes->quota > 0 ? Min(sizes->quota, fits) : fits;
 }
 
+/* The WAL and the log use what is free, and shrink as the store grows */
+static uint64
+store_growth(const Sizes *sizes)
+{
+	const DiskSizes *disks = &sizes->disks;
+	Volume		volume = disks->volumes[VOLUME_STORE];
+	uint64		usable = volume.free + sizes->member.store_unused +
+		sizes->member.log_file;
+	uint64		needed = reserve_of(disks, volume) + LOG_MIN;
+
+	if (volume.size == 0 || disks->reserve == 0)
+		return ROOM_UNLIMITED;
+	if (disks->volumes[VOLUME_WAL].size == volume.size)
+	{
+		usable += disks->wal_files;
+		needed += least_wal(disks);
+	}
+	return less(usable, needed);
+}
+
 Room
 room_plan(const Sizes *sizes)
 {
@@ -287,5 +313,6 @@ room_plan(const Sizes *sizes)
 	room.log_for_followers = Max(room.log, LOG_FOR_FOLLOWERS_MIN);
 	room.wal = plan_wal(&sizes->disks, less(room.log, sizes->member.log_file));
 	room.store = store_allowance(sizes, &room);
+	room.store_growth = store_growth(sizes);
 	return room;
 }

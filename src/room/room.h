@@ -103,6 +103,7 @@ typedef struct Room
 	uint64		log;
 	uint64		log_for_followers;	/* on a leader, while they lack entries */
 	uint64		store;			/* the size that its pages in use can reach */
+	uint64		store_growth;	/* until the reserve, if the others give way */
 	bool		store_must_shrink;	/* its free pages are needed elsewhere */
 } Room;
 

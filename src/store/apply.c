@@ -34,6 +34,7 @@
 #include "store/counter.h"
 #include "store/sequential.h"
 #include "store/upkeep/alarms.h"
+#include "store/upkeep/census.h"
 #include "store/auth/application.h"
 #include "store/command.h"
 #include "store/guard.h"
@@ -96,6 +97,8 @@ store_add_version(Store *store, KeyVersion *version)
 	version->revision = store_next_revision(store);
 	version->sub = store->sub++;
 	overlay_add(store->overlay, version);
+	if (!store->trial)
+		census_add(store->census, version);
 	store->changed_groups |= key_groups_of_key(version->key, version->key_len);
 	if (store->key_changed != NULL)
 		store->key_changed(version->key, version->key_len, version->revision);

@@ -17,6 +17,7 @@
 #include "store/auth/auth.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
+#include "store/upkeep/census.h"
 #include "store/upkeep/index.h"
 #include "util/reason.h"
 
@@ -207,6 +208,7 @@ store_open(Relation tree)
 	store->import_garbage = true;
 	load_meta(store, tree);
 	store_index_open(store);
+	store->census = census_create(store);
 	MemoryContextSwitchTo(store->scratch);
 	store_purge_unpublished(store, tree);
 	lease_purge_unpublished(store, tree);

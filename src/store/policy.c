@@ -383,6 +383,35 @@ policy_find_prefix(const Quorum__Login *login, const char *database)
 	return NULL;
 }
 
+List *
+policy_counted_prefixes(const Quorum__Login *login)
+{
+	List	   *counted = NIL;
+
+	for (size_t i = 0; i < login->n_prefixes; i++)
+	{
+		const char *text = login->prefixes[i]->prefix;
+		ProtobufCBinaryData *prefix = palloc(sizeof(*prefix));
+		bool		is_wanted;
+		ListCell   *cell;
+
+		*prefix = bytes_of(text, strcspn(text, "{"));
+		is_wanted = prefix->len > 0 && login->prefixes[i]->origin != PREFIX_RESET;
+		foreach(cell, counted)
+		{
+			const ProtobufCBinaryData *other = lfirst(cell);
+
+			if (bytes_have_prefix(*prefix, *other))
+				is_wanted = false;
+			else if (is_wanted && bytes_have_prefix(*other, *prefix))
+				counted = foreach_delete_current(counted, cell);
+		}
+		if (is_wanted)
+			counted = lappend(counted, prefix);
+	}
+	return counted;
+}
+
 /* Begin a scan at this key of the keyspace */
 static TreeScan *
 scan_from(Relation tree, ProtobufCBinaryData key)

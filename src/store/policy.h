@@ -78,6 +78,12 @@ extern void policy_set_only_verifier(Quorum__Login *login, char *verifier);
 extern const Quorum__RolePrefix *policy_find_prefix(const Quorum__Login *login,
 													const char *database);
 
+/*
+ * The prefixes whose keys count as those of a login, up to their placeholders:
+ * ProtobufCBinaryData *, palloc'd.  None is empty, and none begins with another.
+ */
+extern List *policy_counted_prefixes(const Quorum__Login *login);
+
 /* The latest revocation of each name: Quorum__Revocation *, ordered by name */
 extern List *policy_read_revocations(Relation tree);
 

@@ -88,6 +88,7 @@ struct Store
 	int64		new_changes;
 	int64		new_deletions;
 
+	struct Census *census;		/* upkeep/census.c; NULL in a trial */
 	Compaction *compaction;		/* compact.c; NULL if none is running */
 	StoreHistoryNeeded history_needed;	/* may be NULL */
 	bool		lease_garbage;	/* there may be leases to clean up after */

@@ -111,6 +111,13 @@ bytes_equal(const void *a, size_t a_len, const void *b, size_t b_len)
 }
 
 static inline bool
+bytes_have_prefix(ProtobufCBinaryData bytes, ProtobufCBinaryData prefix)
+{
+	return bytes_equal(bytes.data, Min(bytes.len, prefix.len), prefix.data,
+					   prefix.len);
+}
+
+static inline bool
 bytes_same(ProtobufCBinaryData a, ProtobufCBinaryData b)
 {
 	return bytes_equal(a.data, a.len, b.data, b.len);

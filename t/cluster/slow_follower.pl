@@ -110,11 +110,11 @@ $cluster->heal;
 is($cluster->differences, '', 'the follower catches up later');
 is(logged(qr/alarm NOSPACE/), 0, 'still without an alarm');
 
-$cluster->sql_error(
+my ($state) = $cluster->sql_error(
 	1,
 	"SET pg_quorum.commit_mode = immediate;
 		SELECT quorum.put('more/' || i, repeat('v', 500000)) FROM generate_series(1, 50) i");
-isnt($cluster->sql(1, 'SELECT count(*) FROM quorum.alarms'), 0, 'the quota holds for real growth');
+is($state, '53100', 'the quota holds for real growth');
 
 $cluster->stop;
 done_testing();

@@ -46,19 +46,12 @@ sub await_comparisons
 # NOSPACE: only one member has the quota, and all refuse
 $cluster->sql($leader, q{SELECT quorum.put('keep', 'kept')});
 set_on($follower, 'pg_quorum.quota_bytes', "'1MB'");
-my $written = 0;
-my ($state, $message) = ('', '');
-while ($written < 40)
-{
-	($state, $message) = $cluster->sql_error($follower,
-		"SET pg_quorum.commit_mode = immediate;
-			SELECT count(quorum.put('fill/$written/' || i, repeat('x', 1000))) FROM generate_series(1, 100) AS i");
-	last if $state ne '';
-	$written++;
-}
+$cluster->sql_error($leader, q{SET pg_quorum.commit_mode = immediate;
+	SELECT count(quorum.put('fill/' || i, repeat('x', 1000))) FROM generate_series(1, 1100) AS i});
+my ($state, $message) = $cluster->sql_error($follower, q{SELECT quorum.put('more', repeat('x', 2000))});
 is($state, '53100', 'a write over the quota is refused');
 like($message, qr/alarm_disarm/, 'with a hint at the way out');
-cmp_ok($written, '>=', 4, 'not before the store has grown');
+cmp_ok($cluster->sql($leader, q{SELECT quorum.count('fill/', prefix => true)}), '>=', 400, 'not before the store has grown');
 is($cluster->sql($follower, 'SELECT name, alarm FROM quorum.alarms'),
 	"n$follower|NOSPACE", 'the alarm names the member');
 ($state) = $cluster->sql_error($leader, q{SELECT quorum.put('more', 'x')});
@@ -94,7 +87,7 @@ is($cluster->sql($follower, 'SELECT size FROM quorum.status'), $size, 'in the sp
 # the same without a pause, so that the put comes before the member measures its store again
 for my $round (1 .. 5)
 {
-	$cluster->sql_error($follower, q{SET pg_quorum.commit_mode = immediate;
+	$cluster->sql_error($leader, q{SET pg_quorum.commit_mode = immediate;
 		SELECT count(quorum.put('fill/' || i, repeat('x', 300000))) FROM generate_series(1, 4) AS i});
 	$cluster->wait_until('a full store',
 		sub { ($cluster->sql_error($follower, q{SELECT quorum.put('fill/last', repeat('x', 20000))}))[0] eq '53100' });

@@ -1586,6 +1586,7 @@ model_apply(Model *model, const Quorum__Command *command)
 		case QUORUM__COMMAND__OP_ALARM:
 			error = run_alarm(model, command->alarm, result);
 			break;
+		case QUORUM__COMMAND__OP_LOGIN: /* check_census.c reads them itself */
 		case ALARMED:
 			break;
 		case QUORUM__COMMAND__OP_LEASE_GRANT:

@@ -87,6 +87,7 @@ store_test_model(PG_FUNCTION_ARGS)
 		if (gen_chance(&world->gen, 30))
 			world_compact(world, 1 + gen_number(&world->gen, 4),
 						  1 + gen_number(&world->gen, 10));
+		world_census(world, false);
 		world_check_reads(world, 4);
 		if (i % 16 == 15)
 			world_check_state(world);
@@ -95,6 +96,7 @@ store_test_model(PG_FUNCTION_ARGS)
 	world_compact_all(world);
 	world_check_state(world);
 	world_check_items(world);
+	world_census(world, true);
 	world_check_reads(world, 20);
 
 	crashes = world->crashes;

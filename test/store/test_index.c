@@ -25,6 +25,7 @@
 #include "store/read/count.h"
 #include "store/read/events.h"
 #include "store/upkeep/index.h"
+#include "store/upkeep/ledger.h"
 
 #define KEYS		300
 #define REVISIONS	8000
@@ -55,6 +56,7 @@ draw_index_sizes(uint64 seed)
 	store_index_sizes.versions = 1 + gen_number(&gen, 2);
 	store_index_sizes.tally = 1 << gen_number(&gen, 3);
 	store_index_sizes.fanout = 2 + gen_number(&gen, 3);
+	ledger_group_limit = 2 << gen_number(&gen, 6);
 	store_few_keys = 1 + gen_number(&gen, 3);
 }
 
@@ -393,6 +395,7 @@ store_test_index(PG_FUNCTION_ARGS)
 		if (i == rounds / 3)
 			set_cluster_version(CLUSTER_VERSION_SERVED);
 		writers_turn();
+		world_census(run.world, i == rounds - 1);
 		check_tombstones();
 		readers_turn();
 		MemoryContextReset(run.world->step_context);

@@ -111,6 +111,9 @@ extern void world_compact_all(World *world);
 extern void draw_index_sizes(uint64 seed);
 extern void world_index(World *world, int steps);
 
+/* check_census.c: count a little or to the end, and compare a complete count */
+extern void world_census(World *world, bool to_end);
+
 extern void world_check_reads(World *world, int n);
 extern void world_check_state(World *world);
 extern void world_check_items(World *world);

@@ -34,6 +34,7 @@ use PgQuorum::Cluster::Trust;
 use PgQuorum::Command::Auth;
 use PgQuorum::Command::Drivers;
 use PgQuorum::Command::ProxyScript;
+use PgQuorum::Command::Quota;
 use PgQuorum::Member;
 use PgQuorum::Migration;
 
@@ -416,6 +417,7 @@ sub report_login
 		say_line('It keeps its password; --new-password makes another one.');
 	}
 	show_prefixes($member, $name);
+	PgQuorum::Command::Quota::show($member, $name);
 	my $names = user_names_of($member, $name);
 	my $user = $names->{next} // $names->{present};
 	say_line(describe_user_names($name, $names)) if $names->{next} || $user ne $name;
@@ -481,6 +483,9 @@ sub create_or_change_role
 			'"pg_quorum role" lists the roles. To make this one, leave --new-password out.');
 	}
 
+	PgQuorum::Command::Quota::require_possible($member, $name, $option->{quota},
+		prefix_of($option) // ($old ? undef : ''));
+
 	# A new role gets a random password, unless an option says how it logs in.
 	my $has_method = $old || $option->{password} || $option->{certificate};
 	my $is_random = $option->{'new-password'} || !$has_method;
@@ -522,6 +527,7 @@ sub create_or_change_role
 	say_line("Its password is shown only now:\n  $password") if $is_random;
 	say_line("Its open sessions go on; \"pg_quorum revoke $name\" ends them.")
 	  if $old && $old->{method} eq 'password' && defined $password;
+	PgQuorum::Command::Quota::set($member, $name, $option->{quota});
 	apply_logins($member, $name);
 
 	my %logins_after = logins($member);
@@ -595,7 +601,7 @@ sub rotate_role
 sub show_existing_role
 {
 	my ($member, $option, $name) = @_;
-	return 0 if any { $option->{$_} } qw(privileges prefix password new-password certificate);
+	return 0 if any { $option->{$_} } qw(privileges prefix quota password new-password certificate);
 	my %logins = logins($member);
 	return 0 if !$logins{$name};
 	report_login($member, $option, $name, $logins{$name}, 0);
@@ -616,6 +622,7 @@ sub list_roles
 	my %user_names = user_names($member);
 	say_line(describe_user_names($_, $user_names{$_})) for sort keys %user_names;
 	show_prefixes($member, keys %logins);
+	PgQuorum::Command::Quota::show($member, sort keys %logins);
 	PgQuorum::Cluster::Access::warn_of_own_changes($member);
 	return;
 }
@@ -624,9 +631,10 @@ sub list_roles
 sub check_options
 {
 	my ($option, $name) = @_;
+	PgQuorum::Command::Quota::bytes_of($option->{quota}) if defined $option->{quota};
 	if (my $step = $option->{rotate})
 	{
-		my @others = qw(new-password certificate drop privileges prefix);
+		my @others = qw(new-password certificate drop privileges prefix quota);
 		push(@others, qw(password driver)) if $step eq 'finish';
 		fail('--rotate needs the name of a role') if !defined $name;
 		fail("--rotate $step and --$_ do not go together") for grep { $option->{$_} } @others;
@@ -636,7 +644,7 @@ sub check_options
 	# These go with any way to log in, but need a role that stays.
 	if ($option->{drop} || !defined $name)
 	{
-		push(@exclusive, grep { $option->{$_} } qw(privileges prefix driver));
+		push(@exclusive, grep { $option->{$_} } qw(privileges prefix quota driver));
 	}
 	fail("--$exclusive[0] needs the name of a role") if @exclusive && !defined $name;
 	fail("--$exclusive[0] and --$exclusive[1] do not go together") if @exclusive > 1;
@@ -683,6 +691,7 @@ sub is_as_asked
 	return !$login if $option->{drop};
 	return 0 if !$login || ($option->{privileges} // $login->{privileges}) ne $login->{privileges};
 	return 0 if defined prefix_of($option) && !has_prefix($member, $name, prefix_of($option));
+	return 0 if !PgQuorum::Command::Quota::is_as_asked($member, $name, $option->{quota});
 	return $login->{method} eq 'certificate' if $option->{certificate};
 	return $login->{method} eq 'password' if $option->{'new-password'};
 	return 1 if !$option->{password} && !$option->{rotate};

@@ -100,6 +100,11 @@ our %OPTIONS = (
 		choices => [qw(reader writer admin)],
 		help => 'what the role may do (default: writer)'
 	},
+	quota => {
+		value => 'SIZE',
+		help =>
+		  'how much the keys below its prefix may take, with their history: 500MB, 2GB or none'
+	},
 	password => { help => 'ask for the password, or read it from the standard input' },
 	'new-password' => { help => 'replace the password by a random one, and print it' },
 	rotate => {
@@ -406,7 +411,7 @@ our @COMMANDS = (
 		  . 'Without NAME, the roles are listed.',
 		arguments => ['[NAME]'],
 		options => [
-			qw(prefix privileges password new-password rotate certificate driver drop yes if-needed)
+			qw(prefix privileges quota password new-password rotate certificate driver drop yes if-needed)
 		],
 		help => { prefix => 'confine the role to the keys below this, such as shop/' },
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],

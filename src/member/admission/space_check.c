@@ -3,9 +3,12 @@
  * space_check.c
  *	  Whether there is space for a command of a client.
  *
- * A command that makes the store grow is refused if it would reach the quota.
- * As in etcd, the NOSPACE alarm is raised before the client is told.  The
- * verdict must rest on a state that is no older than the command: a size or an
+ * A command that makes the store grow is refused if it goes beyond the quota of
+ * a role, or beyond its share of the store's margin (room/margin.c).  That stops
+ * nobody else.  If it would reach the store's quota nevertheless, the NOSPACE
+ * alarm is raised before the client is told, as in etcd.
+ *
+ * A verdict must rest on a state that is no older than the command: a size or an
  * alarm from before a compaction and a disarm would refuse the command, or stop
  * the writes of all members, without a cause.  So the command first waits for a
  * read round, and for upkeep/space.c to measure the store again.
@@ -22,12 +25,21 @@
  */
 #include "postgres.h"
 
+#include "utils/memutils.h"
+
+#include "member/admission/key_shares.h"
+#include "member/admission/lease_shares.h"
 #include "member/admission/space_check.h"
+#include "member/admission/stored_rows.h"
+#include "member/process/launcher.h"
 #include "member/requests/requests_int.h"
 #include "member/requests/rounds.h"
 #include "store/read/meta.h"
+#include "util/pbmem.h"
 
-/* A command that did not fit the quota when it arrived */
+#define PUBLISH_EVERY_MS	100
+
+/* A command that did not fit when it arrived */
 typedef struct OverQuota
 {
 	uint64		number;			/* of its request */
@@ -35,12 +47,32 @@ typedef struct OverQuota
 	uint64		measurements;	/* how many were made before it arrived */
 } OverQuota;
 
+/* A grant of a lease that counts for its application when it is applied */
+typedef struct JudgedGrant
+{
+	uint64		number;
+	Application application;
+} JudgedGrant;
+
 typedef struct SpaceCheck
 {
 	uint64		size;			/* see space_check_set_size() */
 	uint64		size_index;		/* the applied index of that measurement */
 	uint64		measurements;	/* how many were made */
 	OverQuota  *over_quota;		/* by the index of the slot */
+	JudgedGrant *grants;		/* likewise */
+
+	/* as of the last measurement */
+	Margin		margin;
+	uint64		added;			/* census_added() */
+	uint64		free;			/* so many more bytes need no look at a
+								 * command */
+	bool		judges_leases;
+	LeaseShares *leases;
+
+	MemoryContext scratch;
+	ClockTime	published_at;
+	ClockTime	logged_at;
 	ClockTime	alarm_proposed_at;
 	Timer		alarm_timer;
 	bool		reported;		/* the alarm was on since the last put */
@@ -49,9 +81,17 @@ typedef struct SpaceCheck
 void
 space_check_create(void)
 {
-	worker->space_check = palloc0(sizeof(SpaceCheck));
-	worker->space_check->over_quota =
-		palloc0(member_shared->requests->slot_count * sizeof(OverQuota));
+	SpaceCheck *check = palloc0(sizeof(SpaceCheck));
+	int			slots = member_shared->requests->slot_count;
+
+	check->over_quota = palloc0(slots * sizeof(OverQuota));
+	check->grants = palloc0(slots * sizeof(JudgedGrant));
+	check->margin = MARGIN_NONE;
+	check->leases = lease_shares_create();
+	check->scratch = AllocSetContextCreate(CurrentMemoryContext,
+										   "pg_quorum space check",
+										   ALLOCSET_DEFAULT_SIZES);
+	worker->space_check = check;
 }
 
 static bool
@@ -109,15 +149,29 @@ space_is_current(const RequestSlot *slot)
 		check->measurements > over_quota->measurements;
 }
 
+/* etcd's API has one text for all causes, so the log tells them */
+static void
+refuse(RequestSlot *slot, const SpaceRefusal *refusal)
+{
+	StaticAssertStmt(sizeof(SpaceRefusal) <= SLOT_INLINE_BYTES,
+					 "a refusal must need no memory");
+	if (refusal->cause != SPACE_QUOTA_OF_STORE &&
+		worker_may_log(&worker->space_check->logged_at))
+		space_refusal_report(LOG, refusal);
+	memcpy(slot_bytes_reserve(&slot->result, sizeof(*refusal)), refusal,
+		   sizeof(*refusal));
+	slot_answer(slot, MEMBER_CALL_NO_SPACE);
+}
+
 /* Refuse a command that does not fit, or have it wait until that is certain */
 static void
-refuse_or_wait(RequestSlot *slot)
+refuse_or_wait(RequestSlot *slot, const SpaceRefusal *refusal)
 {
 	if (space_is_current(slot))
 	{
-		if (alarm_is_on())
+		if (refusal->cause != SPACE_QUOTA_OF_STORE || alarm_is_on())
 		{
-			slot_answer(slot, MEMBER_CALL_NO_SPACE);
+			refuse(slot, refusal);
 			return;
 		}
 		propose_alarm();
@@ -127,12 +181,39 @@ refuse_or_wait(RequestSlot *slot)
 	slot_put_back(slot);
 }
 
-void
-space_check_set_size(uint64 size)
+static void
+publish(const Census *census)
 {
-	worker->space_check->size = size;
-	worker->space_check->size_index = worker->applied;
-	worker->space_check->measurements++;
+	SpaceCheck *check = worker->space_check;
+	MemoryContext old;
+
+	if (!clock_exceeds(check->published_at, clock_now(), PUBLISH_EVERY_MS))
+		return;
+	check->published_at = clock_now();
+	old = MemoryContextSwitchTo(check->scratch);
+	stored_rows_publish(census, check->margin);
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(check->scratch);
+}
+
+void
+space_check_set_size(uint64 size, Margin disks)
+{
+	SpaceCheck *check = worker->space_check;
+	Census	   *census = store_census(worker->store);
+	uint64		quota = setting_quota_bytes;
+
+	check->size = size;
+	check->size_index = worker->applied;
+	check->measurements++;
+	check->margin = margin_nearer(margin_of_quota(quota, size), disks);
+	check->added = census_added(census);
+	if (!margin_is_reached(check->margin))
+		ledger_begin_period(census_ledger(census));
+	check->judges_leases = lease_shares_look(check->leases, check->margin);
+	check->free = check->judges_leases ? 0 :
+		key_shares_free(census, check->margin);
+	publish(census);
 }
 
 void
@@ -150,16 +231,99 @@ space_check_note_puts(void)
 	worker->space_check->reported = false;
 }
 
+void
+space_check_note_grant(const Quorum__Command *command)
+{
+	SpaceCheck *check = worker->space_check;
+	uint32		index = SLOT_INDEX(command->request);
+
+	if (check->judges_leases &&
+		index < (uint32) member_shared->requests->slot_count &&
+		check->grants[index].number == command->request)
+		lease_shares_note(check->leases, check->grants[index].application,
+						  command->lease_grant->ttl, command->lease_grant->id);
+}
+
+/* ---------- shares ---------- */
+
+/* The bytes added since the last measurement; a snapshot begins a new census */
+static uint64
+unmeasured(void)
+{
+	uint64		added = census_added(store_census(worker->store));
+
+	return added - Min(added, worker->space_check->added);
+}
+
+/*
+ * The tools of etcd expect a lone writer to raise the alarm.  And a restore must
+ * fit where its backup did.
+ */
+static Margin
+margin_for(const Quorum__Command *command)
+{
+	if ((command->op_case == QUORUM__COMMAND__OP_IMPORT || launcher_is_present()) &&
+		ledger_has_one_user(census_ledger(store_census(worker->store))))
+		return MARGIN_NONE;
+	return margin_after(worker->space_check->margin, unmeasured());
+}
+
+static bool
+grant_is_refused(const RequestSlot *slot, const Quorum__Command *command,
+				 SpaceRefusal *refusal)
+{
+	SpaceCheck *check = worker->space_check;
+	Application application = slot->head.application;
+
+	if (!check->judges_leases)
+		return false;
+	check->grants[slot->index] = (JudgedGrant) {slot->number, application};
+	*refusal = (SpaceRefusal) {.cause = SPACE_SHARE_OF_LEASES,
+		.ttl = command->lease_grant->ttl};
+	strlcpy(refusal->holder.role, usage_name(application),
+			sizeof(refusal->holder.role));
+	refusal->holder.keys = lease_shares_in_way(check->leases, application,
+											   refusal->ttl, check->margin);
+	return refusal->holder.keys > 0;
+}
+
+static bool
+exceeds_share(RequestSlot *slot, uint64 growth, SpaceRefusal *refusal)
+{
+	SpaceCheck *check = worker->space_check;
+	MemoryContext old = MemoryContextSwitchTo(check->scratch);
+	Quorum__Command *command = (Quorum__Command *)
+		pb_unpack(&quorum__command__descriptor, slot_bytes(&slot->request),
+				  slot->request.len);
+	bool		exceeds = command != NULL &&
+		(command->op_case == QUORUM__COMMAND__OP_LEASE_GRANT ?
+		 grant_is_refused(slot, command, refusal) :
+		 key_shares_refuse(store_census(worker->store), margin_for(command),
+						   command, growth, refusal));
+
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(check->scratch);
+	return exceeds;
+}
+
+/* ---------- the decision ---------- */
+
 /* A detached command only takes something back, so it needs no space */
 bool
 space_check_passes(RequestSlot *slot)
 {
 	uint64		growth = slot->head.detached ? 0 : slot->head.cost.growth;
+	SpaceRefusal refusal;
 
-	if (growth > 0 && gauge_get(&member_shared->most_disks_low))
+	if (growth == 0)
+		return true;
+	if (gauge_get(&member_shared->most_disks_low))
 		slot_answer(slot, MEMBER_CALL_DISKS_LOW);
-	else if (growth > 0 && quota_reached(growth))
-		refuse_or_wait(slot);
+	else if (growth + unmeasured() > worker->space_check->free &&
+			 !quota_reached(0) && exceeds_share(slot, growth, &refusal))
+		refuse_or_wait(slot, &refusal);
+	else if (quota_reached(growth))
+		refuse_or_wait(slot, &(SpaceRefusal) {.cause = SPACE_QUOTA_OF_STORE});
 	else
 		return true;
 	return false;

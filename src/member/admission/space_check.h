@@ -14,6 +14,7 @@
 #define PGQ_MEMBER_SPACE_CHECK_H
 
 #include "member/requests/slots.h"
+#include "room/margin.h"
 
 extern void space_check_create(void);
 
@@ -23,8 +24,8 @@ extern void space_check_create(void);
  */
 extern bool space_check_passes(RequestSlot *slot);
 
-/* So many bytes of the store count against the quota now */
-extern void space_check_set_size(uint64 size);
+/* So many bytes of the store count against the quota now; and so its disks are */
+extern void space_check_set_size(uint64 size, Margin disks);
 
 /*
  * Raise this member's NOSPACE alarm if the store has reached its quota.  As in
@@ -34,5 +35,8 @@ extern void space_check_watch_quota(void);
 
 /* Puts were applied, which other members may have admitted */
 extern void space_check_note_puts(void);
+
+/* A command of this member has granted a lease */
+extern void space_check_note_grant(const Quorum__Command *command);
 
 #endif							/* PGQ_MEMBER_SPACE_CHECK_H */

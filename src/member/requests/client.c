@@ -27,6 +27,7 @@
 #include "member/process/sent_write.h"
 #include "util/fault.h"
 #include "member/requests/owner.h"
+#include "member/requests/space_refusal.h"
 #include "member/shmem/open_store.h"
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
@@ -241,15 +242,6 @@ report_outcome(MemberCallOutcome outcome, SlotKind kind)
 				 kind == SLOT_REJOIN ?
 				 errdetail("It is neither quarantined nor damaged, so it need not join again.") : 0));
 	}
-	if (outcome == MEMBER_CALL_NO_SPACE)
-		ereport(ERROR,
-				(errcode(ERRCODE_DISK_FULL),
-				 errmsg("store has reached its size limit"),
-				 errdetail("%llu bytes are in use, pg_quorum.quota_bytes is %.0f.",
-						   (unsigned long long)
-						   gauge_get(&member_shared->space_in_use),
-						   setting_quota_bytes),
-				 errhint("Delete keys and compact old revisions, or raise the limit; then call quorum.alarm_disarm().")));
 	if (outcome == MEMBER_CALL_DISKS_LOW && sizes_get().member.is_alone)
 		ereport(ERROR,
 				(errcode(errors[outcome].sqlstate),
@@ -436,6 +428,16 @@ await_or_release(RequestSlot *slot, int timeout_ms)
 	PG_END_TRY();
 }
 
+static void
+report_no_space(RequestSlot *slot)
+{
+	SpaceRefusal refusal;
+
+	memcpy(&refusal, slot_bytes(&slot->result), sizeof(refusal));
+	(void) release(slot);
+	space_refusal_report(ERROR, &refusal);
+}
+
 /*
  * Submit a request and wait for its answer.  Returns the slot, which the caller
  * releases, or raises the error for any other outcome than MEMBER_CALL_DONE.
@@ -476,6 +478,8 @@ exchange(const SlotRequest *request, int timeout_ms)
 	outcome = slot->outcome;
 	if (likely(outcome == MEMBER_CALL_DONE))
 		return slot;
+	if (outcome == MEMBER_CALL_NO_SPACE)
+		report_no_space(slot);
 	(void) release(slot);
 	if (outcome != MEMBER_CALL_REMOVED ||
 		request->head.question != QUESTION_MEMBER_CHANGE)

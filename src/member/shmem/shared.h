@@ -182,6 +182,7 @@ typedef struct MemberShared
 	struct KeyWaitShared *queues;	/* leases/keywait.c */
 	struct Released *released;	/* leases/released.c */
 	struct Renewals *renewals;	/* leases/renewals.c */
+	struct StoredLists *stored; /* stored.c */
 	struct ChangeRing *changes; /* recent_changes.c */
 	struct ClientTable *clients;	/* clients.c */
 	struct UsageTable *usage;	/* usage.c */

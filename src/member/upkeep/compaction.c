@@ -41,10 +41,13 @@
 #include "member/state/timeouts.h"
 #include "member/upkeep/compaction.h"
 #include "store/copy/export_lock.h"
+#include "store/upkeep/census.h"
 #include "util/fault.h"
 
 /* Number of keys or items between two looks at the clock */
 #define REVISIONS_AT_ONCE		8
+
+#define VERSIONS_AT_ONCE		256
 
 /* The pause is this many times as long as the slice or the last flush */
 #define REST_FACTOR				4
@@ -56,6 +59,7 @@ typedef struct CompactionPace
 {
 	Timer		rest;			/* set if there is more to remove */
 	Timer		index_rest;		/* likewise, for the index */
+	Timer		census_rest;	/* and for the census */
 	ClockTime	looked_at;		/* when nothing could be removed */
 	uint64		applied;
 	ClockTime	applied_at;		/* when that last changed */
@@ -158,6 +162,28 @@ run_index(CompactionPace *pace, ClockTime now)
 	}
 }
 
+/* Only quotas wait for the census, so it rests like a compaction */
+static void
+run_census(CompactionPace *pace)
+{
+	Census	   *census = store_census(worker->store);
+	ClockTime	began;
+	StoreCompaction state;
+	int64		work;
+
+	if (census_is_complete(census) || timer_is_set(&pace->census_rest))
+		return;
+	began = clock_now();
+	do
+	{
+		state = census_step(census, worker->tree_rel, VERSIONS_AT_ONCE);
+		work = clock_work_usec(began, clock_now());
+	} while (state == COMPACTION_GOES_ON && work < STEP_USEC);
+	if (state != COMPACTION_DONE)
+		worker_wake_at(&pace->census_rest,
+					   clock_now() + compaction_rest(work, 0, false));
+}
+
 /*
  * compaction_run() -- run a slice if one is due.  In a turn, but not while a
  * batch is half applied.
@@ -169,6 +195,7 @@ compaction_run(void)
 	ClockTime	now;
 
 	run_index(pace, clock_now());
+	run_census(pace);
 	now = clock_now();
 	if (worker->applied != pace->applied)
 	{

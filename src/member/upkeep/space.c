@@ -6,7 +6,7 @@
  * Each member monitors its own store.  It raises the alarm NOSPACE if the pages
  * in use reach pg_quorum.quota_bytes.  Then all members refuse commands that
  * would make the store grow (store/upkeep/alarms.c).  The size is also checked before
- * a client's command is proposed (admission/admission.c).
+ * a client's command is proposed (admission/space_check.c).
  *
  * The alarm stops the writes of all members, so space that only this member
  * needs for a while does not count: see exempt_bytes().
@@ -25,6 +25,7 @@
 #include "common/relpath.h"
 #include "utils/rel.h"
 
+#include "member/links/peers.h"
 #include "member/membership/catchup.h"
 #include "member/admission/space_check.h"
 #include "member/shmem/shared.h"
@@ -33,6 +34,7 @@
 #include "member/upkeep/space.h"
 #include "member/volume/sizes.h"
 #include "store/read/meta.h"
+#include "store/upkeep/census.h"
 #include "util/compat.h"
 
 #define NOSPACE					ETCDSERVERPB__ALARM_TYPE__NOSPACE
@@ -126,6 +128,32 @@ is_recent(Space *space)
 }
 
 /*
+ * This member's disks stand for all, unless a majority can do without them.
+ * Only here is it known how much the WAL and the log would give back.
+ */
+static Margin
+margin_of_most_disks(void)
+{
+	Sizes		sizes = sizes_get();
+	Margin		margin = margin_of_disks(&sizes);
+	uint64		much_more = room_plan(&sizes).free + 2 * margin.size;
+	struct raft_conf conf;
+	int			roomier = 0;
+
+	if (margin.left == ROOM_UNLIMITED ||
+		(worker->disk != DISK_FINE && !member_most_disks_low()))
+		return MARGIN_NONE;
+	raft_current_conf(worker->raft, &conf);
+	for (int i = 0; i < conf.n_voters; i++)
+	{
+		const Peer *peer = peers_find(conf.voters[i]);
+
+		roomier += peer != NULL && peer->report.disk_free >= much_more;
+	}
+	return roomier > conf.n_voters / 2 ? MARGIN_NONE : margin;
+}
+
+/*
  * space_watch_store() -- measure the store, and raise the alarm if necessary.
  * In a turn.
  */
@@ -154,7 +182,10 @@ space_watch_store(void)
 	in_use = (uint64) (stat.pages - stat.free_pages) * BLCKSZ;
 	has_two_stores = catchup_is_receiving() || stat.garbage_pages > 0;
 	gauge_set(&member_shared->space_in_use, in_use);
-	space_check_set_size(in_use - exempt_bytes(space, in_use, has_two_stores));
+	if (worker->handicap == HANDICAP_NONE)
+		census_follow_logins(store_census(worker->store), worker->tree_rel);
+	space_check_set_size(in_use - exempt_bytes(space, in_use, has_two_stores),
+						 margin_of_most_disks());
 	if (is_recent(space))
 		space_check_watch_quota();
 }

@@ -174,6 +174,9 @@ apply_command(Apply *apply, Reader *reader)
 		store_skip_revisions(worker->store,
 							 new_cluster_revisions_to_skip(revision));
 	}
+	if (mine && error == STORE_OK &&
+		command->op_case == QUORUM__COMMAND__OP_LEASE_GRANT)
+		space_check_note_grant(command);
 	released_applied(command, error);
 	generation_applied(command);
 	takeover_applied(command, error);

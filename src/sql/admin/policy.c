@@ -120,6 +120,16 @@ begin_login(FunctionCallInfo fcinfo, const char *function)
 	return stored;
 }
 
+static void
+require_login(const Quorum__Login *login)
+{
+	if (login->privileges == LOGIN_DROPPED)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errreason("role_not_found"),
+				 errmsg("the cluster has no role \"%s\"", login->name)));
+}
+
 static Quorum__Login__Privileges
 parse_privileges(const char *word)
 {
@@ -345,11 +355,7 @@ login_rotate(PG_FUNCTION_ARGS)
 	{
 		stored = begin_login(fcinfo, "login_rotate");
 		user = sql_user_for_login();
-		if (stored.login->privileges == LOGIN_DROPPED)
-			ereport(ERROR,
-					(errcode(ERRCODE_UNDEFINED_OBJECT),
-					 errreason("role_not_found"),
-					 errmsg("the cluster has no role \"%s\"", stored.login->name)));
+		require_login(stored.login);
 		if (starts)
 			start_rotation(&stored, verifier_argument(fcinfo, 2));
 		else if (stored.login->next_verifier[0] != '\0')
@@ -369,6 +375,45 @@ quorum_login_rotate(PG_FUNCTION_ARGS)
 								"SELECT quorum.login_rotate(...)");
 }
 
+/* login_set_quota(name, bytes): NULL lifts it */
+PG_FUNCTION_INFO_V1(quorum_login_set_quota);
+Datum
+quorum_login_set_quota(PG_FUNCTION_ARGS)
+{
+	int64		quota = PG_ARGISNULL(1) ? 0 : PG_GETARG_INT64(1);
+	Stored		stored;
+
+	if (!PG_ARGISNULL(1) && quota <= 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("a quota must be greater than zero"),
+				 errhint("NULL lifts the quota.")));
+	do
+	{
+		stored = begin_login(fcinfo, "login_set_quota");
+		require_login(stored.login);
+		if (stored.login->quota == quota)
+			PG_RETURN_BOOL(false);
+		if (stored.meta->format < APPLICATION_CLUSTER_VERSION)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("not_supported"),
+					 errmsg("a role cannot have a quota until all members are upgraded"),
+					 errdetail("The cluster version is %u.", stored.meta->format)));
+		if (quota > 0 && policy_counted_prefixes(stored.login) == NIL)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("not_supported"),
+					 errmsg("role \"%s\" has no prefix that a quota could limit",
+							stored.login->name),
+					 errhint("Give it a prefix that does not begin with " PREFIX_PLACEHOLDER ".")));
+		stored.login->quota = quota;
+		stored.login->imported = false;
+		stored.login->n_prefixes = 0;	/* they stay */
+	} while (!sql_change_login(stored.login, NULL, stored.meta));
+	PG_RETURN_BOOL(true);
+}
+
 /* login_drop(name): false if there was none */
 PG_FUNCTION_INFO_V1(quorum_login_drop);
 Datum
@@ -385,6 +430,7 @@ quorum_login_drop(PG_FUNCTION_ARGS)
 	login->revocation = stored.next_stamp;
 	login->imported = false;
 	login->privileges = QUORUM__LOGIN__PRIVILEGES__DROPPED;
+	login->quota = 0;
 	policy_set_only_verifier(login, "");
 	/* a member that misses the drop must not give them to a later role */
 	for (size_t i = 0; i < login->n_prefixes; i++)
@@ -539,6 +585,38 @@ quorum_login_user_names(PG_FUNCTION_ARGS)
 		values[0] = CStringGetTextDatum(login->name);
 		values[1] = user_name_of(login, login->uses_second_name);
 		values[2] = user_name_of(login, !login->uses_second_name);
+		sql_sink_row(&sink, values, isnull);
+	}
+	sql_sink_end(&sink);
+	return (Datum) 0;
+}
+
+/* login_quotas(): name, bytes, has_effect */
+PG_FUNCTION_INFO_V1(quorum_login_quotas);
+Datum
+quorum_login_quotas(PG_FUNCTION_ARGS)
+{
+	Relation	store;
+	List	   *logins;
+	ListCell   *cell;
+	SqlRowSink	sink;
+
+	require_superuser();
+	store = sql_begin_import_read(true);
+	logins = policy_read_logins(store);
+	sql_end_read(store);
+	sql_sink_begin(&sink, fcinfo, SQL_TEXT);
+	foreach(cell, logins)
+	{
+		const Quorum__Login *login = lfirst(cell);
+		bool		isnull[3] = {0};
+		Datum		values[3];
+
+		if (login->privileges == LOGIN_DROPPED || login->quota <= 0)
+			continue;
+		values[0] = CStringGetTextDatum(login->name);
+		values[1] = Int64GetDatum(login->quota);
+		values[2] = BoolGetDatum(policy_counted_prefixes(login) != NIL);
 		sql_sink_row(&sink, values, isnull);
 	}
 	sql_sink_end(&sink);

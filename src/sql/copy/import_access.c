@@ -103,7 +103,7 @@ static void
 require_version_for(const Quorum__Login *login, const Quorum__StoreMeta *meta)
 {
 	if (login != NULL && meta->format < APPLICATION_CLUSTER_VERSION &&
-		(login->n_settings > 0 || login->uses_second_name ||
+		(login->n_settings > 0 || login->uses_second_name || login->quota != 0 ||
 		 login->next_verifier[0] != '\0'))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -156,7 +156,7 @@ import_first_policy(List *commands)
 static bool
 are_alike(const Quorum__Login *a, const Quorum__Login *b)
 {
-	return a->privileges == b->privileges &&
+	return a->privileges == b->privileges && a->quota == b->quota &&
 		strcmp(a->verifier, b->verifier) == 0 &&
 		strcmp(a->next_verifier, b->next_verifier) == 0 &&
 		a->uses_second_name == b->uses_second_name;

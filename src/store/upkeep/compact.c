@@ -69,6 +69,7 @@
 #include "utils/memutils.h"
 
 #include "store/copy/import.h"
+#include "store/upkeep/census.h"
 #include "store/upkeep/index.h"
 #include "store/upkeep/key_queue.h"
 #include "store/mvcc/values.h"
@@ -149,6 +150,7 @@ struct Compaction
 	int			n_changes;
 	int			examined;
 	TreeChange	removals[MAX_REMOVALS];
+	uint32		removed_bytes[MAX_REMOVALS];	/* of versions; else 0 */
 	int			n_removals;
 	int			removed;
 };
@@ -253,6 +255,15 @@ add_removal(Compaction *compaction, RoundPhase phase, const TreeKey *key,
 	if (pieces > 0)
 		key_queue_add(&compaction->queues[phase],
 					  (QueuedKey) {.key = *key, .pieces = pieces});
+}
+
+/* The same for a version, which the census counts with so many bytes */
+static void
+add_version(Compaction *compaction, RoundPhase phase, const TreeKey *key,
+			uint32 bytes)
+{
+	key_queue_add(&compaction->queues[phase],
+				  (QueuedKey) {.key = *key, .bytes = bytes, .pieces = 1});
 }
 
 static void
@@ -391,10 +402,8 @@ add_superseded(Compaction *compaction, Cursor *cursor, const TreeKey *key)
 	KeyVersion	version;
 
 	versions_prefetch_value(cursor->scan);
-	add_removal(compaction, ROUND_SUPERSEDED, key, 1);
-	if (cursor->item.value == NULL)
-		return;
-	decode_version(&cursor->item, &version);
+	add_version(compaction, ROUND_SUPERSEDED, key,
+				census_measure(cursor->scan, &cursor->item, &version));
 	if (position_precedes(position_of(&version), compaction->first))
 		add_value(compaction, ROUND_OLD_VALUES, &version,
 				  value_pieces(&version));
@@ -449,7 +458,8 @@ examine_change(Compaction *compaction, const QueuedKey *change)
 	if (tree_key_compare(&change->key, &compaction->kept) != 0)
 		add_value(compaction, ROUND_VALUES, &version, change->pieces);
 	else if (change->tombstone && version.revision < compaction->target)
-		add_removal(compaction, ROUND_TOMBSTONES, &change->key, 1);
+		add_version(compaction, ROUND_TOMBSTONES, &change->key,
+					change->key.len + VERSION_OVERHEAD);
 }
 
 static int
@@ -562,6 +572,7 @@ take_removals(Relation tree, Compaction *compaction, KeyQueue *queue)
 		for (int piece = 0; piece < first.pieces; piece++)
 		{
 			removal.key.minor = first.key.minor + piece;
+			compaction->removed_bytes[n] = first.bytes;
 			compaction->removals[n++] = removal;
 		}
 		pages += prefetch(tree, compaction, first.key, removal.key);
@@ -595,6 +606,9 @@ remove_some(Relation tree, Compaction *compaction, int max)
 	n = tree_whole_leaves(tree, TREE_MAIN, changes, Min(left, n + LEAF_ITEMS),
 						  n);
 	remove_items(&view, changes, n);
+	for (int i = 0; i < n && space_letter(changes->key.space) == SPACE_KEY; i++)
+		census_remove(compaction->store->census, &changes[i].key,
+					  compaction->removed_bytes[compaction->removed + i]);
 	if (space_letter(changes->key.space) == SPACE_KEY &&
 		has_archive(compaction))
 	{

@@ -19,6 +19,7 @@
 
 #include "utils/memutils.h"
 
+#include "store/upkeep/census.h"
 #include "store/upkeep/index.h"
 
 IndexSizes	store_index_sizes = {
@@ -82,6 +83,7 @@ tallies_step(Store *store, Relation tree)
 void
 store_index_reset(Store *store)
 {
+	census_forget(store->census);
 	store->meta->counted_from = 0;
 	store->index->archive_behind = true;
 }

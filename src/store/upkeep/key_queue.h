@@ -20,7 +20,8 @@
 typedef struct QueuedKey
 {
 	TreeKey		key;			/* its bytes are not copied */
-	int			pieces;			/* these two are the caller's */
+	uint32		bytes;			/* these three are the caller's */
+	int16		pieces;
 	bool		tombstone;
 } QueuedKey;
 
