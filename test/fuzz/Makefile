@@ -29,7 +29,7 @@ GATEWAY = $(TOP)/src/gateway
 # All of the transport but what needs a socket, and the calls without what they ask the member for
 TRANSPORT = $(TOP)/src/util/timers.c $(filter-out $(UNUSED_SOURCES),$(wildcard $(GATEWAY)/http/*.c)) \
 	$(filter-out %/listen.c %/poll.c %/tls.c,$(wildcard $(GATEWAY)/transport/*.c)) $(wildcard $(GATEWAY)/memory/*.c) \
-	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c gzip.c json.c method.c origin.c route.c run.c server_call.c)
+	$(addprefix $(GATEWAY)/call/,call.c client_version.c grpc.c json.c method.c origin.c overload.c route.c run.c server_call.c)
 PROTO = $(patsubst $(TOP)/proto/%.proto,$(TOP)/proto/build/%.pb-c.c,$(wildcard $(TOP)/proto/*.proto))
 EVERY = build/every.pb-c.c
 SOURCES = $(EVERY) bolt.c fuzz.c json.c json_make.c jsonb.c numeric.c postgres.c services.c $(TRANSPORT) \

@@ -37,6 +37,7 @@
 #include "member/shmem/open_store.h"
 #include "member/shmem/status.h"
 #include "member/trust/client_identity.h"
+#include "member/usage/slow_calls.h"
 #include "settings/settings.h"
 #include "util/pbmem.h"
 #include "v3electionpb.pb-c.h"
@@ -264,6 +265,34 @@ caller_is_awaited(CallerWait *wait, const Call *call)
 
 void
 caller_wait_end(CallerWait *wait)
+{
+}
+
+Application
+caller_application(const Call *call)
+{
+	return call->token == NULL ? APPLICATION_UNNAMED : (uint8) call->token[0];
+}
+
+const CallError error_no_space = {GRPC_RESOURCE_EXHAUSTED, "no space"};
+const CallError error_no_memory = {GRPC_RESOURCE_EXHAUSTED, "no memory"};
+const CallError error_too_many_requests = {GRPC_UNKNOWN, "too many requests"};
+
+/* Nothing is counted or logged. */
+int			setting_slow_call_duration = -1;
+
+void
+usage_add(Application application, UsageCounter counter, uint64 n)
+{
+}
+
+void
+call_key_note_request(CallKey *to, const ProtobufCMessage *request)
+{
+}
+
+void
+slow_calls_report(const SlowCall *call)
 {
 }
 

@@ -92,15 +92,41 @@ call_hold_shared(Call *call, size_t size)
 	stream_hold_shared(&server_call_of(call)->stream, size);
 }
 
+static ClaimResult
+note_claim(ServerCall *sc, ClaimResult result,
+		   void (*start_over) (Call *call, void *arg), void *arg)
+{
+	if (result == CLAIM_LATER || result == CLAIM_PAUSED)
+	{
+		sc->start_over.function = start_over;
+		sc->start_over.arg = arg;
+		overload_limit_wait(sc);
+	}
+	return result;
+}
+
 ClaimResult
 call_claim(Call *call, size_t size, void (*start_over) (Call *call, void *arg),
 		   void *arg)
 {
 	ServerCall *sc = server_call_of(call);
 
-	sc->start_over.function = start_over;
-	sc->start_over.arg = arg;
-	return claim_grow(&sc->stream, size);
+	return note_claim(sc, claim_grow(&sc->stream, size), start_over, arg);
+}
+
+ClaimResult
+call_claim_slice(Call *call, void (*start_over) (Call *call, void *arg),
+				 void *arg)
+{
+	ServerCall *sc = server_call_of(call);
+
+	return note_claim(sc, claim_slice(&sc->stream), start_over, arg);
+}
+
+bool
+call_is_crowded(const Call *call)
+{
+	return claim_is_crowded(&server_call_of(call)->stream);
 }
 
 void

@@ -141,6 +141,7 @@ struct Call
 	MemoryContext context;		/* lives as long as the call */
 	Application application;
 	void	   *state;			/* belongs to the service */
+	bool		has_written;	/* so it is too late to refuse the call */
 	bool		only_reads;		/* a Txn without writes, for the metrics */
 
 	/* What the client sent in metadata or headers; NULL if missing */
@@ -215,6 +216,17 @@ extern ClaimResult call_claim(Call *call, size_t size,
 							  void (*start_over) (Call *call, void *arg),
 							  void *arg);
 extern void call_finish_claim(Call *call, size_t size);
+
+/*
+ * Claim the time for a further slice of that answer.  After CLAIM_PAUSED the
+ * service keeps what it has built, and start_over continues with it.
+ */
+extern ClaimResult call_claim_slice(Call *call,
+									void (*start_over) (Call *call, void *arg),
+									void *arg);
+
+/* Should it claim even the first slice, because so many others wait? */
+extern bool call_is_crowded(const Call *call);
 
 /*
  * Identifies the connection of the call, which may have other calls too.  NULL

@@ -128,6 +128,27 @@ caller_of_call(const Call *call, StoreCaller *caller)
 	return find_caller(call, caller, &enabled);
 }
 
+Application
+caller_application(const Call *call)
+{
+	StoreCaller caller;
+	bool		enabled;
+
+	if (call->token != NULL)
+	{
+		Application known = token_recent_application(without_scheme(call->token));
+
+		if (known != APPLICATION_UNNAMED)
+			return known;
+	}
+	else if (call->peer_user == NULL)
+		return APPLICATION_UNNAMED;
+	if (call_store() == NULL ||
+		find_caller(call, &caller, &enabled) != STORE_OK || !enabled)
+		return APPLICATION_UNNAMED;
+	return usage_find(caller.user);
+}
+
 StoreError
 caller_name_command(const Call *call, Quorum__Command *command)
 {

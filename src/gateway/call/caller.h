@@ -49,7 +49,13 @@ extern bool caller_must_authenticate(uint64 *auth_revision);
 extern StoreError caller_of_call(const Call *call, StoreCaller *caller);
 
 /*
- * The same, and write the user into a command that is about to be proposed.
+ * The application of that user, or APPLICATION_UNNAMED if there is none.  It
+ * serves for counting and sharing, and grants nothing.
+ */
+extern Application caller_application(const Call *call);
+
+/*
+ * Find the user, and write it into a command that is about to be proposed.
  *
  * Also returns the store's error for a caller without a user.  The store would
  * refuse the command when it is applied, but before that it would be written to

@@ -19,7 +19,7 @@
 
 #include "port/pg_bswap.h"
 
-#include "gateway/call/gzip.h"
+#include "gateway/http/gzip.h"
 #include "gateway/call/server_call.h"
 #include "util/pbmem.h"
 

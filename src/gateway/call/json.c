@@ -60,7 +60,7 @@
  */
 #define AT_ONCE_BYTES		(16 * 1024)
 #define STEP_BYTES			(32 * 1024)
-#define STEPS_USEC			1000
+#define STEPS_USEC			250
 
 /* Limits for the text of an error, and for the JSON object that contains it */
 #define ERROR_TEXT_MAX		1024

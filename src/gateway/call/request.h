@@ -24,7 +24,7 @@ extern MemberCalls *gateway_requests;
 
 /* The client of a call, for such a request */
 #define REQUEST_CLIENT(call) \
-	(&(MemberClient) {APPLICATION_UNNAMED, call_connection(call), (call)->deadline})
+	(&(MemberClient) {(call)->application, call_connection(call), (call)->deadline})
 
 /* Send the response for a command that succeeded.  Must not raise an ERROR */
 typedef void (*ReplyToResult) (Call *call, Quorum__Result *result);

@@ -17,7 +17,7 @@
 #include "datatype/timestamp.h"
 
 #include "util/bytes.h"
-#include "gateway/call/gzip.h"
+#include "gateway/http/gzip.h"
 #include "gateway/call/origin.h"
 #include "gateway/call/server_call.h"
 #include "member/process/launcher.h"

@@ -3,8 +3,8 @@
  * run.c
  *	  Runs calls: passes their messages to the services.
  *
- * The transport decides which call is next (schedule.c), in a round of the
- * connections.  A call gets one message or event handled at a time.  All run in
+ * The transport decides which call is next (schedule.c), by the time that its
+ * client has used.  A call gets one message or event at a time.  All run in
  * the transaction of the event loop iteration ("turn").  If a service raises an
  * ERROR, its call ends, and the transaction is aborted and started again for
  * the other calls.
@@ -37,10 +37,11 @@
 
 /*
  * How long calls run before the event loop looks at sockets again, in us.  A
- * linearizable read needs two to three iterations, and long operations run in
- * slices of about a millisecond.
+ * linearizable read needs two to three iterations, so the slice of a long
+ * operation ends one at once.
  */
-#define RUN_SLICE_USEC		2000
+#define RUN_USEC			1000
+#define LONG_STEP_USEC		200
 
 /* Pause before calls try again that this member could not serve yet, in ms */
 #define READY_RETRY_MS		10
@@ -307,9 +308,18 @@ static void
 run_message(ServerCall *sc)
 {
 	Call	   *call = &sc->call;
-	InMessage  *raw = stream_take_message(&sc->stream);
+	InMessage  *raw;
 	const char *error = NULL;
 	ProtobufCMessage *message;
+
+	if (!sc->started)
+	{
+		call->application = caller_application(call);
+		stream_set_application(&sc->stream, call->application);
+		if (!overload_admits(sc))
+			return;
+	}
+	raw = stream_take_message(&sc->stream);
 
 	/* if decoding raises an ERROR, handle_error() frees these bytes */
 	sc->decoding = raw;
@@ -481,10 +491,12 @@ handle_error(ServerCall *sc)
 
 /*
  * Run one call, and catch any ERROR.  False: the transaction has been aborted.
+ * The call is charged with the time since *now, which is advanced.
  */
 static bool
-run_call(ServerCall *sc)
+run_call(ServerCall *sc, ClockTime *now)
 {
+	ClockTime	began = *now;
 	volatile bool ok = false;
 	volatile bool waits = false;
 
@@ -505,6 +517,10 @@ run_call(ServerCall *sc)
 	}
 	PG_END_TRY();
 
+	*now = clock_now();
+	stream_charge(&sc->stream, *now - began);
+	if (!sc->is_page)
+		usage_add(sc->call.application, USAGE_USEC, *now - began);
 	count_context(sc);
 	if (waits)
 	{
@@ -515,7 +531,6 @@ run_call(ServerCall *sc)
 	else if (has_more(sc))
 		server_call_make_runnable(sc);
 	calls_reap();
-	claims_grant();
 	MemoryContextSwitchTo(gateway_context);
 	MemoryContextReset(handler_context);
 	return ok;
@@ -527,16 +542,22 @@ run_call(ServerCall *sc)
 bool
 calls_run(void)
 {
-	ClockTime	until = clock_now() + RUN_SLICE_USEC;
+	ClockTime	now = clock_now();
+
+	/* or a flood of requests would be read faster than it is even refused */
+	ClockTime	until = now + Max(RUN_USEC, now - gateway_now);
 	Stream	   *stream;
 
 	end_wait(&storeless);
 	while ((stream = stream_next()) != NULL)
 	{
-		if (!run_call(server_call_of_stream(stream)) && !turn_open())
+		ClockTime	began = now;
+
+		if (!run_call(server_call_of_stream(stream), &now) && !turn_open())
 			return false;
-		/* reading the clock costs little beside a call */
-		if (clock_now() >= until)
+		if (now - began >= LONG_STEP_USEC)
+			until -= RUN_USEC;
+		if (now >= until)
 			break;
 	}
 	return true;
@@ -557,7 +578,9 @@ calls_wait(void)
 
 		if (sc->is_page || sc->finished || sc->call.method->without_store)
 		{
-			if (!run_call(sc))
+			ClockTime	now = clock_now();
+
+			if (!run_call(sc, &now))
 				(void) turn_open();
 		}
 		else

@@ -17,7 +17,7 @@
 #include "postgres.h"
 
 #include "gateway/call/errors.h"
-#include "gateway/call/gzip.h"
+#include "gateway/http/gzip.h"
 #include "gateway/call/run.h"
 #include "gateway/call/server_call.h"
 #include "settings/settings.h"
@@ -83,6 +83,7 @@ server_call_begin(ServerCall *sc, const Method *method, const Codec *codec)
 		stream_count_client(&sc->stream);
 		sc->stream.endless_body = method->client_streams;
 		sc->stream.brief = !may_last(method);
+		sc->stream.urgent = method->renews_leases;
 		sc->stats = method_stats(method);
 		sc->stats->started++;
 		if (sc->version == NULL)
@@ -135,6 +136,7 @@ server_call_end(ServerCall *sc, GrpcCode code)
 	if (sc->over || sc->reaped)
 		return;
 	timer_clear(&sc->deadline);
+	timer_clear(&sc->patience);
 	leader_need_end(&sc->leader_need);
 	note_failure(sc);
 	server_call_add_over(sc);

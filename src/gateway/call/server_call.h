@@ -117,6 +117,7 @@ struct ServerCall
 	char	   *error;			/* malloc'd */
 	ClockTime	wait_until;		/* end of that wait; 0: not waiting */
 	Timer		deadline;
+	Timer		patience;		/* see overload_limit_wait() */
 	LeaderNeed	leader_need;
 	CallerWait	caller_wait;
 	dlist_node	waiting_node;
@@ -200,6 +201,14 @@ extern void route_head_complete(Stream *stream);
 
 extern void server_call_make_runnable(ServerCall *sc);
 extern void server_call_add_over(ServerCall *sc);
+
+/* ---- overload.c ---- */
+
+/* Before the first message is decoded.  False: the call has been refused. */
+extern bool overload_admits(ServerCall *sc);
+
+/* Its claim has begun to wait: refuse the call if that takes too long */
+extern void overload_limit_wait(ServerCall *sc);
 
 /* ---- json.c ---- */
 

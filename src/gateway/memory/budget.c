@@ -18,9 +18,6 @@
 #include "gateway/transport/stats.h"
 #include "settings/settings.h"
 
-/* It takes so many connections to use up the budget of a class */
-#define CONNECTIONS_PER_CLASS	8
-
 /* More requests in flight on a connection would not be written any faster */
 #define REQUESTS_MAX_BYTES		((size_t) 16 * 1024 * 1024)
 
@@ -50,21 +47,19 @@ budget_allows(MemoryLevel level, size_t more)
 }
 
 size_t
-budget_of_class(SizeClass size_class)
-{
-	static const int parts[] = {
-		[SIZE_SMALL] = 1,
-		[SIZE_MEDIUM] = 4,
-		[SIZE_LARGE] = 8
-	};
-
-	return sixteenths(parts[size_class]);
-}
-
-size_t
 budget_of_connection(SizeClass size_class)
 {
-	return budget_of_class(size_class) / CONNECTIONS_PER_CLASS;
+	return size_class == SIZE_LARGE ? sixteenths(1) : sixteenths(1) / 2;
+}
+
+/*
+ * A quarter for the connection, and an eighth for the rest.  With equal parts,
+ * nothing would be left for another connection of the same application.
+ */
+size_t
+budget_reserve(size_t of_connection, size_t of_application)
+{
+	return (of_connection + of_application) / 8;
 }
 
 size_t

@@ -17,15 +17,16 @@
 typedef enum SizeClass
 {
 	SIZE_SMALL,
-	SIZE_MEDIUM,
 	SIZE_LARGE
 } SizeClass;
 
 #define SIZE_CLASSES		(SIZE_LARGE + 1)
 
-/* The largest answers of the first two classes */
-#define SMALL_BYTES			((size_t) 32 * 1024)
-#define MEDIUM_BYTES		((size_t) 1024 * 1024)
+/* The largest small answer */
+#define SMALL_BYTES			((size_t) 1024 * 1024)
+
+/* What a call may have for its client even while memory is short */
+#define SHORT_BYTES			((size_t) 32 * 1024)
 
 /*
  * What a stream adds between two checks for congestion, with the default size
@@ -38,7 +39,7 @@ typedef enum MemoryLevel
 {
 	LEVEL_SHORT,				/* beyond it, memory is taken back */
 	LEVEL_LARGE_ANSWERS,		/* beyond it, a large answer waits */
-	LEVEL_ANSWERS,				/* and so do others */
+	LEVEL_ANSWERS,				/* and streams pause */
 	LEVEL_LIMIT					/* the setting */
 } MemoryLevel;
 
@@ -47,9 +48,11 @@ extern size_t budget_level(MemoryLevel level);
 /* Would the memory stay within a level if clients held this much more? */
 extern bool budget_allows(MemoryLevel level, size_t more);
 
-/* No further answer begins while its class, or its connection, has this much */
-extern size_t budget_of_class(SizeClass size_class);
+/* No further answer of a class begins while its connection has this much */
 extern size_t budget_of_connection(SizeClass size_class);
+
+/* What must stay free if a connection and its application hold so much */
+extern size_t budget_reserve(size_t of_connection, size_t of_application);
 
 /* The most that is kept of events which further watches may want */
 extern size_t budget_of_events(void);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * claim.h
- *	  Claims: the right of an answer to its memory.
+ *	  Claims: the right of an answer to memory, and to the time for building it.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -14,39 +14,50 @@
 #define PGQ_GATEWAY_CLAIM_H
 
 #include "lib/ilist.h"
-#include "lib/pairingheap.h"
 
 #include "gateway/memory/budget.h"
 #include "gateway/transport/protocol.h"
+#include "member/shmem/usage.h"
+#include "util/clock.h"
 
 typedef enum ClaimState
 {
 	CLAIM_NONE,
-	CLAIM_QUEUED,				/* waits for its turn */
+	CLAIM_QUEUED,
 	CLAIM_BUILDING,
-	CLAIM_OUTGROWN,				/* a large answer that keeps its turn, and
-								 * waits until the others have been sent */
 	CLAIM_BUILT					/* lasts until the answer has been sent */
 } ClaimState;
+
+/* A connection has a queue for the memory of each class, and one for places */
+#define PLACE_QUEUE			SIZE_CLASSES
+#define CLAIM_QUEUES		(PLACE_QUEUE + 1)
 
 /* The claim of a stream */
 typedef struct Claim
 {
 	ClaimState	state;
-	SizeClass	size_class;
+	Application application;
+	int			queue;			/* in which it waits */
 	size_t		size;
-	bool		last_try;		/* it has been CLAIM_OUTGROWN */
-	dlist_node	node;			/* in ConnClaims.queue */
+	size_t		unused;			/* part of that which is not allocated yet */
+	size_t		wanted;			/* the memory for which it waits */
+	int64		slices;			/* that it has had in its place */
+	bool		is_long;		/* it has had a place, and will need one again */
+	bool		has_place;
+	bool		has_waited;		/* for memory */
+	ClockTime	queued_at;		/* for the first time; 0: never */
+	dlist_node	node;			/* in its queue, or among those with a place */
 } Claim;
 
-/* The claims of one class on a connection */
+/* The claims on a connection */
 typedef struct ConnClaims
 {
-	Conn	   *conn;
-	size_t		held;
-	dlist_head	queue;			/* those that wait, the oldest first */
-	uint64		ticket;			/* place in the line of the class; 0: none */
-	pairingheap_node node;
+	size_t		held[SIZE_CLASSES]; /* by those that do not wait */
+	size_t		paused;			/* by those that wait for a place */
+	dlist_head	queues[CLAIM_QUEUES];	/* the oldest first */
+	int64		slices;			/* since it last joined the line */
+	uint64		ticket;			/* its rank in the line; 0: it is not in it */
+	dlist_node	node;
 } ConnClaims;
 
 typedef enum ClaimResult
@@ -54,11 +65,25 @@ typedef enum ClaimResult
 	CLAIM_GRANTED,
 	CLAIM_LATER,				/* free the answer; the handler's granted() is
 								 * called when it may be built anew */
+	CLAIM_PAUSED,				/* keep the answer; granted() is called when
+								 * it may go on */
 	CLAIM_NEVER					/* waiting would not help */
 } ClaimResult;
 
 /* An answer is about to grow to this size */
 extern ClaimResult claim_grow(Stream *stream, size_t size);
+
+/* Could it grow by so much more than it needs, at nobody's expense? */
+extern bool claims_have_plenty(size_t more);
+
+/* It needs another slice of time.  Does not return CLAIM_NEVER. */
+extern ClaimResult claim_slice(Stream *stream);
+
+/* Do so many answers of its connection wait that another should not begin? */
+extern bool claim_is_crowded(const Stream *stream);
+
+/* Does it wait for a place, while others of its application do so in vain? */
+extern bool claim_is_surplus(const Stream *stream);
 
 /* The answer is complete, and has this size */
 extern void claim_finish(Stream *stream, size_t size);
@@ -73,7 +98,7 @@ extern void claim_release(Stream *stream);
 extern void claims_begin(Conn *conn);
 extern void claims_end(Conn *conn);
 
-/* Grant the waiting claims for which there is memory now */
+/* Grant the waiting claims for which there is room now */
 extern void claims_grant(void);
 
 /* Bytes that are claimed on a connection, and on all of them */
@@ -84,7 +109,7 @@ extern size_t claims_held(void);
 extern int	claims_waiting(void);
 extern bool claims_wait_on(Conn *conn);
 
-/* Does a class, of which the connection holds a part, keep others waiting? */
+/* Does the connection hold memory for which others wait? */
 extern bool claims_hold_up_others(const Conn *conn);
 
 /* Does a large answer need the memory that smaller ones and messages take? */

@@ -41,7 +41,7 @@ messages_lack_memory(void)
 bool
 congestion_check(Stream *stream)
 {
-	size_t		most = memory_is_short() ? SMALL_BYTES : HIGH_WATER_BYTES;
+	size_t		most = memory_is_short() ? SHORT_BYTES : HIGH_WATER_BYTES;
 
 	if (stream->out_bytes >= most)
 	{

@@ -16,7 +16,7 @@
 #include "gateway/call/call.h"
 
 /* Time for one slice of a long read, in microseconds */
-#define KV_SLICE_USEC			1000
+#define KV_SLICE_USEC			250
 
 /* range.c: Range and RangeStream */
 extern void range_message(Call *call, const ProtobufCMessage *message);

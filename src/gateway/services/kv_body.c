@@ -102,11 +102,11 @@ move_to_spare(KvBody *body, size_t room)
 	size_t		len = shared_bytes_spare_len();
 	SharedBytes *spare;
 
-	if (body->start_over == NULL || room <= MEDIUM_BYTES ||
-		body->used > MEDIUM_BYTES)
+	if (body->start_over == NULL || room <= SMALL_BYTES ||
+		body->used > SMALL_BYTES)
 		return false;
 	if (len < room || len > SPARE_MAX_BYTES ||
-		!budget_allows(LEVEL_SHORT, len + body->beside) || !claim(body, len))
+		!claims_have_plenty(len + body->beside) || !claim(body, len))
 		return false;
 	spare = shared_bytes_take_spare();
 	if (body->bytes != NULL)
@@ -128,6 +128,8 @@ grow(KvBody *body, size_t room)
 		return false;
 	if (move_to_spare(body, room))
 		return true;
+	if (body->failed != NULL)
+		return false;
 	bytes = body->bytes == NULL ? shared_bytes_new(room) :
 		shared_bytes_resize(body->bytes, room);
 	if (bytes == NULL)
@@ -168,6 +170,21 @@ kv_body_claim_beside(KvBody *body, size_t size)
 	body->beside = size;
 	if (body->failed == NULL)
 		(void) claim(body, room_of(body));
+}
+
+bool
+kv_body_claim_slice(KvBody *body)
+{
+	ClaimResult result;
+
+	if (body->failed != NULL)
+		return false;
+	if (body->start_over == NULL)
+		return true;
+	result = call_claim_slice(body->call, body->start_over, body);
+	if (result == CLAIM_LATER)
+		body->failed = &waits_for_memory;
+	return result == CLAIM_GRANTED;
 }
 
 bool

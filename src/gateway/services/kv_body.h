@@ -52,6 +52,12 @@ extern void kv_body_init(KvBody *body, Call *call, size_t max,
 extern void kv_body_claim_beside(KvBody *body, size_t size);
 
 /*
+ * May the service schedule another slice?  If not, and "failed" is not set, it
+ * keeps the body and its read, and continues when start_over is run.
+ */
+extern bool kv_body_claim_slice(KvBody *body);
+
+/*
  * Has the body failed only for now?  Then the service must drop it and end its
  * read at once, and do nothing until start_over is run.
  */

@@ -23,6 +23,7 @@
 
 #include "util/bytes.h"
 #include "util/clock.h"
+#include "util/fault.h"
 #include "gateway/call/caller.h"
 #include "gateway/call/errors.h"
 #include "gateway/call/header.h"
@@ -135,7 +136,7 @@ send_chunk_early(RangeCall *range)
 {
 	bool		has_last_key = range->all_keys == range->request.limit;
 
-	if (range->body.used >= SMALL_BYTES && !has_last_key && memory_is_short())
+	if (range->body.used >= SHORT_BYTES && !has_last_key && memory_is_short())
 		send_chunk(range, false);
 }
 
@@ -146,11 +147,6 @@ finish(RangeCall *range)
 	size_t		head_len;
 	SharedBytes *body;
 
-	if (!kv_body_add_totals(&range->body, store_range_info(range->read)))
-	{
-		fail(range, range->body.failed);
-		return;
-	}
 	stats_observe(HISTOGRAM_RANGE, range->took);
 	if (range->streams)
 	{
@@ -197,11 +193,18 @@ read_slice(Call *call, void *arg)
 	ClockTime	began = clock_now();
 	StoreRangeState state;
 	StoreError	error = STORE_OK;
+	bool		goes_on = true;
 
 	if (range->streams && call_is_congested(call))
 	{
 		send_chunk_early(range);
 		return;					/* range_stream_drained() continues */
+	}
+	if (unlikely(range->request.sort_order != 0) && FAULT_WANTED("endless_sorts"))
+	{
+		if (kv_body_claim_slice(&range->body))
+			call_run_later(call, read_slice, NULL);
+		return;
 	}
 	if (range->read == NULL)
 	{
@@ -231,8 +234,13 @@ read_slice(Call *call, void *arg)
 	if (range->body.failed == NULL &&
 		store_range_memory(range->read) > RESPONSE_MAX_BYTES)
 		range->body.failed = errors_of_store(STORE_RESULT_TOO_LARGE);
-	if (state == STORE_RANGE_MORE)
+	if (state == STORE_RANGE_DONE)
+		(void) kv_body_add_totals(&range->body, store_range_info(range->read));
+	else if (state == STORE_RANGE_MORE)
+	{
 		kv_body_claim_beside(&range->body, store_range_memory(range->read));
+		goes_on = kv_body_claim_slice(&range->body);
+	}
 	if (kv_body_waits(&range->body))
 	{
 		kv_body_drop(&range->body);
@@ -256,15 +264,23 @@ read_slice(Call *call, void *arg)
 			call_run_later(call, read_slice, NULL);
 			break;
 		case STORE_RANGE_MORE:
-			call_run_later(call, read_slice, NULL);
+			if (goes_on)
+				call_run_later(call, read_slice, NULL);
 			break;
 	}
 }
 
+/* In a flood of long ranges, the first slices alone would take all the time */
 static void
 read_first_slice(Call *call)
 {
-	read_slice(call, NULL);
+	RangeCall  *range = call->state;
+
+	if (range->request.range_end.len == 0 || !call_is_crowded(call) ||
+		kv_body_claim_slice(&range->body))
+		read_slice(call, NULL);
+	else
+		kv_body_drop(&range->body);
 }
 
 static void

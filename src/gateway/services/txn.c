@@ -117,6 +117,7 @@ read_slice(Call *call, void *arg)
 	TxnCall    *txn = call->state;
 	StoreRangeState state = STORE_RANGE_MORE;
 	StoreError	error = STORE_OK;
+	bool		goes_on = true;
 
 	if (txn->read == NULL)
 		error = begin_read(call, txn);
@@ -129,7 +130,10 @@ read_slice(Call *call, void *arg)
 		MemoryContextSwitchTo(old);
 	}
 	if (error == STORE_OK && state == STORE_RANGE_MORE)
+	{
 		kv_body_claim_beside(&txn->body, store_txn_read_memory(txn->read));
+		goes_on = kv_body_claim_slice(&txn->body);
+	}
 	if (error != STORE_OK)
 		errors_finish(call, error);
 	else if (kv_body_waits(&txn->body))
@@ -143,7 +147,7 @@ read_slice(Call *call, void *arg)
 	else if (state == STORE_RANGE_DONE)
 		txn_reply(call, store_txn_read_revision(txn->read),
 				  store_txn_read_succeeded(txn->read), &txn->body);
-	else
+	else if (goes_on)
 	{
 		if (state == STORE_RANGE_AGAIN)
 			kv_body_drop(&txn->body);

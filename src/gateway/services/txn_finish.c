@@ -215,13 +215,15 @@ finish_slice(Call *call, void *arg)
 			 clock_now() < end);
 	MemoryContextSwitchTo(old);
 
-	if (kv_body_waits(&finish->body))
+	if (finish->depth > 0 && kv_body_claim_slice(&finish->body))
+		call_run_later(call, finish_slice, finish);
+	else if (kv_body_waits(&finish->body))
 		drop_responses(finish);
 	else if (finish->body.failed != NULL)
 		/* whatever the reason: the transaction was carried out */
 		errors_finish(call, STORE_DONE_RESULT_TOO_LARGE);
 	else if (finish->depth > 0)
-		call_run_later(call, finish_slice, finish);
+		return;					/* start_over() continues */
 	else if (store_generation(call_store()) != finish->result->deferred_generation)
 		errors_finish_outcome(call, MEMBER_CALL_NO_RESULT);
 	else
@@ -244,6 +246,7 @@ txn_finish_begin(Call *call, const Quorum__Result *result)
 
 	finish->result =
 		(const Quorum__Result *) txn_keep_message(call, &result->base);
+	call->has_written = true;
 	kv_body_init(&finish->body, call, STORE_MAX_RESULT_BYTES, start_over);
 	finish->max_depth = 4;
 	finish->levels = palloc(finish->max_depth * sizeof(TxnLevel));

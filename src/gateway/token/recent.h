@@ -15,10 +15,13 @@
 
 #include "common/sha2.h"
 
+#include "member/shmem/usage.h"
+
 typedef struct RecentToken
 {
 	uint8		digest[PG_SHA256_DIGEST_LENGTH];
 	bool		is_reached;		/* this member has had its auth revision */
+	Application application;	/* of its user */
 } RecentToken;
 
 /* NULL if the text is not known.  Valid until the next recent_token_add(). */

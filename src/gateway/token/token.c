@@ -375,9 +375,18 @@ token_check(Relation store, const char *token, uint64 auth_revision,
 	if (is_valid && known == NULL)
 	{
 		computed.is_reached = simple_claimed_revision(token) <= auth_revision;
+		computed.application = usage_find(bearer->user);
 		recent_token_add(token, len, &computed);
 	}
 	return is_valid;
+}
+
+Application
+token_recent_application(const char *token)
+{
+	const RecentToken *known = recent_token(token, strlen(token));
+
+	return known != NULL ? known->application : APPLICATION_UNNAMED;
 }
 
 bool

@@ -16,6 +16,8 @@
 #include "datatype/timestamp.h"
 #include "utils/relcache.h"
 
+#include "member/shmem/usage.h"
+
 /* Longer tokens are refused.  A user name has at most 2 kB */
 #define AUTH_TOKEN_MAX_BYTES		8192
 
@@ -46,6 +48,12 @@ extern bool token_is_ahead(Relation store, const char *token);
  */
 extern bool token_check(Relation store, const char *token, uint64 auth_revision,
 						TokenBearer *bearer);
+
+/*
+ * The application of a token that was accepted recently, or APPLICATION_UNNAMED.
+ * This is no check: the token may have ended since.
+ */
+extern Application token_recent_application(const char *token);
 
 /*
  * End a token that token_check() has accepted, on all members.  Returns false

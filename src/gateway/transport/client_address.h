@@ -19,8 +19,6 @@
 
 #include "lib/ilist.h"
 
-#include "gateway/memory/budget.h"
-
 struct sockaddr_storage;
 
 /* The whole address, for the log.  That of a Unix socket is all zeros. */
@@ -41,7 +39,8 @@ typedef struct ClientAddress
 	uint64		key;
 	uint32		connections;
 	dlist_head	idle;			/* its idle connections; conn_idle.c */
-	uint32		in_line[SIZE_CLASSES];	/* those that wait for memory */
+	uint32		named;			/* those that are busy for a named application */
+	uint32		in_line;		/* those with answers that wait; claim.c */
 } ClientAddress;
 
 /* NULL if there is no connection from this address */

@@ -33,8 +33,8 @@
 #include "gateway/transport/stream.h"
 #include "settings/settings.h"
 
-/* Largest number of writes to one connection in a turn */
-#define WRITES_PER_TURN		16
+/* Writes in a turn, beyond the first one to each connection */
+#define EXTRA_WRITES		8
 
 /* Time limits for the TLS handshake, and for the first bytes of a request */
 #define HANDSHAKE_MS		10000
@@ -68,6 +68,7 @@ dlist_head	conns_alive = DLIST_STATIC_INIT(conns_alive);
 
 static dlist_head dead = DLIST_STATIC_INIT(dead);
 static dlist_head dirty = DLIST_STATIC_INIT(dirty);
+static int	extra_writes;		/* left in this turn */
 
 /*
  * The number of connections allowed at a time:
@@ -294,6 +295,7 @@ conn_new(int fd, TlsUse tls, Purpose purpose,
 	conn->last_read = conn->progress_at = gateway_now;
 	dlist_init(&conn->streams);
 	dlist_init(&conn->scheduled);
+	dlist_init(&conn->scheduled_new);
 	claims_begin(conn);
 	dlist_push_tail(&conns_alive, &conn->node);
 	transport_stats.connections++;
@@ -345,10 +347,7 @@ linger(Conn *conn)
 static void
 flush(Conn *conn)
 {
-	int			i;
-
-	for (i = 0; i < WRITES_PER_TURN && conn->state == CONN_OPEN &&
-		 !conn->write_blocked; i++)
+	for (int i = 0; conn->state == CONN_OPEN && !conn->write_blocked; i++)
 	{
 		if (conn->out == NULL || conn->out->end == 0)
 		{
@@ -363,14 +362,15 @@ flush(Conn *conn)
 			if (conn->out == NULL || conn->out->end == 0)
 				break;
 		}
+		if (i > 0 && --extra_writes < 0)
+			break;
 		if (!conn_send_out(conn))
 			break;
 	}
 	if (conn->state != CONN_OPEN)
 		return;
 
-	if (i == WRITES_PER_TURN ||
-		(conn->out != NULL && conn->out->end > 0 && !conn->write_blocked))
+	if (conn->out != NULL && conn->out->end > 0 && !conn->write_blocked)
 		conn_touch(conn);		/* more to send, but not in this turn */
 	if (conn->out == NULL || conn->out->end == 0)
 	{
@@ -414,6 +414,7 @@ conns_flush(void)
 {
 	dlist_head	now = DLIST_STATIC_INIT(now);
 
+	extra_writes = EXTRA_WRITES;
 	while (!dlist_is_empty(&dirty))
 		dlist_push_tail(&now, dlist_pop_head_node(&dirty));
 	while (!dlist_is_empty(&now))

@@ -19,6 +19,7 @@
 #define PGQ_GATEWAY_CONN_H
 
 #include "lib/ilist.h"
+#include "lib/pairingheap.h"
 
 #include "util/clock.h"
 #include "gateway/transport/client_address.h"
@@ -60,6 +61,15 @@ typedef enum ConnState
 	CONN_DEAD	/* freed at the end of this event loop iteration */
 } ConnState;
 
+/* A connection or an application, as it takes turns with others; schedule.c */
+typedef struct Lane
+{
+	pairingheap_node node;
+	int64		served;			/* in microseconds, on the clock of its round */
+	uint64		arrival;		/* decides between equals */
+	bool		waits;
+} Lane;
+
 struct Conn
 {
 	Pollable	poll;			/* first */
@@ -81,7 +91,11 @@ struct Conn
 	ClockTime	unfinished_since;	/* when they became more than a few */
 	size_t		queued;			/* those to be sent; see conn_queue() */
 	Reading		reading;		/* of these */
-	ConnClaims	claims[SIZE_CLASSES];
+	ConnClaims	claims;
+	Application application;	/* of its latest call */
+	bool		counts_as_busy; /* for that application; conn_idle.c */
+	bool		within_share;	/* see conn_may_stay_busy() */
+	ClockTime	overloaded_until;	/* belongs to the handler */
 	ClientHost	host;
 	ClientAddress *address;		/* where the client connects from */
 	uint32		requests;		/* streams whose request has a complete head */
@@ -106,7 +120,9 @@ struct Conn
 	Timer		write_timer;
 	dlist_head	streams;		/* all streams of the connection */
 	dlist_head	scheduled;		/* those that wait to be served; schedule.c */
-	dlist_node	round_node;		/* while "scheduled" is not empty */
+	dlist_head	scheduled_new;	/* the same for the first time */
+	bool		new_is_next;
+	Lane		lane;
 	dlist_node	node;			/* in conns_alive, or in the list of dead ones */
 	dlist_node	idle_node;
 	dlist_node	address_node;
@@ -205,6 +221,15 @@ extern void conn_account(Conn *conn);
  */
 extern void conn_settle(Conn *conn);
 
+/* A call has shown for which application the connection works now */
+extern void conn_set_application(Conn *conn, Application application);
+
+/*
+ * May it have a call that lasts for any time?  Not if its application has its
+ * share of the busy connections without it.
+ */
+extern bool conn_may_stay_busy(Conn *conn);
+
 /* A request begins: if the connection is idle, it is so only since now */
 extern void conn_stir(Conn *conn);
 
@@ -220,6 +245,11 @@ extern bool conns_admit(const struct sockaddr_storage *address);
  * is none.
  */
 extern bool conns_dismiss_idle(void);
+
+/* ---- schedule.c ---- */
+
+/* For conn_set_application(); sets conn->application */
+extern void conn_change_lane(Conn *conn, Application application);
 
 /* ---- conn_in.c ---- */
 

@@ -13,7 +13,8 @@
  *
  * An address whose clients already have their share of the connections
  * (share.h) gets a new one only in place of its own idle ones.  So clients with
- * other addresses can always connect, and are not disturbed.
+ * other addresses can always connect, and are not disturbed.  A connection that
+ * is busy for a named application counts towards the share of that instead.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -32,12 +33,52 @@
 /* All idle connections, the one first that has been idle for longest */
 static dlist_head idle_conns = DLIST_STATIC_INIT(idle_conns);
 
+/* By application, the connections that are not idle */
+static int	busy[MAX_APPLICATIONS];
+
+static void
+count_busy(Conn *conn, bool is_busy)
+{
+	int			change;
+
+	is_busy = is_busy && conn->application != APPLICATION_UNNAMED;
+	change = is_busy - conn->counts_as_busy;
+	conn->counts_as_busy = is_busy;
+	if (change == 0)
+		return;
+	conn->within_share = false;
+	busy[conn->application] += change;
+	conn->address->named += change;
+}
+
+void
+conn_set_application(Conn *conn, Application application)
+{
+	count_busy(conn, false);
+	conn_change_lane(conn, application);
+	count_busy(conn, !conn->idle && conn->state != CONN_DEAD);
+}
+
+bool
+conn_may_stay_busy(Conn *conn)
+{
+	int64		unused = (int64) conns_limit() - transport_stats.connections +
+		transport_stats.idle;
+
+	if (!conn->counts_as_busy)
+		return true;
+	conn->within_share |=
+		share_allows(busy[conn->application] - 1, unused + 1, SHARE_MULTIPLE);
+	return conn->within_share;
+}
+
 void
 conn_settle(Conn *conn)
 {
 	bool		idle = conn->requests == 0 && conn->out == NULL &&
 		conn->state != CONN_DEAD;
 
+	count_busy(conn, !idle && conn->state != CONN_DEAD);
 	if (idle == conn->idle)
 		return;
 	conn->idle = idle;
@@ -89,7 +130,7 @@ bool
 conns_admit(const struct sockaddr_storage *address)
 {
 	ClientAddress *client = client_address_find(address);
-	int64		held = client == NULL ? 0 : client->connections;
+	int64		held = client == NULL ? 0 : client->connections - client->named;
 	int64		unused = (int64) conns_limit() - transport_stats.connections;
 	Conn	   *oldest = NULL;
 

@@ -182,6 +182,14 @@ stream_client(const Stream *stream)
 }
 
 void
+stream_set_application(Stream *stream, Application application)
+{
+	stream->claim.application = application;
+	if (stream->conn != NULL && stream->conn->application != application)
+		conn_set_application(stream->conn, application);
+}
+
+void
 stream_note_failure(Stream *stream)
 {
 	if (stream->conn != NULL)

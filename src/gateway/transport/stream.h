@@ -89,7 +89,10 @@ struct Stream
 								 * stream_keep() */
 	size_t		shared;			/* see stream_hold_shared() */
 	size_t		waiting;		/* see stream_wait() */
-	bool		scheduled;		/* in conn->scheduled */
+	bool		scheduled;		/* waits to be served; schedule.c */
+	bool		was_served;
+	bool		urgent;			/* goes first; set before it is scheduled */
+	ClockTime	scheduled_at;
 	dlist_node	schedule_node;
 
 	/* The request's head */
@@ -208,7 +211,7 @@ typedef struct StreamHandler
 	 */
 	void		(*drained) (Stream *stream);
 
-	/* After claim_grow() returned CLAIM_LATER: the answer may be built now */
+	/* After CLAIM_LATER or CLAIM_PAUSED: the answer may be built now */
 	void		(*granted) (Stream *stream);
 
 	/* The input is not valid HTTP: answer with this status if possible */
@@ -307,6 +310,9 @@ extern void stream_count_client(Stream *stream);
  */
 extern const void *stream_client(const Stream *stream);
 
+/* The stream, and from now on its connection, works for this application */
+extern void stream_set_application(Stream *stream, Application application);
+
 /* The connection remembers when this was last called for one of its streams */
 extern void stream_note_failure(Stream *stream);
 extern ClockTime stream_last_failure(const Stream *stream);
@@ -323,6 +329,9 @@ extern void stream_unschedule(Stream *stream);
 /* The next stream to be served, or NULL.  It is no longer scheduled then */
 extern Stream *stream_next(void);
 extern bool streams_scheduled(void);
+
+/* It has been served, and that took so long */
+extern void stream_charge(Stream *stream, int64 usec);
 
 /* ---- stream_in.c: messages of the client, for the handler ---- */
 

@@ -123,9 +123,17 @@ set_cursor(const Etcdserverpb__WatchCreateRequest *request, WatchCursor *cursor)
 	}
 }
 
-/* Number of watches of all clients with the same address */
+/* Callers without a name are told apart by their addresses */
+static bool
+have_same_owner(const Call *a, const Call *b)
+{
+	return a->application == b->application &&
+		(a->application != APPLICATION_UNNAMED ||
+		 call_client(a) == call_client(b));
+}
+
 static int
-count_watches(const void *client)
+count_watches_of_owner(const Call *call)
 {
 	int			n = 0;
 	dlist_iter	iter;
@@ -134,15 +142,15 @@ count_watches(const void *client)
 	{
 		WatchStream *stream = dlist_container(WatchStream, link, iter.cur);
 
-		if (call_client(stream->call) == client)
+		if (have_same_owner(stream->call, call))
 			n += stream->nwatches;
 	}
 	return n;
 }
 
 /*
- * Is there a place for one more watch?  The clients of an address have a share
- * (share.h).  They are counted only when it could be exceeded.
+ * Is there a place for one more watch?  Each owner has a share (share.h).  Its
+ * watches are counted only when that could be exceeded.
  */
 static bool
 may_watch(const WatchStream *stream)
@@ -150,7 +158,7 @@ may_watch(const WatchStream *stream)
 	int64		unused = (int64) setting_max_client_watches - watch_hub_count();
 
 	return share_allows(watch_hub_count(), unused, SHARE_MULTIPLE) ||
-		share_allows(count_watches(call_client(stream->call)), unused,
+		share_allows(count_watches_of_owner(stream->call), unused,
 					 SHARE_MULTIPLE);
 }
 
@@ -191,9 +199,10 @@ find_obstacle(WatchStream *stream,
 		return "mvcc: watcher range is empty";
 	if (request->watch_id != 0 && watch_find(stream, request->watch_id) != NULL)
 		return "mvcc: duplicate watch ID provided on the WatchStream";
-	if (!may_watch(stream))
-		return "rpc error: code = ResourceExhausted desc = etcdserver: too many requests";
-	return NULL;
+	if (may_watch(stream))
+		return NULL;
+	usage_add(stream->call->application, USAGE_REFUSALS, 1);
+	return "rpc error: code = ResourceExhausted desc = etcdserver: too many requests";
 }
 
 static int64

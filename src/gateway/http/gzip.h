@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/gateway/call/gzip.h
+ *	  src/gateway/http/gzip.h
  *
  *-------------------------------------------------------------------------
  */

@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/gateway/call/gzip.c
+ *	  src/gateway/http/gzip.c
  *
  *-------------------------------------------------------------------------
  */
@@ -18,7 +18,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-#include "gateway/call/gzip.h"
+#include "gateway/http/gzip.h"
 #include "gateway/memory/budget.h"
 
 /* The largest window, with the header and trailer of gzip */
