@@ -47,6 +47,10 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * What an application uses.  The recent figures are of the last minute, and the time is in milliseconds.
  * @typedef {object} Application
  * @property {string | null} name
+ * @property {string | null} prefix
+ * @property {number | null} keys
+ * @property {number | null} bytes
+ * @property {number | null} quota
  * @property {number} recent_calls
  * @property {number} recent_work_time
  * @property {number} recent_refusals

@@ -3127,6 +3127,10 @@ TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
 
 CREATE FUNCTION quorum.get_applications(
 	OUT name text,
+	OUT prefix text,
+	OUT keys bigint,
+	OUT bytes bigint,
+	OUT quota bigint,
 	OUT calls bigint,
 	OUT work_time double precision,
 	OUT refusals bigint,
@@ -3145,12 +3149,16 @@ GRANT EXECUTE ON FUNCTION quorum.get_applications
 TO quorum_reader, quorum_writer, quorum_admin, pg_monitor;
 
 CREATE VIEW quorum.applications AS
-SELECT a.name,
+SELECT a.name, a.prefix, a.keys, a.bytes, a.quota,
 	a.calls, a.work_time, a.refusals, a.slow_calls,
 	a.recent_calls, a.recent_work_time, a.recent_refusals, a.busiest_member
 FROM quorum.get_applications() AS a;
 COMMENT ON VIEW quorum.applications IS 'what each application stores and does';
 COMMENT ON COLUMN quorum.applications.name IS 'role in SQL, or user in etcd''s API; null for callers without a name';
+COMMENT ON COLUMN quorum.applications.prefix IS 'prefix of the role; without a name, the beginning of keys that are below no role''s prefix';
+COMMENT ON COLUMN quorum.applications.keys IS 'number of keys below that prefix';
+COMMENT ON COLUMN quorum.applications.bytes IS 'their size, with their history';
+COMMENT ON COLUMN quorum.applications.quota IS 'limit of that size; null for none';
 COMMENT ON COLUMN quorum.applications.calls IS 'calls on this member since its server started';
 COMMENT ON COLUMN quorum.applications.work_time IS 'time that this member has worked for it, in milliseconds';
 COMMENT ON COLUMN quorum.applications.refusals IS 'calls that this member refused for overload or lack of space';

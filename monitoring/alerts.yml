@@ -94,6 +94,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The store of {{ $labels.instance }} has almost used up its space."}
+      - alert: QuorumApplicationQuotaNear
+        expr: max by (job, application) (pg_quorum_application_bytes{job="pg_quorum"} / pg_quorum_application_quota_bytes) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The application {{ $labels.application }} has almost used up its quota."}
       - alert: QuorumClientCertificateExpires
         expr: pg_quorum_client_certificate_expiry_timestamp_seconds{job="pg_quorum"} > 0
         labels: {severity: warning}

@@ -80,7 +80,7 @@ const Declaration declarations[] = {
 	{"quorum_end_session_lease() bool", FN_WRITE | FN_ENDS_LEASE | FN_GIVES_UP},
 	{"quorum_export(bool, text) setof bytea", FN_READ | FN_LONG},
 	{"quorum_get_alarms() setof (text, text, text)", FN_READ},
-	{"quorum_get_applications() setof (text, int8, float8, int8, int8, int8, float8, int8, text)", FN_READ},
+	{"quorum_get_applications() setof (text, text, int8, int8, int8, int8, float8, int8, int8, int8, float8, int8, text)", FN_READ},
 	{"quorum_get_bytea(bytea, int8, bool, interval) bytea", FN_READ | FN_ONCE},
 	{"quorum_get_kv_bytea(bytea, int8, bool, interval) (bytea, bytea, int8, int8, int8, int8)", FN_READ | FN_ONCE},
 	{"quorum_get_kv_text(text, int8, bool, interval) (text, text, int8, int8, int8, int8)", FN_READ | FN_ONCE},

@@ -4,7 +4,8 @@
  *	  The metrics of applications.
  *
  * The counters are those of this member, for Prometheus to add up.  Their
- * labels are bounded, since a member tells only MAX_APPLICATIONS names apart.
+ * labels are bounded, since a member tells only MAX_APPLICATIONS names apart,
+ * and measures only STORED_ROLES.  No label has a part of a key.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -43,6 +44,16 @@ static const Series counters[] = {
 	offsetof(ApplicationRow, space_refusals), 1}
 };
 
+static const Series sizes[] = {
+	{"keys", "Keys below the prefix of an application.", "",
+	offsetof(ApplicationRow, keys), 1},
+	{"bytes", "Size of those keys, with their history.", "",
+	offsetof(ApplicationRow, bytes), 1}
+};
+
+static const Series quota = {"quota_bytes", "Quota of an application.", "",
+offsetof(ApplicationRow, quota), 1};
+
 /* The text has no control characters */
 static void
 append_sample(StringInfo text, const Series *series, const ApplicationRow *row)
@@ -77,6 +88,8 @@ application_metrics(StringInfo text, Relation store)
 {
 	List	   *rows = applications_list(store, NULL);
 	List	   *counted = NIL;
+	List	   *measured = NIL;
+	List	   *limited = NIL;
 
 	for (int i = 0; i < list_length(rows); i++)
 	{
@@ -84,7 +97,14 @@ application_metrics(StringInfo text, Relation store)
 
 		if (row->is_counted)
 			counted = lappend(counted, row);
+		if (row->is_measured && !application_is_only_prefix(row))
+			measured = lappend(measured, row);
+		if (row->quota > 0)
+			limited = lappend(limited, row);
 	}
 	for (size_t i = 0; i < lengthof(counters); i++)
 		append_series(text, &counters[i], "counter", counted);
+	for (size_t i = 0; i < lengthof(sizes); i++)
+		append_series(text, &sizes[i], "gauge", measured);
+	append_series(text, &quota, "gauge", limited);
 }

@@ -19,6 +19,7 @@
 #include "health/applications.h"
 #include "health/diagnosis.h"
 #include "json/pbjson.h"
+#include "member/shmem/stored.h"
 #include "member/shmem/usage.h"
 #include "store/read/meta.h"
 #include "util/escape.h"
@@ -43,8 +44,8 @@ applications_viewer(void)
 }
 
 /*
- * A user of etcd's API can have any bytes in its name.  What is shown must be
- * text in SQL and in JSON, and harmless on a terminal.
+ * A prefix, and the name of a user of etcd's API, can have any bytes.  What is
+ * shown must be text in SQL and in JSON, and harmless on a terminal.
  */
 static const char *
 as_text(const char *bytes, size_t len)
@@ -138,6 +139,39 @@ add_recent_use(Listing *listing, const List *members)
 	}
 }
 
+/* Returns the rows for the keys of no role */
+static List *
+add_stored(Listing *listing)
+{
+	bool		is_complete;
+	List	   *all = stored_list(&is_complete);
+	List	   *prefixes = NIL;
+
+	for (int i = 0; i < list_length(all); i++)
+	{
+		const StoredRow *stored = list_nth(all, i);
+		ApplicationRow *row = NULL;
+
+		if (stored->role[0] != '\0')
+			row = row_of(listing, stored->role);
+		else if (listing->viewer == NULL)
+		{
+			row = palloc0(sizeof(ApplicationRow));
+			row->name = row->text = "";
+			prefixes = lappend(prefixes, row);
+		}
+		if (row == NULL)
+			continue;
+		row->prefix = as_text(stored->prefix, stored->prefix_len);
+		row->is_measured = is_complete;
+		row->keys = Max(stored->keys, 0);
+		row->bytes = Max(stored->bytes, 0);
+		row->quota = stored->quota;
+		row->fills = stored->fills;
+	}
+	return prefixes;
+}
+
 static int
 compare_names(const ListCell *a, const ListCell *b)
 {
@@ -151,12 +185,14 @@ applications_list(Relation store, const char *viewer)
 	HASHCTL		control = {.keysize = NAMEDATALEN, .entrysize = sizeof(Entry),
 	.hcxt = CurrentMemoryContext};
 	Listing		listing = {.viewer = viewer};
+	List	   *prefixes;
 
 	listing.by_name = hash_create("pg_quorum applications", 64, &control,
 								  HASH_ELEM | HASH_STRINGS | HASH_CONTEXT);
 	add_counters(&listing);
 	add_recent_use(&listing, store != NULL ? store_read_members(store) : NIL);
+	prefixes = add_stored(&listing);
 	hash_destroy(listing.by_name);
 	list_sort(listing.rows, compare_names);
-	return listing.rows;
+	return list_concat(listing.rows, prefixes);
 }

@@ -22,6 +22,14 @@ typedef struct ApplicationRow
 	const char *name;			/* "": callers without a name */
 	const char *text;			/* the name as valid text */
 
+	/* in the store */
+	const char *prefix;			/* as valid text; NULL: it has none */
+	bool		is_measured;	/* are the next two known? */
+	uint64		keys;
+	uint64		bytes;
+	uint64		quota;			/* 0: none */
+	bool		fills;			/* as in StoredRow */
+
 	/* on this member, since its server started */
 	bool		is_counted;
 	uint64		calls;
@@ -36,9 +44,17 @@ typedef struct ApplicationRow
 	uint64		busiest_calls;
 } ApplicationRow;
 
+/* Is it a row for keys that are below the prefix of no role? */
+static inline bool
+application_is_only_prefix(const ApplicationRow *row)
+{
+	return row->name[0] == '\0' && row->prefix != NULL;
+}
+
 /*
- * A list of ApplicationRow, sorted by name.  viewer is the only application to
- * list, or NULL for all.  store can be NULL.  It waits for nothing.
+ * A list of ApplicationRow, sorted by name, and then those that are only a
+ * prefix.  viewer is the only application to list, or NULL for all.  store can
+ * be NULL.  It waits for nothing.
  */
 extern List *applications_list(Relation store, const char *viewer);
 

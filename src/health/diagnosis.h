@@ -30,6 +30,9 @@
 	"stop the members there, and run \"pg_quorum recover\" here.  " \
 	"Only if they have the data and work without this member, it needs \"pg_quorum destroy\" and \"pg_quorum join\"."
 
+/* The part of a quota from which there is a warning */
+#define NEARLY_FULL		0.8
+
 typedef enum Answer
 {
 	ANSWER_UNKNOWN,
@@ -120,6 +123,12 @@ extern void relatives_gather(Diagnosis *d, Relation store);
 extern Ruling relatives_judge_founding(const Diagnosis *d, Ruling ruling);
 extern bool examine_relatives(Diagnosis *d);
 
+/* fillers.c: a sentence about who has most of the store, or "" */
+extern const char *fillers_name_largest(const Diagnosis *d);
+
+/* Let the command of a finding list who has how much */
+extern void fillers_advise_look(const Diagnosis *d, Finding *finding);
+
 /* overload.c; names an application within a sentence */
 extern const char *application_subject(const ApplicationRow *row);
 
@@ -175,6 +184,7 @@ extern const char *shell_word(const char *word);
 extern void examine_self(Diagnosis *d);
 extern void examine_members(Diagnosis *d);
 extern void examine_slowness(Diagnosis *d);
+extern void examine_fillers(Diagnosis *d);
 extern void examine_overload(Diagnosis *d);
 extern void examine_store(Diagnosis *d);
 extern void examine_setup(Diagnosis *d);

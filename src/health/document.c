@@ -334,6 +334,10 @@ put_application(StringInfo out, const ApplicationRow *row)
 {
 	put_raw(out, NULL, "{");
 	put_text(out, "name", row->text);
+	put_text(out, "prefix", row->prefix);
+	put_number(out, "keys", row->is_measured, row->keys);
+	put_number(out, "bytes", row->is_measured, row->bytes);
+	put_number(out, "quota", row->quota > 0, row->quota);
 	put_number(out, "recent_calls", true, row->recent.calls);
 	put_raw(out, "recent_work_time",
 			psprintf("%.3f", (double) row->recent.usec / 1000));

@@ -21,9 +21,6 @@
 #define COMPACT_SQL	"SELECT quorum.compact(quorum.revision(), physical => true)"
 #define DISARM_SQL	"SELECT quorum.alarm_disarm(alarm => 'NOSPACE')"
 
-/* The part of the quota from which there is a warning */
-#define NEARLY_FULL		0.8
-
 /* The command removes no member of its own machine.  NULL: any will do. */
 static const char *
 where_to_remove(const Diagnosis *d, const Known *member)
@@ -93,8 +90,8 @@ examine_quota(Diagnosis *d)
 	if (d->nospace && full && has_history)
 	{
 		finding = finding_add(d, "no-space", SEVERITY_CRITICAL,
-							  "The store has reached its quota (alarm NOSPACE).  Discard its history and disarm the alarm.  If that is not enough, delete keys or raise %s.",
-							  quota);
+							  "The store has reached its quota (alarm NOSPACE).  %sStop what writes too much.  To keep the history, raise %s and disarm the alarm.  Otherwise delete what is not needed, and run the command, which discards the history of all applications.",
+							  fillers_name_largest(d), quota);
 		finding_mend(d, finding, COMPACT_SQL "; " DISARM_SQL,
 					 "pg_quorum psql -c \"" COMPACT_SQL "\" -c \"" DISARM_SQL "\"",
 					 psprintf("%s && etcdctl alarm disarm", compact));
@@ -103,7 +100,8 @@ examine_quota(Diagnosis *d)
 	{
 		finding = finding_add(d, "no-space", SEVERITY_CRITICAL,
 							  "The alarm NOSPACE is on.  %s",
-							  full ? psprintf("Delete keys or raise %s, and then disarm it.", quota) :
+							  full ? psprintf("%sDelete keys or raise %s, and then disarm it.",
+											  fillers_name_largest(d), quota) :
 							  "The store is below this member's quota, so disarm it.");
 		finding_mend(d, finding, DISARM_SQL,
 					 "pg_quorum psql -c \"" DISARM_SQL "\"",
@@ -112,13 +110,11 @@ examine_quota(Diagnosis *d)
 	else if (full)
 	{
 		finding = finding_add(d, "quota", SEVERITY_WARNING,
-							  "The store has reached %d %% of its quota.  %s keys, or raise %s.",
+							  "The store has reached %d %% of its quota.  %sStop what writes too much, or raise %s.  Old values and deleted keys take space until a compaction, which discards the history of all applications: %s",
 							  (int) Min(100 * size / setting_quota_bytes, 100),
-							  has_history ? "Discard its history, delete" : "Delete",
-							  quota);
-		if (has_history)
-			finding_mend(d, finding, COMPACT_SQL,
-						 "pg_quorum psql -c \"" COMPACT_SQL "\"", compact);
+							  fillers_name_largest(d), quota,
+							  d->tool == TOOL_ETCD ? compact : COMPACT_SQL);
+		fillers_advise_look(d, finding);
 	}
 }
 
@@ -162,6 +158,7 @@ examine_store(Diagnosis *d)
 		return;
 	if (d->corrupt)
 		examine_corruption(d);
+	examine_fillers(d);
 	examine_quota(d);
 	examine_free_space(d);
 }

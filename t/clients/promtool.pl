@@ -345,6 +345,19 @@ for my $alert (sort keys %certificate_series)
 	evaluate($alert,
 		[ [ ($state) x 20 ], "count by (alertname) ($firing)", "{alertname=\"$alert\"}" ]);
 }
+for my $bytes (70, 90)
+{
+	my %shop = (
+		'pg_quorum_application_bytes{application="shop"}' => $bytes,
+		'pg_quorum_application_quota_bytes{application="shop"}' => 100);
+	evaluate(
+		"an application at $bytes % of its quota",
+		[
+			[ ({ %$healthy, %shop }) x 20 ],
+			"count by (alertname, application) ($firing)",
+			$bytes > 80 ? '{alertname="QuorumApplicationQuotaNear",application="shop"}' : ()
+		]);
+}
 my $strangers = "${certificate}_refusals_total{reason=\"unknown_authority\"}";
 evaluate(
 	'QuorumCertificatesRefused: strangers that keep trying',

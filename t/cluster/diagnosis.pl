@@ -244,7 +244,12 @@ my $size = $cluster->sql(1, 'SELECT size_in_use FROM quorum.status');
 configure('pg_quorum.quota_bytes', int($size * 1.15));
 $diagnosis = says(1, 'true 1 quota', 'the store is near its quota');
 causes('quota', $diagnosis);
-my $compact = finding($diagnosis, 'quota')->{command};
+like(
+	finding($diagnosis, 'quota')->{text},
+	qr/The largest part, .* begin with "large"/,
+	'and who has most');
+unlike(finding($diagnosis, 'quota')->{command}, qr/compact/, 'the command discards nothing');
+my ($compact) = finding($diagnosis, 'quota')->{text} =~ /: (SELECT .*)/;
 configure('pg_quorum.quota_bytes', int($size * 0.7));
 $diagnosis = says(1, 'false 1 no-space', 'and above it');
 causes('no-space', $diagnosis);

@@ -162,6 +162,59 @@ my $sample = 'pg_quorum_application_calls_total{application="a\\\\x22b\\\\x5cc\\
 like(metrics_at($address), qr/^\Q$sample\E$/m,
 	'the URL for metrics has them, with names that stay text');
 
+# ---- Space
+
+sub diagnosis { return $cluster->sql($here, 'SELECT quorum.diagnose()') }
+
+$cluster->sql($here, q{SELECT quorum.login_set_quota('import', 1000000)});
+$cluster->sql($here, q{SELECT quorum.put('import/hot', repeat('x', 100000))}) for 1 .. 9;
+$cluster->sql($here, q{SELECT quorum.put('\\x0aff2f61'::bytea, 'v'::bytea)});
+eventually(
+	'the view has keys, bytes with history, and the quota',
+	sub { row_of($here, 'import', 'prefix, keys, bytes / 100000, quota') eq 'import/|1|9|1000000' }
+);
+eventually(
+	'and the keys of no role, as text',
+	sub {
+		$cluster->sql($here,
+			'SELECT prefix FROM quorum.applications WHERE name IS NULL AND keys = 1') eq
+		  '\\x0a\\xff/';
+	});
+like(metrics_at($address), qr/^pg_quorum_application_$_$/m, "the metric $_")
+  for 'keys\{application="import"\} 1', 'bytes\{application="import"\} 90\d{4}',
+  'quota_bytes\{application="import"\} 1000000';
+like(
+	causes('application-quota', \&diagnosis)->{text},
+	qr/"import" has reached 90 % of its quota .* "import\/" takes \d+ kB for 1 key/,
+	'the diagnosis names who is near its quota');
+$cluster->current_sql($there, 'SELECT 1');
+like(sql_as('import', $here, q{SELECT quorum.put('hot', repeat('x', 200000))}),
+	qr/quota/, 'it reaches it');
+like(
+	metrics_at($address),
+	qr/^pg_quorum_application_refusals_total\{application="import",cause="no_space"\} 1$/m,
+	'which is counted');
+unlike(diagnosis(), qr/overload/, 'but is no overload');
+
+$cluster->sql($here, q{SELECT quorum.login_set_quota('import', NULL)});
+$cluster->sql($_, q{ALTER SYSTEM SET pg_quorum.quota_bytes = '8MB'; SELECT pg_reload_conf()})
+  for $cluster->members;
+like(
+	sql_as(
+		'import', $here, q{SET pg_quorum.commit_mode = immediate;
+		SELECT count(quorum.put('hot', repeat('x', 100000))) FROM generate_series(1, 200)}),
+	qr/almost full/,
+	'an application fills the store');
+my $filling = causes('fills-store', \&diagnosis);
+like(
+	$filling->{text},
+	qr/keys that begin with "import\/", of application "import"/,
+	'the diagnosis names it');
+like($cluster->sql($here, $filling->{command}),
+	qr/\Aimport\|import\/\|1\|/, 'and so does its command');
+unlike(sql_as('shop', $here, q{SELECT quorum.diagnose(); TABLE quorum.applications}),
+	qr/import/, 'another application does not learn of it');
+
 # ---- Refusals
 
 like(

@@ -28,6 +28,10 @@ add_application(SqlRowSink *sink, const ApplicationRow *application)
 	SqlRow		row = {0};
 
 	row_add_text(&row, application->name[0] != '\0' ? application->text : NULL);
+	row_add_text(&row, application->prefix);
+	row_add_if(&row, application->is_measured, Int64GetDatum(application->keys));
+	row_add_if(&row, application->is_measured, Int64GetDatum(application->bytes));
+	row_add_if(&row, application->quota > 0, Int64GetDatum(application->quota));
 	row_add_int64(&row, application->calls);
 	add_ms(&row, application->usec);
 	row_add_int64(&row, application->overloads + application->space_refusals);

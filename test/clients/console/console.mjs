@@ -69,6 +69,20 @@ await test('Cluster shows who catches up, and whose disk is slow', async () => {
   await page.unroute('**/pg_quorum/diagnose');
 });
 
+await test('Cluster shows who does what', async () => {
+  await region('Applications').locator('tbody tr').first().waitFor();
+  const diagnosis = await diagnose(0);
+  const recent = { recent_calls: 1200, recent_work_time: 350, recent_refusals: 7 };
+  const stored = { prefix: 'import/', keys: 3, bytes: 9 << 20, quota: 10 << 20 };
+  diagnosis.applications.push({ name: MARKUP, ...stored, ...recent, busiest_member: 'n2' });
+  await page.route('**/pg_quorum/diagnose', route => route.fulfill({ json: diagnosis }));
+  await settles(
+    () => region('Applications').locator('tbody tr').first().locator('td').allTextContents(),
+    [`${MARKUP}import/`, '3', '9 MB of 10 MB', '1,200', '350 ms', '7', 'n2'],
+  );
+  await page.unroute('**/pg_quorum/diagnose');
+});
+
 await test('each member names the cluster, and has its colour', async () => {
   const { cluster } = await diagnose(0);
   const colours = new Set();
