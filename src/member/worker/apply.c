@@ -30,6 +30,7 @@
 #include "util/coroutine.h"
 #include "util/fault.h"
 #include "member/worker/apply.h"
+#include "member/worker/dispatch.h"
 #include "member/worker/entries.h"
 #include "member/worker/flush.h"
 #include "member/leases/keywait.h"
@@ -161,7 +162,7 @@ apply_command(Apply *apply, Reader *reader)
 	StoreError	error;
 
 	if (command != NULL && !mine)
-		ready_release_held();	/* a client of another member waits for it */
+		dispatch_hurry();		/* a client of another member waits for it */
 	neighbours_note_applying(command);
 	MemoryContextSwitchTo(apply->results);
 	error = store_apply(worker->store, reader->index, reader->entry.term,

@@ -131,12 +131,6 @@ write_log(const struct raft_ready *rd)
 	worker->seq_written = rd->seq;
 }
 
-void
-ready_release_held(void)
-{
-	dispatch_hurry();
-}
-
 /* ---------- state changes ---------- */
 
 static void

@@ -19,7 +19,6 @@
 extern enum raft_rc ready_check_core(enum raft_rc rc);
 extern void ready_require(enum raft_rc rc);
 extern void ready_run(void);	/* process all output of the core */
-extern void ready_release_held(void);	/* send delayed commit indexes now */
 /* hand leadership over, even if the relations are not open */
 extern void ready_hand_over(HandoverReason reason);
 
