@@ -31,6 +31,7 @@
 #include "member/member.h"
 #include "member/process/launcher.h"
 #include "member/requests/generation.h"
+#include "member/network/reserve.h"
 #include "member/shmem.h"
 #include "member/trust/etcd_rules.h"
 #include "member/upkeep/watchdog.h"
@@ -66,6 +67,7 @@ shmem_request(void)
 	if (previous_shmem_request)
 		previous_shmem_request();
 	RequestAddinShmemSpace(member_shmem_size());
+	RequestAddinShmemSpace(reserve_shmem_size());
 	RequestAddinShmemSpace(notify_shmem_size());
 	RequestAddinShmemSpace(leader_wait_shmem_size());
 	RequestAddinShmemSpace(poll_interval_shmem_size());
@@ -85,6 +87,7 @@ shmem_startup(void)
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	member_shmem_init();
 	damage_file_load();
+	reserve_shmem_init();
 	notify_shmem_init();
 	leader_wait_shmem_init();
 	poll_interval_shmem_init();

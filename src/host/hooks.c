@@ -34,6 +34,7 @@
 #include "member/logins/second_name.h"
 #include "member/volume/notify_queue.h"
 #include "sql/notify/notify.h"
+#include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "require_leader.h"
 #include "settings/set_command.h"
@@ -94,7 +95,7 @@ client_authentication(Port *port, int status)
 	if (!proxy_is_on())
 	{
 		logins_sessions_enter(port, logins_privileges_of(port->user_name));
-		reserve_check_login(port);
+		reserve_check_login(port, proxy_caller_at_login());
 		require_leader_check_login(port);
 		count_client(port);
 	}

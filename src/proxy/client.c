@@ -68,6 +68,14 @@ proxy_is_client(void)
 	return is_name_of_proxy(application_name);
 }
 
+const char *
+proxy_caller_at_login(void)
+{
+	const char *name = MyProcPort->application_name;
+
+	return is_name_of_proxy(name) ? name : NULL;
+}
+
 bool
 proxy_is_loopback_client(const PgBackendStatus *session)
 {

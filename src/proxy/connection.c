@@ -19,6 +19,8 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
+#include "libpq/libpq-be.h"
 #include <poll.h>
 
 #include "mb/pg_wchar.h"
@@ -214,7 +216,7 @@ typedef struct Search
 	int			reached;		/* the first one that does not; or -1 */
 	char	   *problem;		/* of the last one that was not reached */
 	bool		unsupported;	/* one was refused for its release */
-	bool		login_refused;	/* by one of them */
+	LoginRefusal refusal;		/* by one of them */
 } Search;
 
 /* Prepare the member's session.  Returns false if it cannot be used. */
@@ -260,6 +262,21 @@ set_up_session(Search *search)
 	return usable;
 }
 
+/* By this application_name, a member gives each role its share of connections */
+static char *
+name_at_login(void)
+{
+	StringInfoData name;
+
+	initStringInfo(&name);
+	appendStringInfoString(&name, PROXY_APPLICATION);
+	if (MyProcPort != NULL)
+		appendStringInfo(&name, " %08x",
+						 hash_bytes((const unsigned char *) MyProcPort->user_name,
+									strlen(MyProcPort->user_name)));
+	return name.data;
+}
+
 static bool
 connect_to(const char *conninfo, Search *search)
 {
@@ -268,11 +285,11 @@ connect_to(const char *conninfo, Search *search)
 		"keepalives_count", "tcp_user_timeout", "dbname", "client_encoding",
 		"application_name", NULL};
 	const char *values[] = {"5", "2", "3", "10000", conninfo,
-		GetDatabaseEncodingName(), PROXY_APPLICATION, NULL};
+		GetDatabaseEncodingName(), name_at_login(), NULL};
 	Dial	   *dial = dial_start(keywords, values, true, CONNECT_MS);
 
 	proxy_connection.conn =
-		proxy_await_connection(dial, &search->problem, &search->login_refused);
+		proxy_await_connection(dial, &search->problem, &search->refusal);
 	if (proxy_connection.conn == NULL)
 		return false;
 	if (proxy_loopback)
@@ -451,8 +468,11 @@ connect_to_any(void)
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errreason("no_member"),
 			 errmsg("could not connect to any member of the cluster"),
-			 search.login_refused && !proxy_loopback ?
+			 search.refusal == LOGIN_DENIED && !proxy_loopback ?
 			 errdetail("A member has refused the login of this proxy.") : 0,
+			 search.refusal == LOGIN_NO_ROOM && MyProcPort != NULL ?
+			 errdetail("A member has no room for more connections of role \"%s\".",
+					   MyProcPort->user_name) : 0,
 			 problem == NULL || problem[0] == '\0' ? 0 :
 	/* it contains what only superusers may see of the setting */
 			 errdetail_log("The last one said: %s", problem),

@@ -116,4 +116,7 @@ extern int	proxy_member_encoding(void);
 /* The same without connecting; -1 until this server has reached a member */
 extern int	proxy_known_encoding(void);
 
+/* On a member: a text that differs for each role of the proxy that logs in; or NULL */
+extern const char *proxy_caller_at_login(void);
+
 #endif							/* PGQ_PROXY_CONNECTION_H */

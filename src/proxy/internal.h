@@ -410,13 +410,20 @@ extern Oid	proxy_stream_function;
 /* Until the next call, waits go on although the client has gone */
 extern void proxy_ignore_client(void);
 
+typedef enum LoginRefusal
+{
+	LOGIN_NOT_REFUSED,
+	LOGIN_DENIED,
+	LOGIN_NO_ROOM
+} LoginRefusal;
+
 /*
  * Finish an attempt to connect.  NULL if it fails; then *problem tells why, and
- * *is_refused is set if the member has refused the login.
+ * *refusal is set if the member has refused the login.
  */
 struct Dial;
 extern PGconn *proxy_await_connection(struct Dial *dial, char **problem,
-									  bool *is_refused);
+									  LoginRefusal *refusal);
 
 /*
  * The next result of a statement.  NULL at the end, if the connection failed,

@@ -200,7 +200,7 @@ wait_once(bool to_write, long timeout_ms)
 }
 
 PGconn *
-proxy_await_connection(Dial *dial, char **problem, bool *is_refused)
+proxy_await_connection(Dial *dial, char **problem, LoginRefusal *refusal)
 {
 	DialState	state = DIAL_WAITING;
 
@@ -220,7 +220,9 @@ proxy_await_connection(Dial *dial, char **problem, bool *is_refused)
 		*problem = pstrdup(failure->message);
 		/* class 28 is "invalid authorization specification" */
 		if (failure->needs_password || strncmp(failure->sqlstate, "28", 2) == 0)
-			*is_refused = true;
+			*refusal = LOGIN_DENIED;
+		else if (strcmp(failure->sqlstate, "53300") == 0)
+			*refusal = LOGIN_NO_ROOM;
 	}
 	return dial_end(dial);
 }

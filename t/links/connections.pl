@@ -1,4 +1,4 @@
-# An application that takes every connection that it can get, and takes them again after each restart,
+# An application that takes every connection that its roles can get, and takes them again after each restart,
 # leaves the members the connections that they need, even if it calls itself a member.
 #
 # Tier: default
@@ -24,8 +24,11 @@ use Time::HiRes qw(time);
 
 use constant CONNECTIONS => 25;
 
+# One role gets only its share.
+my @ROLES = qw(app1 app2 app3 app4);
+
 my $cluster = QuorumCluster->new('connections', conf => 'max_connections = ' . CONNECTIONS,
-	setup => 'CREATE ROLE app LOGIN')->start;
+	setup => join('', map { "CREATE ROLE $_ LOGIN;" } @ROLES))->start;
 
 # The sessions of a machine that fails without a word must not take places for long.
 ok($cluster->checks_clients_soon(1, "usename = 'quorum_peer'"), 'the sessions of other members are checked soon after the last sign of life');
@@ -33,12 +36,11 @@ ok($cluster->checks_clients_soon(1, "usename = 'quorum_peer'"), 'the sessions of
 # Start a client that has as many sessions on these members as they give it.
 sub start_client
 {
-	my ($user, $application_name, @members) = @_;
+	my ($users, $application_name, @members) = @_;
 	my $test = $$;
 	my $pid = fork() // die "could not fork: $!\n";
 	return $pid if $pid != 0;
 
-	my $startup = pack('N', 196608) . "user\0$user\0database\0postgres\0application_name\0$application_name\0\0";
 	my %sessions = map { ($cluster->port($_) => []) } @members;
 	my %refused = map { ($_ => 0) } keys %sessions;
 	while (getppid() == $test)
@@ -49,6 +51,8 @@ sub start_client
 			my $new = @$open < CONNECTIONS && time() > $refused{$port} + 0.3 && IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port");
 			if ($new)
 			{
+				my $user = $users->[ @$open % @$users ];
+				my $startup = pack('N', 196608) . "user\0$user\0database\0postgres\0application_name\0$application_name\0\0";
 				syswrite($new, pack('N', 4 + length $startup) . $startup);
 				push @$open, $new;
 			}
@@ -73,13 +77,13 @@ sub end_client
 	return;
 }
 
-my $app = start_client('app', 'pg_quorum/n1', $cluster->members);
+my $app = start_client(\@ROLES, 'pg_quorum/n1', $cluster->members);
 
 # Of 25 connections, 3 are for superusers and 3 for each of the two other members.
 sub sessions
 {
 	my ($i) = @_;
-	return $cluster->try_sql($i, "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'") // 0;
+	return $cluster->try_sql($i, "SELECT count(*) FROM pg_stat_activity WHERE usename LIKE 'app_'") // 0;
 }
 sub is_full { return sessions(@_) >= CONNECTIONS - 10 }
 
@@ -102,7 +106,7 @@ end_client($app);
 
 # A superuser can take them all.  A member that needs one tries often, so that it gets the next that is free.
 $cluster->node(1)->stop;
-my $greedy = start_client($cluster->superuser, 'greedy', 2);
+my $greedy = start_client([ $cluster->superuser ], 'greedy', 2);
 ok($cluster->wait_until('no connection left on n2', sub { $cluster->node(2)->psql('postgres', '', connstr => $cluster->conninfo(2)) != 0 }, 120),
 	'a superuser has all connections of n2');
 $cluster->node(1)->start;

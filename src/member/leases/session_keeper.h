@@ -63,6 +63,7 @@ typedef struct SessionLease
 	SessionLeaseState state;
 	int			procno;
 	int			pid;
+	Oid			login;
 	int64		id;
 	int64		ttl;			/* s, as granted */
 	/* the lease does not expire before this time; 0 if it is gone */

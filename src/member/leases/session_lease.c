@@ -25,6 +25,7 @@
 #include "storage/ipc.h"
 #include "storage/shmem.h"
 
+#include "fairness/share.h"
 #include "util/clock.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/lease_ask.h"
@@ -210,6 +211,36 @@ member_lose_session_lease(int64 id)
 /* ---------- a session's lease ---------- */
 
 /*
+ * Ended leases keep their entries until they are revoked.  A role whose sessions
+ * come and go faster than that must leave entries to others.
+ */
+static void
+require_share(const SessionLeases *table)
+{
+	int			held = 0;
+	int			used = 0;
+
+	/* without the mutexes, since the counts need not be exact */
+	for (int i = 0; i < table->size; i++)
+	{
+		const volatile SessionLease *lease = &table->entries[i];
+
+		if (lease->state == SESSION_LEASE_FREE)
+			continue;
+		used++;
+		held += lease->login == GetSessionUserId();
+	}
+	if (used < table->size && !share_has_room(held, used, 1, table->size))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
+				 errmsg("too many leases of ended sessions wait to be revoked"),
+				 errdetail("Role \"%s\" has %d of the %d leases of sessions on this server.",
+						   GetUserNameFromId(GetSessionUserId(), false), held,
+						   table->size),
+				 errhint("They expire by themselves; check quorum.status for a leader.")));
+}
+
+/*
  * Find a free entry and claim it for this session.
  */
 static void
@@ -225,6 +256,7 @@ claim_entry(void)
 		before_shmem_exit(give_up_at_exit, (Datum) 0);
 		registered = true;
 	}
+	require_share(table);
 	for (i = 0; i < table->size; i++)
 	{
 		SessionLease *lease = &table->entries[(start + i) % table->size];
@@ -234,6 +266,7 @@ claim_entry(void)
 		{
 			lease->procno = pgq_my_procno();
 			lease->pid = MyProcPid;
+			lease->login = GetSessionUserId();
 			lease->id = 0;
 			lease->kept = false;
 			own_lease = lease;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * reserve.c
- *	  Keeps connections of this server free for members and the operator.
+ *	  Keeps connections of this server free for those who have none yet.
  *
  * Members connect as ordinary clients.  If an application could take all
  * connections of a server, it would cut the member off from its cluster.  If
@@ -12,6 +12,10 @@
  * The command logs in to other machines too, and not as a superuser.  So the
  * members that it has made keep further connections: for it, for a member that
  * joins, and for administrators.
+ *
+ * Of the rest, each role has a share (share.h), so a pool that leaks leaves room
+ * for other applications.  The roles of a proxy log in as one, and have shares
+ * within a larger one of that login.
  *
  * This adds to PostgreSQL's own reserve.  Roles that may use that one, such as
  * superusers, are not refused.  So an administrator can always connect, but an
@@ -27,11 +31,14 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "postmaster/postmaster.h"
 #include "replication/walsender.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
+#include "storage/shmem.h"
+#include "storage/spin.h"
 #include "utils/acl.h"
 
 #include "member/trust/peer_role.h"
@@ -39,8 +46,10 @@
 #include "member/network/reserve.h"
 #include "member/state/initial.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/usage.h"
 #include "settings/tool.h"
 #include "util/compat.h"
+#include "util/share.h"
 
 /*
  * Clients that are refused hold some of the operator's connections during their
@@ -50,6 +59,82 @@
 
 /* PostgreSQL's default; a member with no more has none to spare */
 #define DEFAULT_CONNECTIONS		100
+
+/* One role gets seven eighths, and all of a proxy fifteen sixteenths */
+#define ROLE_MULTIPLE			7
+#define PROXY_MULTIPLE			15
+
+typedef struct Session
+{
+	Oid			role;			/* that has logged in */
+	uint32		caller;			/* a hash of a proxy's role; or 0 */
+	int			connections;	/* 0: there is no session */
+} Session;
+
+typedef struct Sessions
+{
+	slock_t		mutex;
+	Session		all[FLEXIBLE_ARRAY_MEMBER]; /* by process number */
+} Sessions;
+
+/* The connections of the sessions that are like this one */
+typedef struct Held
+{
+	int			by_role;
+	int			by_caller;
+} Held;
+
+static Sessions *sessions;
+static Session own;
+
+Size
+reserve_shmem_size(void)
+{
+	return add_size(offsetof(Sessions, all),
+					mul_size(MaxBackends, sizeof(Session)));
+}
+
+void
+reserve_shmem_init(void)
+{
+	bool		found;
+
+	sessions = ShmemInitStruct("pg_quorum connections", reserve_shmem_size(),
+							   &found);
+	if (found)
+		return;
+	memset(sessions, 0, reserve_shmem_size());
+	SpinLockInit(&sessions->mutex);
+}
+
+static void
+publish_own(int connections)
+{
+	own.connections = connections;
+	SpinLockAcquire(&sessions->mutex);
+	sessions->all[pgq_my_procno()] = own;
+	SpinLockRelease(&sessions->mutex);
+}
+
+static Held
+count_held(void)
+{
+	Held		held = {0};
+
+	SpinLockAcquire(&sessions->mutex);
+	for (int i = 0; i < MaxBackends; i++)
+	{
+		const Session *session = &sessions->all[i];
+
+		if (session->role != own.role)
+			continue;
+		held.by_role += session->connections;
+		if (session->caller == own.caller)
+			held.by_caller += session->connections;
+	}
+	SpinLockRelease(&sessions->mutex);
+	return held;
+}
 
 /* The number of other members; -1 until the raft worker has started */
 static int
@@ -148,19 +233,45 @@ may_use_reserve(Oid role)
 	return superuser_arg(role) || pgq_may_use_reserved_connections(role);
 }
 
+/*
+ * Refuse the connection that this session has just taken, if it is beyond the
+ * share of its role.  So many others are kept free besides.
+ */
+static void
+check_share(int kept, int elevel)
+{
+	Held		held = count_held();
+	int			for_others = Max(held.by_caller / ROLE_MULTIPLE,
+								 held.by_role / PROXY_MULTIPLE);
+	const char *name = MyProcPort->user_name;
+
+	if (for_others == 0 || are_free(kept + for_others) ||
+		may_use_reserve(own.role) ||
+		(held.by_role < connections_of_operator() && is_operator(own.role)))
+		return;
+	if (elevel == FATAL)
+		usage_add(usage_find(name), USAGE_REFUSALS, 1);
+	ereport(elevel,
+			(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+			 errmsg("too many connections for role \"%s\"", name),
+			 errdetail("It has %d on this member. The remaining ones are reserved for other applications.",
+					   held.by_role),
+			 errhint("Close idle connections, or raise \"max_connections\".")));
+}
+
 static void
 check_room(const Port *port)
 {
 	int			missing = connections_missing();
 	int			spare = connections_of_operator();
-	Oid			role;
+	Oid			role = own.role;
 
-	if (missing + spare == 0 || are_free(missing + spare))
-		return;
-	role = get_role_oid(port->user_name, true);
 	/* PostgreSQL refuses a role that does not exist */
-	if (!OidIsValid(role) || may_use_reserve(role) ||
-		peer_role_is_member(role, port->application_name))
+	if (!OidIsValid(role) || peer_role_is_member(role, port->application_name))
+		return;
+	check_share(missing + spare, FATAL);
+	if (missing + spare == 0 || are_free(missing + spare) ||
+		may_use_reserve(role))
 		return;
 	if (spare > 0 && !is_operator(role))
 		ereport(FATAL,
@@ -176,23 +287,26 @@ static void
 forget_session(int code, Datum arg)
 {
 	gauge_add(&member_shared->sessions, -1);
+	publish_own(0);
 }
 
 void
-reserve_check_login(const Port *port)
+reserve_check_login(const Port *port, const char *caller)
 {
 	if (am_walsender)
 		return;
+	own.role = get_role_oid(port->user_name, true);
+	if (caller != NULL)
+		own.caller = hash_bytes((const unsigned char *) caller, strlen(caller));
 	check_room(port);
 	on_shmem_exit(forget_session, 0);
 	gauge_add(&member_shared->sessions, 1);
+	publish_own(1);
 }
 
-void
-reserve_check_on_behalf(Oid role)
+static void
+check_room_on_behalf(Oid role, int missing)
 {
-	int			missing = connections_missing();
-
 	if (are_free(missing + connections_of_operator()))
 		return;
 	if (OidIsValid(role) &&
@@ -202,4 +316,24 @@ reserve_check_on_behalf(Oid role)
 			(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
 			 errmsg("remaining connection slots are reserved"),
 			 errdetail("This database needs a second connection to reach the store.")));
+}
+
+void
+reserve_check_on_behalf(Oid role)
+{
+	int			missing = connections_missing();
+
+	check_room_on_behalf(role, missing);
+	/* it may replace one that has ended */
+	if (own.connections != 1 || !OidIsValid(role))
+		return;
+	check_share(missing + connections_of_operator(), ERROR);
+	publish_own(2);
+}
+
+bool
+reserve_is_ample(void)
+{
+	return share_allows(count_held().by_caller - 1,
+						reserve_room() - reserve_clients() + 1, SHARE_MULTIPLE);
 }

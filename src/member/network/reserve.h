@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * reserve.h
- *	  Keeps connections of this server free for members and the operator.
+ *	  Keeps connections of this server free for those who have none yet.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -15,6 +15,9 @@
 
 #include "libpq/libpq-be.h"
 
+extern Size reserve_shmem_size(void);
+extern void reserve_shmem_init(void);
+
 /* The sessions of this server, without those of other members */
 extern int	reserve_clients(void);
 
@@ -24,8 +27,14 @@ extern int	reserve_room(void);
 /* A value of max_connections that leaves them at least this room */
 extern int	reserve_connections_for(int room);
 
-/* Count the session.  FATAL if it would take a connection that is kept free. */
-extern void reserve_check_login(const Port *port);
+/*
+ * Count the session.  FATAL if it would take a connection that is kept free.
+ * caller tells the roles of a proxy apart, and is NULL for other clients.
+ */
+extern void reserve_check_login(const Port *port, const char *caller);
+
+/* With this session, is its role still well below its share? */
+extern bool reserve_is_ample(void);
 
 /*
  * For a connection to this server that was opened as a superuser, on behalf of

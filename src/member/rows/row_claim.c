@@ -25,8 +25,10 @@
 #include "member/rows/row_lock_keeper.h"
 #include "member/rows/row_lock_wire.h"
 #include "member/shmem/shared.h"
+#include "member/shmem/usage.h"
 #include "member/state/timeouts.h"
 #include "settings/settings.h"
+#include "util/bytes.h"
 #include "util/compat.h"
 #include "util/reason.h"
 
@@ -187,11 +189,14 @@ raise_refusal(HoldOutcome outcome)
 				 errmsg("deadlock detected"),
 				 errdetail("Transactions wait for each other's rows of quorum.keys."),
 				 errhint("Run the transaction again.")));
-	if (outcome == HOLD_NO_ROOM)
+	if (outcome == HOLD_NO_ROOM || outcome == HOLD_NO_SHARE)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
 				 errreason("too_many_row_locks"),
 				 errmsg("too many rows of quorum.keys are locked"),
+				 outcome == HOLD_NO_ROOM ? 0 :
+				 errdetail("Role \"%s\" has locked its share of them. The remaining room is reserved for others.",
+						   usage_name(usage_of_session())),
 				 errhint("Use shorter transactions, or one quorum.lock() for many rows.")));
 	row_locks_raise_lost();
 }
@@ -238,6 +243,8 @@ make_claim(int64 number, const RowLock *locks, int nlocks, int options)
 	lease_put_word(claim.question, HOLD_TTL_MS, ROW_LOCK_TTL_MS);
 	put_claim_word(&claim, CLAIM_SESSION, session);
 	put_claim_word(&claim, CLAIM_NUMBER, number);
+	put_claim_word(&claim, CLAIM_APPLICATION,
+				   row_claim_hash(bytes_of_string(usage_name(usage_of_session()))));
 	put_claim_word(&claim, CLAIM_TTL_MS, DeadlockTimeout);
 	put_locks(&claim, locks);
 	return claim;
@@ -246,7 +253,8 @@ make_claim(int64 number, const RowLock *locks, int nlocks, int options)
 static int64
 flags_of(const Claim *claim)
 {
-	int64		flags = HOLD_HAS_MODES | (claim->lasting ? HOLD_LASTING : 0);
+	int64		flags = HOLD_HAS_MODES | HOLD_HAS_APPLICATION |
+		(claim->lasting ? HOLD_LASTING : 0);
 
 	if (clock_exceeds(claim->began, clock_now(), DeadlockTimeout))
 		flags |= HOLD_IS_LATE;

@@ -18,6 +18,7 @@
 
 #include "utils/memutils.h"
 
+#include "fairness/share.h"
 #include "member/reports/reach.h"
 #include "member/rows/row_lock_queue.h"
 #include "member/rows/row_lock_table.h"
@@ -76,6 +77,8 @@ parse(const char *bytes, uint32 len, Asked *asked)
 
 	bytes += ROW_LOCK_WORDS(HOLD_CLAIM);
 	asked->claim.session = lease_get_word(bytes, CLAIM_SESSION);
+	asked->claim.application = (asked->flags & HOLD_HAS_APPLICATION) == 0 ? 0 :
+		lease_get_word(bytes, CLAIM_APPLICATION);
 	asked->claim.number = lease_get_word(bytes, CLAIM_NUMBER);
 	asked->claim.lasting = (asked->flags & HOLD_LASTING) != 0;
 	asked->claim.nkeys = keys_in_words(nwords - HOLD_CLAIM - CLAIM_KEYS);
@@ -271,10 +274,21 @@ renew(RowHolder *holder, int ttl_ms)
 	holder->expires = from_now(ttl_ms);
 }
 
-static bool
-has_room(const RowLockTable *table, const RowClaimRequest *claim)
+/* Returns HOLD_BLOCKED if there is room */
+static HoldOutcome
+check_room(RowLockTable *table, const RowClaimRequest *claim)
 {
-	return table->bytes <= (claim->lasting ? 1 : 2) * MAX_TABLE_BYTES;
+	Size		total = (claim->lasting ? 1 : 2) * MAX_TABLE_BYTES;
+	Size		used = table->bytes;
+	Size		wanted = row_table_claim_bytes(claim->nkeys);
+
+	if (used + wanted > total)
+		return HOLD_NO_ROOM;
+	if (claim->application != 0 &&
+		!share_has_room(row_table_bytes_of(table, claim->application), used,
+						wanted, total))
+		return HOLD_NO_SHARE;
+	return HOLD_BLOCKED;
 }
 
 /* Enter the claim, or keep it.  Returns HOLD_BLOCKED if it is in the table. */
@@ -284,10 +298,11 @@ enter_claim(RowLockTable *table, const Asked *asked)
 	const RowClaimRequest *request = &asked->claim;
 	RowClaim   *claim = row_table_find_claim(table, request->session,
 											 request->number);
+	HoldOutcome room = claim == NULL ? check_room(table, request) : HOLD_BLOCKED;
 	RowHolder  *holder;
 
-	if (claim == NULL && !has_room(table, request))
-		return HOLD_NO_ROOM;
+	if (room != HOLD_BLOCKED)
+		return room;
 	if (claim == NULL || claim->serial != request->serial)
 		claim = row_table_add(table, request);
 	claim->expires = clock_plus_ms(from_now(asked->wait_ms), asked->ttl_ms);

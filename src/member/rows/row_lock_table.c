@@ -30,8 +30,15 @@ typedef struct Row
 	dlist_head	places;
 } Row;
 
-static Size
-claim_bytes(int nkeys)
+/* An application that has claims */
+typedef struct RowShare
+{
+	int64		application;	/* the key of the hash table */
+	Size		bytes;
+} RowShare;
+
+Size
+row_table_claim_bytes(int nkeys)
 {
 	return sizeof(RowClaim) + nkeys * (sizeof(RowPlace) + sizeof(Row));
 }
@@ -60,9 +67,20 @@ row_table_create(MemoryContext parent)
 	table->holders = create_hash("pg_quorum holders of rows", sizeof(RowHolder),
 								 context);
 	table->rows = create_hash("pg_quorum locked rows", sizeof(Row), context);
+	table->shares = create_hash("pg_quorum shares of rows", sizeof(RowShare),
+								context);
 	dlist_init(&table->all_holders);
 	dlist_init(&table->brief);
 	return table;
+}
+
+Size
+row_table_bytes_of(RowLockTable *table, int64 application)
+{
+	RowShare   *share = hash_search(table->shares, &application, HASH_FIND,
+									NULL);
+
+	return share != NULL ? share->bytes : 0;
 }
 
 RowHolder *
@@ -111,6 +129,28 @@ enter_holder(RowLockTable *table, int64 session)
 	dlist_init(&holder->claims);
 	dlist_push_tail(&table->all_holders, &holder->node);
 	return holder;
+}
+
+static void
+take_memory(RowLockTable *table, RowClaim *claim, int64 application)
+{
+	bool		found;
+
+	claim->share = hash_search(table->shares, &application, HASH_ENTER, &found);
+	if (!found)
+		claim->share->bytes = 0;
+	claim->share->bytes += row_table_claim_bytes(claim->nkeys);
+	table->bytes += row_table_claim_bytes(claim->nkeys);
+}
+
+static void
+return_memory(RowLockTable *table, const RowClaim *claim)
+{
+	table->bytes -= row_table_claim_bytes(claim->nkeys);
+	claim->share->bytes -= row_table_claim_bytes(claim->nkeys);
+	if (claim->share->bytes == 0)
+		(void) hash_search(table->shares, &claim->share->application,
+						   HASH_REMOVE, NULL);
 }
 
 static RowPlace *
@@ -183,7 +223,7 @@ remove_claim(RowLockTable *table, RowClaim *claim)
 	if (!claim->lasting)
 		dlist_delete(&claim->brief_node);
 	holder->nlasting -= claim->lasting;
-	table->bytes -= claim_bytes(claim->nkeys);
+	return_memory(table, claim);
 	pfree(claim);
 	if (!dlist_is_empty(&holder->claims))
 		return;
@@ -216,7 +256,7 @@ row_table_add(RowLockTable *table, const RowClaimRequest *request)
 		dlist_push_tail(&table->brief, &claim->brief_node);
 	holder->nlasting += claim->lasting;
 	holder->serial = Max(holder->serial, claim->serial);
-	table->bytes += claim_bytes(claim->nkeys);
+	take_memory(table, claim, request->application);
 
 	if (before != NULL && before->number == claim->number)
 	{

@@ -38,6 +38,7 @@ typedef struct RowHolder
 typedef struct RowClaimRequest
 {
 	int64		session;
+	int64		application;	/* 0: unknown */
 	int64		number;
 	int64		serial;
 	bool		lasting;
@@ -61,6 +62,7 @@ typedef struct RowClaim
 	dlist_node	node;			/* in RowHolder.claims */
 	dlist_node	brief_node;		/* in RowLockTable.brief, unless it lasts */
 	RowHolder  *holder;
+	struct RowShare *share;
 	int64		number;
 	int64		serial;
 	uint64		arrival;		/* at its next row; the lower one is served
@@ -79,6 +81,7 @@ typedef struct RowLockTable
 	MemoryContext context;		/* has all of it */
 	HTAB	   *holders;
 	HTAB	   *rows;
+	HTAB	   *shares;
 	dlist_head	all_holders;
 	dlist_head	brief;			/* the claims that do not last */
 	Size		bytes;
@@ -88,6 +91,10 @@ typedef struct RowLockTable
 } RowLockTable;
 
 extern RowLockTable *row_table_create(MemoryContext parent);
+
+/* What a claim, and all those of an application, take of RowLockTable.bytes */
+extern Size row_table_claim_bytes(int nkeys);
+extern Size row_table_bytes_of(RowLockTable *table, int64 application);
 
 /* These return NULL if there is none */
 extern RowHolder *row_table_find_holder(RowLockTable *table, int64 session);

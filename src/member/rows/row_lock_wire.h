@@ -28,7 +28,7 @@ enum
 {
 	CLAIM_SESSION,
 	CLAIM_NUMBER,
-	CLAIM_UNUSED,
+	CLAIM_APPLICATION,			/* a hash of its name; see HOLD_HAS_APPLICATION */
 	CLAIM_TTL_MS,				/* unless it lasts */
 	CLAIM_WAIT_MS,				/* for the answer */
 	CLAIM_KEYS					/* their hashes follow, and their modes */
@@ -51,6 +51,7 @@ enum
 #define HOLD_IS_LATE		0x02	/* it has waited for deadlock_timeout */
 #define HOLD_HAS_LEASE		0x04	/* so others may wait for it in a queue */
 #define HOLD_HAS_MODES		0x08	/* always set, for OLDEST_PEER_RELEASE */
+#define HOLD_HAS_APPLICATION 0x10	/* not set by OLDEST_PEER_RELEASE */
 
 /*
  * The RowMode of each key follows the hashes, in two bits.  These words are
@@ -105,7 +106,8 @@ typedef enum HoldOutcome
 	HOLD_GRANTED = 1,
 	HOLD_LOST = 2,				/* the earlier claims have ended */
 	HOLD_DEADLOCK = 3,
-	HOLD_NO_ROOM = 4
+	HOLD_NO_ROOM = 4,
+	HOLD_NO_SHARE = 5			/* only with HOLD_HAS_APPLICATION */
 } HoldOutcome;
 
 /*

@@ -3,8 +3,8 @@
  * sessions.c
  *	  Whether a client may stay connected between its polls.
  *
- * The last eighth of a member's connections is for clients that come and go.  A
- * client that finds the rest taken is told to hang up after each poll.
+ * The last part of a role's share of the connections is for clients that come
+ * and go.  A client that finds the rest taken is told to hang up after each poll.
  *
  * That works because the other clients do so too.  Programs that do not poll take
  * a free connection and keep it, and a holder that cannot log in again loses its
@@ -109,15 +109,13 @@ poll_must_hang_up(const Poll *poll)
 {
 	/* a session that has found room keeps it */
 	static bool has_room = false;
-	int			clients;
 
 	if (!poll->own_session || has_room)
 		return false;
-	clients = reserve_clients();
-	has_room = clients <= reserve_room() * 7 / 8;
+	has_room = reserve_is_ample();
 	if (has_room)
 		return false;
 	if (!client_holds(poll))
 		return true;
-	return (int) gauge_get(polling_sessions) > clients / 2;
+	return (int) gauge_get(polling_sessions) > reserve_clients() / 2;
 }

@@ -1,4 +1,4 @@
-# Fleet::Crowd - another application, whose idle sessions fill the member on a host.
+# Fleet::Crowd - other applications, whose idle sessions fill the member on a host.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -11,15 +11,19 @@ use strict;
 use warnings;
 use Carp;
 use IO::Socket::INET;
+use List::Util 'any';
 
-# Its role needs neither TLS nor a password, which would cost more than the session.
+# One role gets only its share of the connections.
+my @ROLES = map { "crowd$_" } 1 .. 5;
+
+# The roles need neither TLS nor a password, which would cost more than the session.
 sub new
 {
 	my ($class, $host) = @_;
 	my $rules = $host->config_dir . '/pg_hba.conf';
-	$host->append_file($rules, "hostnossl all crowd all trust\n");
+	$host->append_file($rules, join('', map { "hostnossl all $_ all trust\n" } @ROLES));
 	$host->must([ 'sync', $rules ]);
-	$host->sql('CREATE ROLE crowd LOGIN; SELECT pg_reload_conf()');
+	$host->sql(join('', map { "CREATE ROLE $_ LOGIN; " } @ROLES) . 'SELECT pg_reload_conf()');
 	return bless { host => $host, sessions => [] }, $class;
 }
 
@@ -27,10 +31,16 @@ sub new
 sub enter
 {
 	my ($self) = @_;
+	return any { $self->enter_as($_) } @ROLES;
+}
+
+sub enter_as
+{
+	my ($self, $role) = @_;
 	my $socket =
 		 IO::Socket::INET->new(PeerAddr => $self->{host}->address, PeerPort => $self->{host}->port)
 	  or croak "could not connect: $!";
-	my $startup = pack('N', 3 << 16) . "user\0crowd\0database\0postgres\0\0";
+	my $startup = pack('N', 3 << 16) . "user\0$role\0database\0postgres\0\0";
 	syswrite($socket, pack('N', 4 + length($startup)) . $startup);
 	my $answer = '';
 	while (sysread($socket, $answer, 4096, length($answer)))

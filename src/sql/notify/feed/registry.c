@@ -23,6 +23,7 @@
 #include "utils/dsa.h"
 #include "utils/memutils.h"
 
+#include "fairness/share.h"
 #include "lockfree/gauge.h"
 #include "member/member.h"
 #include "member/shmem/wakeup.h"
@@ -52,12 +53,21 @@
  */
 #define FIRST_WATCH_MULTIPLE	7
 
+/* The memory for watches that take no place, of which each role has a share */
+typedef enum Pool
+{
+	POOL_POLLS,
+	POOL_LISTENERS,				/* also the watches of calls that wait */
+	POOLS
+} Pool;
+
 typedef struct Process
 {
 	int			pid;
 	Oid			database;
 	Oid			login;
 	int			nplaces;
+	int64		bytes[POOLS];
 	bool		listens;
 	dlist_head	alerted[FOLLOWER_KINDS];
 } Process;
@@ -70,7 +80,7 @@ typedef struct Registry
 	int			notifier_procno;	/* -1: it does not run */
 	RegistryCounts counts;
 	int			nplaces;
-	Size		poll_bytes;
+	int64		bytes[POOLS];
 	dlist_head	all;
 	dlist_head	unchecked;		/* the fresh ones come last */
 	RangeIndex	index;
@@ -315,14 +325,64 @@ make_watch(int follower, const WatchSpec *spec, const WatchOrder *order)
 	return watch;
 }
 
-/* What the watch takes of POLL_BYTES */
-static Size
-poll_bytes_of(const SharedWatch *watch)
+static Pool
+pool_of(const SharedWatch *watch)
+{
+	return watch->follower % FOLLOWER_KINDS == FOLLOWER_POLL ? POOL_POLLS :
+		POOL_LISTENERS;
+}
+
+/* What the watch takes of its pool */
+static int64
+bytes_of_watch(const SharedWatch *watch)
 {
 	WatchRange	range = watch_node_range(&watch->node);
 
-	return watch->follower % FOLLOWER_KINDS == FOLLOWER_POLL ?
-		size_of_watch(&range, NULL) : 0;
+	return watch->channel == NULL ? size_of_watch(&range, NULL) : 0;
+}
+
+/*
+ * Listeners may use what polls and short keys leave of the memory.  DSA rounds
+ * sizes up by less than a quarter.
+ */
+static int64
+size_of_pool(Pool pool)
+{
+	if (pool == POOL_POLLS)
+		return POLL_BYTES;
+	return area_size() * 4 / 5 - registry->bytes[POOL_POLLS];
+}
+
+/* A session's first call that waits is never refused */
+static bool
+may_take_bytes(const Process *me, const SharedWatch *watch)
+{
+	Pool		pool = pool_of(watch);
+	int64		wanted = bytes_of_watch(watch);
+	int64		used = registry->bytes[pool];
+	int64		held = 0;
+
+	if (share_has_room(used, used, wanted, size_of_pool(pool)) ||
+		(pool == POOL_LISTENERS && me->bytes[pool] == 0))
+		return true;
+	for (int i = 0; i < MaxBackends; i++)
+	{
+		if (registry->processes[i].login == me->login)
+			held += registry->processes[i].bytes[pool];
+	}
+	return share_has_room(held, used, wanted, size_of_pool(pool));
+}
+
+static void
+refuse_bytes(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+			 errreason("too_many_watches"),
+			 errmsg("too many watches"),
+			 errdetail("The sessions of role \"%s\" listen to too many named watches. The remaining memory is reserved for others.",
+					   GetUserNameFromId(GetSessionUserId(), false)),
+			 errhint("End some sessions, or raise \"pg_quorum.max_watches\".")));
 }
 
 /*
@@ -369,11 +429,13 @@ static void
 account(const SharedWatch *watch, int n)
 {
 	int			places = watch->channel != NULL ? n : 0;
+	int64		bytes = n * bytes_of_watch(watch);
 
 	registry->counts.watches += n;
 	registry->nplaces += places;
 	process_of(watch->follower)->nplaces += places;
-	registry->poll_bytes += n * (int64) poll_bytes_of(watch);
+	registry->bytes[pool_of(watch)] += bytes;
+	process_of(watch->follower)->bytes[pool_of(watch)] += bytes;
 }
 
 SharedWatch *
@@ -382,6 +444,7 @@ registry_add(FollowerKind kind, const WatchSpec *spec, const WatchOrder *order,
 {
 	Process    *me = process_of(follower_of(kind));
 	SharedWatch *watch = make_watch(follower_of(kind), spec, order);
+	bool		takes_place = order->channel != NULL;
 	int			held = 0;
 
 	if (watch == NULL)
@@ -396,15 +459,16 @@ registry_add(FollowerKind kind, const WatchSpec *spec, const WatchOrder *order,
 	me->pid = MyProcPid;
 	me->database = MyDatabaseId;
 	me->login = GetSessionUserId();
-	if (registry->poll_bytes + poll_bytes_of(watch) > POLL_BYTES ||
-		(watch->channel != NULL && !may_take_place(me, &held)))
+	if (takes_place ? !may_take_place(me, &held) : !may_take_bytes(me, watch))
 	{
 		bool		is_full = registry->nplaces >= setting_max_watches;
 
 		unlock_registry();
 		dsa_free(area, watch->pointer);
-		if (kind != FOLLOWER_POLL)
+		if (takes_place)
 			refuse_place(is_full, held);
+		if (kind != FOLLOWER_POLL)
+			refuse_bytes();
 		return NULL;
 	}
 	watch->id = registry->counts.next_id++;

@@ -17,9 +17,11 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "miscadmin.h"
 #include "storage/predicate.h"
 #include "utils/memutils.h"
 
+#include "fairness/share.h"
 #include "member/process/sent_write.h"
 #include "sql/change_watches.h"
 #include "sql/commit/xact_end.h"
@@ -98,6 +100,29 @@ changes_cluster(void)
 	return false;
 }
 
+/* ERROR if the role would have more than its share of the cluster's watches */
+static void
+require_share(const WatchPlan *plan, const char *role)
+{
+	int			used = plan->count - 1;
+	int			held = 0;
+	ListCell   *cell;
+
+	if (share_has_room(used, used, 1, NAMED_WATCHES_MAX) || superuser())
+		return;
+	foreach(cell, named_changes_apply(named_watches_read(plan->tree), NULL))
+		held += strcmp(((Quorum__NamedWatch *) lfirst(cell))->created_by,
+					   role) == 0;
+	if (!share_has_room(held - 1, used, 1, NAMED_WATCHES_MAX))
+		ereport(ERROR,
+				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errreason("too_many_watches"),
+				 errmsg("too many named watches"),
+				 errdetail("Role \"%s\" would have %d of the cluster's %d. The free ones are reserved for others.",
+						   role, held, NAMED_WATCHES_MAX),
+				 errhint("Drop some with quorum.drop_watch().")));
+}
+
 /* ERROR if a watch cannot be created.  The plan has the store open. */
 static void
 make_plan(WatchPlan *plan)
@@ -118,6 +143,8 @@ make_plan(WatchPlan *plan)
 
 		named_changes_check(watch_plan_create(plan, watch), watch->channel);
 	}
+	if (plan->change.n_records > 0)
+		require_share(plan, plan->change.records[0]->created_by);
 }
 
 static void
