@@ -19,6 +19,10 @@
 /* Size of an element in the array of a repeated field, in bytes */
 extern size_t pbjson_element_size(ProtobufCType type);
 
+/* Is the field set to a value that must be written? */
+extern bool pbjson_is_present(const ProtobufCMessage *message,
+							  const ProtobufCFieldDescriptor *field);
+
 /* Append the value at "value", according to the field's type */
 extern void pbjson_append_value(StringInfo buf,
 								const ProtobufCFieldDescriptor *field,

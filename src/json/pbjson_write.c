@@ -273,10 +273,12 @@ pbjson_element_size(ProtobufCType type)
 	return 0;
 }
 
-/* Is the field set to a value that must be written? */
-static bool
-is_present(const ProtobufCMessage *message,
-		   const ProtobufCFieldDescriptor *field)
+/*
+ * pbjson_is_present() -- see pbjson_int.h.
+ */
+bool
+pbjson_is_present(const ProtobufCMessage *message,
+				  const ProtobufCFieldDescriptor *field)
 {
 	const char *base = (const char *) message;
 	const void *value = base + field->offset;
@@ -319,7 +321,7 @@ pbjson_append(StringInfo buf, const ProtobufCMessage *message,
 	{
 		const ProtobufCFieldDescriptor *field = &descriptor->fields[i];
 
-		if (!is_present(message, field))
+		if (!pbjson_is_present(message, field))
 			continue;
 		appendStringInfo(buf, "%s\"%s\":", separator, field->name);
 		separator = ",";

@@ -22,6 +22,7 @@
 
 #include "migration/entry_rules.h"
 #include "queue/cache.h"
+#include "store/auth/access.h"
 #include "store/leases/admission.h"
 #include "store/read/events.h"
 #include "store/read/meta.h"
@@ -34,6 +35,9 @@
  * about as long as a scan of the store.
  */
 #define MAX_SEARCHES			256
+
+/* Below this capacity, a scan of the holders costs less than their copy */
+#define MIN_CAPACITY			32
 
 typedef struct CachedKey
 {
@@ -392,4 +396,27 @@ cached_queue_is_blocked(const CachedQueue *queue, int64 token,
 	else
 		foreign->marker = bytes_copy(key->key.data, key->key.len);
 	return true;
+}
+
+bool
+queue_cache_has_room(QueueCache *cache, Relation store,
+					 const StoreCaller *caller, ProtobufCBinaryData prefix,
+					 int64 revision, int64 token, int64 capacity, int64 permits)
+{
+	ProtobufCBinaryData end;
+	const CachedQueue *queue;
+	QueueForeignKeys foreign = {0};
+	QueuePosition position;
+
+	if (capacity < MIN_CAPACITY)
+		return false;
+	end = queue_end(prefix);
+	if (store_check_access(store, caller, STORE_READ, (char *) prefix.data,
+						   prefix.len, (char *) end.data, end.len) != STORE_OK ||
+		queue_cache_read(cache, store, prefix, revision, &queue) != STORE_OK ||
+		cached_queue_is_blocked(queue, token, &foreign))
+		return false;
+	position = cached_queue_position(queue, token, capacity);
+	return admission_excess(position.limit, position.permits_ahead,
+							permits) == 0;
 }

@@ -41,6 +41,16 @@ extern StoreError queue_cache_read(QueueCache *cache, Relation store,
 								   ProtobufCBinaryData prefix, int64 revision,
 								   const CachedQueue **queue);
 
+/*
+ * Does the copy show room for so many permits of the key with this token, or of
+ * a new one?  False also if a scan should decide: for a small capacity, and where
+ * it would report an error.
+ */
+extern bool queue_cache_has_room(QueueCache *cache, Relation store,
+								 const StoreCaller *caller,
+								 ProtobufCBinaryData prefix, int64 revision,
+								 int64 token, int64 capacity, int64 permits);
+
 /* The oldest key; empty if the queue is */
 extern ProtobufCBinaryData cached_queue_first(const CachedQueue *queue);
 

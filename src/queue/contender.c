@@ -224,6 +224,16 @@ read_own_key(Contender *c, Relation store)
 	return STORE_OK;
 }
 
+/* Without the cache, to fill a semaphore would take quadratic time. */
+static bool
+is_admitted_by_cache(Contender *c, Relation store, const StoreCaller *caller)
+{
+	return c->cache != NULL && c->capacity > 1 && !c->waited &&
+		queue_cache_has_room(c->cache, store, caller, c->prefix,
+							 store_read_meta(store)->revision, c->token,
+							 c->capacity, c->permits);
+}
+
 /* Read a slice of the queue, and decide if that is enough. */
 static StoreError
 read_queue(Contender *c, Relation store, const StoreCaller *caller, int usec)
@@ -268,6 +278,8 @@ contender_read(Contender *c, Relation store, const StoreCaller *caller,
 	StoreError	error;
 
 	Assert(c->step == CONTENDER_READ && c->token != 0);
+	if (c->has_value && !c->admitted)
+		c->admitted = is_admitted_by_cache(c, store, caller);
 	if (c->has_value && !c->admitted)
 		return read_queue(c, store, caller, usec);
 

@@ -17,6 +17,7 @@
 #define PGQ_QUEUE_CONTENDER_H
 
 #include "util/clock.h"
+#include "queue/cache.h"
 #include "queue/key_txn.h"
 #include "queue/scan.h"
 
@@ -78,6 +79,7 @@ typedef struct Contender
 	bool		shared;			/* other calls can use the same key */
 	bool		only_if_empty;	/* do not enter behind other keys */
 	bool		sets_value;		/* also that of a key that exists */
+	QueueCache *cache;			/* spares scans while there is room; or NULL */
 	/* create revision of the key; if set at first, that key is taken over */
 	int64		token;
 

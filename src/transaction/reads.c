@@ -419,6 +419,16 @@ reads_miss_change(ProtobufCBinaryData key, int64 mod_revision)
 	return false;
 }
 
+/* Not at each write, since it sorts all reads */
+static void
+shorten_repeated_reads(void)
+{
+	if (list_length(read_set.reads) <= read_set.nshortened * 9 / 8)
+		return;
+	read_set.reads = spans_shorten(read_set.reads, MAX_REPEATED_READS);
+	read_set.nshortened = list_length(read_set.reads);
+}
+
 /* A write has found no conflict up to this revision: move the reads there */
 void
 reads_held_until(int64 revision)
@@ -437,7 +447,7 @@ reads_held_until(int64 revision)
 	{
 		read_set.wrote = revision;
 		if (++read_set.nguarded > 1)
-			read_set.reads = spans_shorten(read_set.reads, MAX_REPEATED_READS);
+			shorten_repeated_reads();
 	}
 }
 

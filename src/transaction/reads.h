@@ -39,6 +39,8 @@ typedef struct ReadSet
 
 	/* the immediate writes that depended on reads of the transaction */
 	int			nguarded;
+	int			nshortened;		/* reads that were left after one of these */
+	bool		hull_failed;	/* see execute_guarded() */
 	int64		wrote;			/* the revision of the last one */
 
 	bool		of_proxy;		/* on a member: a proxy has sent all this */

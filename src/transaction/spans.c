@@ -207,3 +207,29 @@ spans_guard(const List *reads, Size max_bytes)
 		copies = merge_closest(copies, list_length(copies) / 2);
 	}
 }
+
+Quorum__Guard *
+spans_hull(const List *reads)
+{
+	Quorum__Guard *guard = palloc(sizeof(*guard));
+	Quorum__Span *hull = palloc(sizeof(*hull));
+
+	quorum__guard__init(guard);
+	guard->revision = PG_INT64_MAX;
+	guard->spans = palloc(sizeof(void *));
+	guard->spans[guard->n_spans++] = hull;
+	*hull = ((const Read *) linitial(reads))->span;
+	for (int i = 0; i < list_length(reads); i++)
+	{
+		const Read *read = list_nth(reads, i);
+		ProtobufCBinaryData end = read->span.end;
+
+		guard->revision = Min(guard->revision, read->revision);
+		if (bytes_order(read->span.start, hull->start) < 0)
+			hull->start = read->span.start;
+		if (hull->end.len > 0 &&
+			(end.len == 0 || bytes_order(end, hull->end) > 0))
+			hull->end = end;
+	}
+	return guard;
+}

@@ -59,4 +59,7 @@ extern List *spans_shorten(List *reads, int most);
 /* A guard that covers the reads, and has about so many bytes at most */
 extern Quorum__Guard *spans_guard(const List *reads, Size max_bytes);
 
+/* One that covers them with a single span, which points into them */
+extern Quorum__Guard *spans_hull(const List *reads);
+
 #endif							/* PGQ_READS_SPANS_H */

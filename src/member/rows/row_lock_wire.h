@@ -28,7 +28,8 @@ enum
 {
 	CLAIM_SESSION,
 	CLAIM_NUMBER,
-	CLAIM_APPLICATION,			/* a hash of its name; see HOLD_HAS_APPLICATION */
+	CLAIM_APPLICATION,			/* a hash of its name; see
+								 * HOLD_HAS_APPLICATION */
 	CLAIM_TTL_MS,				/* unless it lasts */
 	CLAIM_WAIT_MS,				/* for the answer */
 	CLAIM_KEYS					/* their hashes follow, and their modes */

@@ -32,6 +32,9 @@
 #define MAX_GUARD_BYTES		(256 * 1024)
 #define MAX_ATTEMPTS		20
 
+/* From so many reads on, one span around all of them is tried first */
+#define HULL_READS			16
+
 /* To look a key up costs as much as to read the changes of so many revisions */
 #define LOOKUP_REVISIONS	32
 
@@ -120,17 +123,32 @@ raise_compacted(void)
 			 errhint("Run the transaction again.")));
 }
 
+/*
+ * In a loop of immediate writes, each would sort all earlier reads, and put them
+ * into the log.  But usually nobody has changed any key between them.
+ */
+static bool
+hull_is_promising(const List *reads)
+{
+	return list_length(reads) >= HULL_READS && read_set.nguarded > 0 &&
+		!read_set.hull_failed;
+}
+
 /* The revision of this member's state if the reads hold there, otherwise 0 */
 static int64
 check_reads(List *reads, bool serializable)
 {
 	Check		check = {sql_begin_read(serializable), reads};
-	StoreError	error;
+	StoreError	error = STORE_GUARD_FAILED;
 	int64		until;
 
 	advance_old_keys(&check);
-	error = store_check_guard(check.store, spans_guard(reads, SIZE_MAX),
-							  conflicts, &check, &until);
+	if (hull_is_promising(reads))
+		error = store_check_guard(check.store, spans_hull(reads), NULL, NULL,
+								  &until);
+	if (error == STORE_GUARD_FAILED)
+		error = store_check_guard(check.store, spans_guard(reads, SIZE_MAX),
+								  conflicts, &check, &until);
 	sql_end_read(check.store);
 	if (error == STORE_COMPACTED)
 		raise_compacted();
@@ -187,17 +205,21 @@ execute_guarded(Quorum__Command *command, List *reads,
 		return execute(command);
 	room = setting_max_request_bytes -
 		(int64) quorum__command__get_packed_size(command);
-	command->guard = spans_guard(reads, Min(Max(room / 2, 0), MAX_GUARD_BYTES));
+	room = Min(Max(room / 2, 0), MAX_GUARD_BYTES);
 	for (int attempt = 1;; attempt++)
 	{
+		bool		tries_hull = hull_is_promising(reads);
 		Quorum__Result *result;
 
+		command->guard = tries_hull ? spans_hull(reads) :
+			spans_guard(reads, room);
 		command->guard->revision = check_reads(reads, true);
 		if (command->guard->revision == 0)
 			return failed_guard();
 		result = execute(command);
 		if (result->error != STORE_GUARD_FAILED || attempt == MAX_ATTEMPTS)
 			return result;
+		read_set.hull_failed |= tries_hull;
 	}
 }
 

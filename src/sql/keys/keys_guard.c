@@ -22,8 +22,10 @@
 
 #include "executor/executor.h"
 
+#include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "sql/planner/full_run.h"
 #include "transaction/snapshot.h"
 
 /* The key of the row at which the scan stands; empty if there is none */
@@ -61,6 +63,8 @@ keys_guard_begin(KeysScan *scan, ScanState *node)
 	scan->snapshot->locks = true;
 	scan->skips_locked = mark->waitPolicy == LockWaitSkip;
 	mark->ermExtra = scan;
+	if (!proxy_is_on())
+		full_run_prepare();
 }
 
 void

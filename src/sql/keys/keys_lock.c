@@ -27,6 +27,7 @@
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "sql/planner/full_run.h"
 #include "util/bytes.h"
 #include "util/reason.h"
 
@@ -38,6 +39,8 @@ typedef struct LockedRow
 {
 	ProtobufCBinaryData key;
 	SubTransactionId locked_in; /* a cursor can outlast its rollback */
+	int64		unchanged_at;	/* it was locked ahead, and read again at this
+								 * revision; 0 once it is returned */
 } LockedRow;
 
 bool
@@ -139,20 +142,19 @@ try_lock(Candidate *candidate, bool wait)
 }
 
 /* A join can return a row many times, and each claim costs the leader memory */
-static bool
-is_locked(const Candidate *candidate)
+static LockedRow *
+find_lock(const Candidate *candidate)
 {
 	HTAB	   *locked = candidate->scan->locked;
-	const LockedRow *row = locked == NULL ? NULL :
+	LockedRow  *row = locked == NULL ? NULL :
 		hash_search(locked, &candidate->key, HASH_FIND, NULL);
 
-	return row != NULL && SubTransactionIsActive(row->locked_in);
+	return row != NULL && SubTransactionIsActive(row->locked_in) ? row : NULL;
 }
 
 static void
-keep_lock(const Candidate *candidate)
+keep_lock(KeysScan *scan, ProtobufCBinaryData key, int64 unchanged_at)
 {
-	KeysScan   *scan = candidate->scan;
 	MemoryContext context = scan->snapshot->context;
 	LockedRow  *row;
 	bool		found;
@@ -162,10 +164,11 @@ keep_lock(const Candidate *candidate)
 	if (scan->locked == NULL)
 		scan->locked = keys_create_hash("quorum.keys locks", sizeof(LockedRow),
 										context);
-	row = hash_search(scan->locked, &candidate->key, HASH_ENTER, &found);
+	row = hash_search(scan->locked, &key, HASH_ENTER, &found);
 	if (!found)
-		row->key = bytes_copy_in(context, candidate->key);
+		row->key = bytes_copy_in(context, key);
 	row->locked_in = GetCurrentSubTransactionId();
+	row->unchanged_at = unchanged_at;
 	if (hash_get_num_entries(scan->locked) > MAX_ROWS_OF_SCAN)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -268,7 +271,7 @@ lock_row(Candidate *candidate)
 		if (TTS_EMPTY(candidate->row))
 			drop_lock();
 		else
-			keep_lock(candidate);
+			keep_lock(candidate->scan, candidate->key, 0);
 		return;
 	}
 	if (mark->waitPolicy == LockWaitError)
@@ -277,6 +280,139 @@ lock_row(Candidate *candidate)
 				 errmsg("could not obtain lock on row in relation \"%s\"",
 						RelationGetRelationName(mark->relation))));
 	ExecClearTuple(candidate->row);
+}
+
+/* ---------- many rows with one claim ---------- */
+
+/* The row that is about to be returned, and those that follow in its batch */
+typedef struct Ahead
+{
+	KeysScan   *scan;
+	int			count;
+	ProtobufCBinaryData *keys;
+	int64	   *seen;			/* their mod_revisions in the scan */
+} Ahead;
+
+static bool
+passes_filter(const KeysScan *scan, const KeysRow *row, TupleTableSlot *slot,
+			  ExprContext *econtext)
+{
+	ExecClearTuple(slot);
+	memcpy(slot->tts_values, row->values, sizeof(row->values));
+	memcpy(slot->tts_isnull, row->isnull, sizeof(row->isnull));
+	econtext->ecxt_scantuple = ExecStoreVirtualTuple(slot);
+	slot->tts_tableOid = RelationGetRelid(scan->node->ss_currentRelation);
+	return ExecQualAndReset(scan->node->ps.qual, econtext);
+}
+
+static Ahead
+list_ahead(const Candidate *candidate)
+{
+	KeysScan   *scan = candidate->scan;
+	const TupleTableSlot *own = scan->node->ss_ScanTupleSlot;
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(scan->desc, own->tts_ops);
+	ExprContext *econtext = CreateExprContext(scan->node->ps.state);
+	int			most = 1 + scan->nrows - scan->next_row;
+	Ahead		ahead = {scan, 1, palloc(most * sizeof(*ahead.keys)),
+	palloc(most * sizeof(*ahead.seen))};
+
+	ahead.keys[0] = candidate->key;
+	ahead.seen[0] = candidate->seen;
+	for (int i = scan->next_row; i < scan->nrows; i++)
+	{
+		const Datum *values = scan->rows[i].values;
+
+		if (!passes_filter(scan, &scan->rows[i], slot, econtext))
+			continue;
+		ahead.keys[ahead.count] = bytes_of_datum(values[KEYS_KEY_BYTES - 1]);
+		ahead.seen[ahead.count++] = DatumGetInt64(values[KEYS_MOD_REVISION - 1]);
+	}
+	FreeExprContext(econtext, true);
+	ExecDropSingleTupleTableSlot(slot);
+	return ahead;
+}
+
+static bool
+claim_ahead(const Ahead *ahead, RowMode mode)
+{
+	RowLockList rows = {.locks = palloc(ahead->count * sizeof(RowLock))};
+
+	for (int i = 0; i < ahead->count; i++)
+		rows.locks[rows.count++] =
+			(RowLock) {prefix_add(ahead->scan->prefix, ahead->keys[i]), mode};
+	return keys_claim(&rows, ROW_LOCK_LASTING | ROW_LOCK_NOWAIT);
+}
+
+/* The revision of the store if all rows are as the scan has seen them; or 0 */
+static int64
+recheck_ahead(const Ahead *ahead)
+{
+	const KeysScan *scan = ahead->scan;
+	KeysSnapshot newest = {.writes = scan->snapshot->writes, .locks = true};
+	Size		size = ahead->count * sizeof(*ahead->keys);
+	List	   *rows = keys_look_up(&newest, scan->desc,
+									memcpy(palloc(size), ahead->keys, size),
+									ahead->count);
+
+	if (list_length(rows) != ahead->count)
+		return 0;
+	for (int i = 0; i < ahead->count; i++)
+	{
+		bool		isnull;
+
+		if (DatumGetInt64(heap_getattr(list_nth(rows, i), KEYS_MOD_REVISION,
+									   scan->desc, &isnull)) != ahead->seen[i])
+			return 0;
+	}
+	return newest.revision;
+}
+
+/*
+ * If any of the rows is locked or has changed, none stays locked.  They are then
+ * taken one by one, so waits, deadlocks and rechecks are as on a table.
+ */
+static void
+lock_ahead(const Candidate *candidate)
+{
+	KeysScan   *scan = candidate->scan;
+	bool		shared = candidate->mark->markType == ROW_MARK_SHARE;
+	Ahead		ahead;
+	int64		revision;
+
+	scan->tried_ahead = true;
+	if (scan->next_row == scan->nrows || scan->needs_ctid || proxy_is_on() ||
+		!full_run_locks_all(scan->node))
+		return;
+	scan->locks_ahead = true;
+	ahead = list_ahead(candidate);
+	if (!claim_ahead(&ahead, shared ? ROW_SHARE : ROW_LOCK))
+		return;
+	revision = recheck_ahead(&ahead);
+	if (revision == 0)
+		row_locks_release();
+	for (int i = 0; revision != 0 && i < ahead.count; i++)
+		keep_lock(scan, ahead.keys[i], revision);
+}
+
+/* ---------- what PostgreSQL and proxies call ---------- */
+
+static void
+lock_and_recheck(Candidate *candidate)
+{
+	LockedRow  *locked;
+
+	if (!candidate->scan->tried_ahead)
+		lock_ahead(candidate);
+	locked = find_lock(candidate);
+	if (locked == NULL)
+		lock_row(candidate);
+	else if (locked->unchanged_at == 0)
+		recheck(candidate);
+	else
+	{
+		candidate->revision = locked->unchanged_at;
+		locked->unchanged_at = 0;
+	}
 }
 
 /* RefetchForeignRow */
@@ -297,10 +433,7 @@ keys_refetch(EState *estate, ExecRowMark *mark, Datum copy, TupleTableSlot *row,
 	candidate.revision = scan->snapshot->revision;
 	ExecMaterializeSlot(row);
 	prefix_require_same(scan->prefix);
-	if (is_locked(&candidate))
-		recheck(&candidate);
-	else
-		lock_row(&candidate);
+	lock_and_recheck(&candidate);
 	if (!TTS_EMPTY(row))
 		reads_note_locked(prefix_add(scan->prefix, candidate.key),
 						  candidate.revision);

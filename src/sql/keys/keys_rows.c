@@ -149,4 +149,31 @@ keys_forget_rows(KeysScan *scan)
 	MemoryContextReset(scan->batch_context);
 	scan->nrows = scan->nread = scan->next_row = 0;
 	scan->bytes = 0;
+	scan->tried_ahead = false;
+}
+
+/* Make a batch of the next rows of the spool */
+void
+keys_unspool(KeysScan *scan)
+{
+	MemoryContext old = MemoryContextSwitchTo(scan->context);
+
+	keys_forget_rows(scan);
+	while (keys_have_room(scan) &&
+		   tuplestore_gettupleslot(scan->spool, true, false, scan->stored))
+	{
+		HeapTuple	tuple;
+		KeysRow    *row;
+
+		scan->rows = array_grow(scan->rows, scan->nrows, &scan->max_rows,
+								sizeof(KeysRow));
+		row = &scan->rows[scan->nrows++];
+		MemoryContextSwitchTo(scan->batch_context);
+		tuple = ExecCopySlotHeapTuple(scan->stored);
+		MemoryContextSwitchTo(scan->context);
+		heap_deform_tuple(tuple, scan->desc, row->values, row->isnull);
+		scan->nread++;
+		scan->bytes += tuple->t_len;
+	}
+	MemoryContextSwitchTo(old);
 }

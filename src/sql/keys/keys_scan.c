@@ -184,6 +184,9 @@ return_next(KeysScan *scan, TupleTableSlot *slot)
 {
 	KeysRow    *row;
 
+	/* only the rows of a batch can be locked together */
+	if (scan->next_row == scan->nrows && scan->spool != NULL && scan->locks_ahead)
+		keys_unspool(scan);
 	if (scan->next_row == scan->nrows)
 		return return_stored(scan, scan->spool, slot);
 	row = &scan->rows[scan->next_row++];

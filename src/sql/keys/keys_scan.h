@@ -77,6 +77,8 @@ typedef struct KeysScan
 	int64		keys_read;		/* for EXPLAIN ANALYZE */
 	TimedCall	call;			/* its reads on a member */
 	HTAB	   *locked;			/* for keys_lock.c; can be NULL */
+	bool		tried_ahead;	/* to lock the rest of the batch */
+	bool		locks_ahead;	/* it has done so with a batch */
 
 	/* for keys_count.c */
 	bool		may_count;
@@ -151,6 +153,7 @@ extern void keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv,
 extern bool keys_have_room(const KeysScan *scan);
 extern bool keys_add_row(const Mvccpb__KeyValue *kv, void *arg);
 extern void keys_forget_rows(KeysScan *scan);
+extern void keys_unspool(KeysScan *scan);
 
 /*
  * keys_range.c

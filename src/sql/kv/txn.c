@@ -21,15 +21,16 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
-#include "utils/datum.h"
 #include "utils/memutils.h"
 
+#include "json/jsonb_tree.h"
 #include "json/pbjson.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
 #include "sql/commit/guarded.h"
 #include "sql/commit/pending.h"
+#include "sql/kv/txn_responses.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
 #include "store/command.h"
@@ -41,10 +42,6 @@
  */
 #define MAX_RANGES_BYTES	((Size) 40 * 1024 * 1024)
 #define BYTES_OF_KEY		1024
-
-static void append_responses(StringInfo buf,
-							 const Etcdserverpb__TxnRequest *request,
-							 const Etcdserverpb__TxnResponse *response);
 
 /* ----------------------------------------------------------------
  * Execution
@@ -288,135 +285,16 @@ run_for_json(FunctionCallInfo fcinfo, Etcdserverpb__TxnRequest *request)
 	return result;
 }
 
-/*
- * Convert the text of that result.  Each form is freed before the next grows.
- */
+/* Convert a tree that was made of that result */
 static Datum
-make_jsonb(StringInfo text)
+make_jsonb(JsonbValue tree)
 {
-	MemoryContext work = CurrentMemoryContext;
-	Datum		jsonb;
+	MemoryContext work = MemoryContextSwitchTo(
+		MemoryContextGetParent(CurrentMemoryContext));
+	Jsonb	   *jsonb = JsonbValueToJsonb(&tree);
 
-	MemoryContextReset(work);
-	jsonb = DirectFunctionCall1(jsonb_in, CStringGetDatum(text->data));
-	pfree(text->data);
-	MemoryContextSwitchTo(MemoryContextGetParent(work));
-	jsonb = datumCopy(jsonb, false, -1);
 	MemoryContextDelete(work);
-	return jsonb;
-}
-
-/* ----------------------------------------------------------------
- * Responses in readable JSON
- * ----------------------------------------------------------------
- */
-
-static void
-append_kv(StringInfo buf, const Mvccpb__KeyValue *kv, bool keys_only)
-{
-	appendStringInfoString(buf, "{\"key\": ");
-	pbjson_append_bytes(buf, kv->key.data, kv->key.len);
-	if (!keys_only)
-	{
-		appendStringInfoString(buf, ", \"value\": ");
-		pbjson_append_bytes(buf, kv->value.data, kv->value.len);
-	}
-	appendStringInfo(buf, ", \"create_revision\": " INT64_FORMAT
-					 ", \"mod_revision\": " INT64_FORMAT
-					 ", \"version\": " INT64_FORMAT ", \"lease\": ",
-					 sql_shown_revision(kv->create_revision),
-					 sql_shown_revision(kv->mod_revision),
-					 (int64) kv->version);
-	pbjson_append_exact(buf, kv->lease);
-	appendStringInfoChar(buf, '}');
-}
-
-static void
-append_kvs(StringInfo buf, Mvccpb__KeyValue *const *kvs, size_t n,
-		   bool keys_only)
-{
-	size_t		i;
-
-	appendStringInfoChar(buf, '[');
-	for (i = 0; i < n; i++)
-	{
-		if (i > 0)
-			appendStringInfoString(buf, ", ");
-		append_kv(buf, kvs[i], keys_only);
-	}
-	appendStringInfoChar(buf, ']');
-}
-
-static void
-append_response(StringInfo buf, const Etcdserverpb__RequestOp *op,
-				const Etcdserverpb__ResponseOp *response)
-{
-	switch (response->response_case)
-	{
-		case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_PUT:
-			appendStringInfoString(buf, "{\"put\": {\"prev\": ");
-			if (response->response_put->prev_kv != NULL)
-				append_kv(buf, response->response_put->prev_kv, false);
-			else
-				appendStringInfoString(buf, "null");
-			appendStringInfoString(buf, "}}");
-			break;
-		case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE:
-			appendStringInfoString(buf, "{\"range\": {\"kvs\": ");
-			append_kvs(buf, response->response_range->kvs,
-					   response->response_range->n_kvs,
-					   op->request_range->keys_only);
-			appendStringInfo(buf,
-							 ", \"count\": " INT64_FORMAT ", \"more\": %s}}",
-							 (int64) response->response_range->count,
-							 response->response_range->more ? "true" : "false");
-			break;
-		case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE:
-			appendStringInfo(buf,
-							 "{\"delete\": {\"deleted\": " INT64_FORMAT ", \"prev\": ",
-							 (int64) response->response_delete_range->deleted);
-			append_kvs(buf, response->response_delete_range->prev_kvs,
-					   response->response_delete_range->n_prev_kvs, false);
-			appendStringInfoString(buf, "}}");
-			break;
-		case ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN:
-			appendStringInfo(buf,
-							 "{\"txn\": {\"succeeded\": %s, \"responses\": ",
-							 response->response_txn->succeeded ? "true" :
-							 "false");
-			append_responses(buf, op->request_txn, response->response_txn);
-			appendStringInfoString(buf, "}}");
-			break;
-		default:
-			elog(ERROR, "unexpected kind %d of response in a transaction",
-				 (int) response->response_case);
-	}
-}
-
-/* Append the responses.  Each is formatted according to its operation. */
-static void
-append_responses(StringInfo buf, const Etcdserverpb__TxnRequest *request,
-				 const Etcdserverpb__TxnResponse *response)
-{
-	Etcdserverpb__RequestOp *const *ops = response->succeeded ?
-		request->success : request->failure;
-	size_t		n_ops = response->succeeded ? request->n_success :
-		request->n_failure;
-	size_t		i;
-
-	check_stack_depth();
-	if (response->n_responses != n_ops)
-		elog(ERROR, "transaction of %zu operations has %zu responses",
-			 n_ops, response->n_responses);
-
-	appendStringInfoChar(buf, '[');
-	for (i = 0; i < response->n_responses; i++)
-	{
-		if (i > 0)
-			appendStringInfoString(buf, ", ");
-		append_response(buf, ops[i], response->responses[i]);
-	}
-	appendStringInfoChar(buf, ']');
+	return JsonbPGetDatum(jsonb);
 }
 
 /* txn(compare, success, failure) returns (succeeded, revision, responses) */
@@ -424,7 +302,6 @@ COUNTED_FUNCTION(quorum_txn)
 {
 	Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Quorum__Result *result;
-	StringInfoData buf;
 	SqlRow		row = {0};
 	Datum		responses;
 	Datum		tuple;
@@ -432,12 +309,10 @@ COUNTED_FUNCTION(quorum_txn)
 	sql_arg_txn(fcinfo, 0, &request);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(&request));
-	initStringInfo(&buf);
 	result = run_for_json(fcinfo, &request);
-	append_responses(&buf, &request, result->txn);
 	row_add(&row, BoolGetDatum(result->txn->succeeded));
 	row_add(&row, Int64GetDatum(sql_shown_revision(result->revision)));
-	responses = make_jsonb(&buf);
+	responses = make_jsonb(txn_responses(&request, result->txn));
 	row_add(&row, responses);
 	tuple = row_result(fcinfo, &row);
 	pfree(DatumGetPointer(responses));
@@ -497,7 +372,6 @@ COUNTED_FUNCTION(quorum_txn_json)
 	Quorum__Result *result;
 	ProtobufCBinaryData packed;
 	MemberStatus status;
-	StringInfoData buf;
 
 	sql_require_argument(fcinfo, 0, "request");
 	packed = pbjson_pack_jsonb(&etcdserverpb__txn_request__descriptor,
@@ -506,7 +380,6 @@ COUNTED_FUNCTION(quorum_txn_json)
 								 packed);
 	if (proxy_is_on())
 		return proxy_call(fcinfo, store_txn_is_read_only(request));
-	initStringInfo(&buf);
 	result = run_for_json(fcinfo, request);
 
 	member_get_status(&status);
@@ -516,6 +389,5 @@ COUNTED_FUNCTION(quorum_txn_json)
 	header.revision = sql_shown_revision(result->revision);
 	show_revisions(result->txn);
 	result->txn->header = &header;
-	pbjson_append(&buf, &result->txn->base, PBJSON_WIRE);
-	return make_jsonb(&buf);
+	return make_jsonb(jsonb_tree_of_message(&result->txn->base));
 }

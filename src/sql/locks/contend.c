@@ -259,6 +259,7 @@ queue_contend(Contender *place, const char *what, ClockTime deadline,
 	/* the worker takes one leave at a time */
 	member_await_detached();
 	store = sql_begin_read(true);
+	place->cache = queue_session_cache();
 	contender_begin(place, store);
 	sql_end_read(store);
 	driver.checked = place->ttl != 0 ? place->renewed : clock_now();

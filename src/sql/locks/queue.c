@@ -17,12 +17,14 @@
 
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 
 #include "sql/leases/give_up.h"
 #include "sql/locks/queue.h"
 #include "member/member.h"
 #include "settings/prefix.h"
 #include "store/leases/admission.h"
+#include "store/read/meta.h"
 #include "util/reason.h"
 
 ProtobufCBinaryData
@@ -259,11 +261,37 @@ queue_is_first(ProtobufCBinaryData prefix, int64 token)
 	return scan.seen.present && queue_deletions_needed(&scan, 1) == 0;
 }
 
+QueueCache *
+queue_session_cache(void)
+{
+	static QueueCache *cache = NULL;
+
+	if (cache == NULL)
+		cache = queue_cache_create(TopMemoryContext, member_skip_unchanged);
+	return cache;
+}
+
+static bool
+cache_shows_room(ProtobufCBinaryData prefix, int64 capacity)
+{
+	Relation	store = sql_begin_read(true);
+	int64		revision = store_read_meta(store)->revision;
+	bool		has_room = queue_cache_has_room(queue_session_cache(), store,
+												sql_caller(store), prefix,
+												revision, QUEUE_END, capacity,
+												1);
+
+	sql_end_read(store);
+	return has_room;
+}
+
 bool
 queue_has_room(ProtobufCBinaryData prefix, int64 capacity)
 {
 	QueueScan	scan;
 
+	if (capacity > 1 && cache_shows_room(prefix, capacity))
+		return true;
 	queue_scan_init(&scan, prefix, QUEUE_END, capacity);
 	read_queue(&scan, true, NULL);
 	queue_require_leases(&scan.seen.foreign, "lock");

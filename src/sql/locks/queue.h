@@ -132,4 +132,7 @@ extern void held_remove(const Contender *place);
 /* FATAL if the session has lost a lock */
 extern void held_check_lease(void);
 
+/* The session's copies of the queues that it has read last */
+extern QueueCache *queue_session_cache(void);
+
 #endif							/* PGQ_LOCKS_QUEUE_H */

@@ -32,16 +32,6 @@ typedef struct BatchCall
 	Quorum__Result *result;
 } BatchCall;
 
-QueueCache *
-key_items_cache(void)
-{
-	static QueueCache *cache = NULL;
-
-	if (cache == NULL)
-		cache = queue_cache_create(TopMemoryContext, member_skip_unchanged);
-	return cache;
-}
-
 static void
 raise_if_refused(StoreError error)
 {

@@ -15,9 +15,6 @@
 
 #include "sql/poll/items.h"
 
-/* The cache of queues that all polls of this session share */
-extern QueueCache *key_items_cache(void);
-
 /* PollItemFilter: is it a lock or a key item? */
 extern bool key_item_matches(const Poll *poll, const PollItem *item);
 

@@ -17,6 +17,7 @@
 
 #include "member/member.h"
 #include "settings/prefix.h"
+#include "sql/locks/queue.h"
 #include "sql/poll/key_items.h"
 #include "sql/poll/leader_items.h"
 #include "sql/poll/leader_wait.h"
@@ -233,7 +234,7 @@ poll_serve_items(Poll *poll)
 	poll->prefix = prefix_current();
 	poll->max_wait_ms = leader_wait_limit_ms(poll->request);
 	poll->polled.seen_revision = poll->request->seen;
-	poll->polled.cache = key_items_cache();
+	poll->polled.cache = queue_session_cache();
 	if (!ensure_role_prefix(poll))
 		return 0;
 	if (!prepare_key_items(poll))

@@ -28,6 +28,7 @@
 #include "util/bytes.h"
 #include "store/leases/leased_batch.h"
 #include "store/auth/auth.h"
+#include "store/auth/packed_role.h"
 #include "store/auth/password.h"
 #include "store/auth/user.h"
 #include "util/pbmem.h"
@@ -840,10 +841,18 @@ role_grant_permission(Store *store,
 	Authpb__Role *role;
 	bool		as_etcd = store->replaying &&
 		!entry_rules(store->meta)->keeps_permission_copies;
+	ProtobufCBinaryData longer;
 	int			at;
 
 	if (item == NULL)
 		return STORE_ROLE_NOT_FOUND;
+	longer = packed_role_add(bytes_of(item->data, item->len), perm);
+	if (longer.data != NULL && longer.len <= AUTH_MAX_ITEM_BYTES)
+	{
+		auth_set(store, item, (char *) longer.data, longer.len);
+		auth_revise(store);
+		return STORE_OK;
+	}
 	role = unpack_role(item);
 	at = find_permission(role, 0, &perm->key, &perm->range_end);
 	if (at >= 0 && !(as_etcd && follows_same_key(role, at)))

@@ -26,6 +26,18 @@
 /* In a limited view, checking an attachment counts as so many items */
 #define ATTACHMENT_ITEMS	16
 
+/* A reader tries a scan after so many attachments, and leaves it at such a gap */
+#define SCAN_AFTER			8
+#define MAX_GAP_ITEMS		24
+
+/* Keys of a lease often lie together, and a scan then spares a descent for each */
+typedef struct Walk
+{
+	StoreView	view;			/* limited, so that no gap takes long */
+	ViewScan   *scan;			/* NULL: look each key up */
+	KeyVersion	at;				/* its key is NULL before the first */
+} Walk;
+
 /*
  * Is the key attached to the lease?  *version is set to its newest version if
  * it has one.
@@ -36,6 +48,42 @@ lease_has_key(StoreView *view, int64 id, const char *key, uint32 key_len,
 {
 	return view_lookup(view, key, key_len, view->latest, false, version) &&
 		version->lease == id;
+}
+
+static void
+begin_walk(Walk *walk, const StoreView *view, const char *key, uint32 key_len)
+{
+	KeyRange	range;
+
+	key_range_set(&range, (char *) bytes_copy(key, key_len).data, key_len, "", 1);
+	walk->view = *view;
+	walk->view.limited = true;
+	walk->view.bytes_left = PG_INT64_MAX;
+	walk->scan = view_scan_begin(&walk->view, &range, view->latest);
+	walk->at.key = NULL;
+}
+
+static void
+end_walk(Walk *walk)
+{
+	if (walk->scan != NULL)
+		view_scan_end(walk->scan);
+	walk->scan = NULL;
+}
+
+/* Go on to the first key that is not before this one.  False: the walk is over. */
+static bool
+walk_to(Walk *walk, const char *key, uint32 key_len)
+{
+	walk->view.items_left = MAX_GAP_ITEMS;
+	while (walk->scan != NULL &&
+		   (walk->at.key == NULL ||
+			bytes_compare(walk->at.key, walk->at.key_len, key, key_len) < 0))
+	{
+		if (!view_scan_next(walk->scan, false, &walk->at) || walk->view.exceeded)
+			end_walk(walk);
+	}
+	return walk->scan != NULL;
 }
 
 /* The next attachment to the lease in the tree; NULL if there is none */
@@ -68,6 +116,7 @@ lease_collect_keys(StoreView *view, LeaseEdits *edits, int64 id,
 	char	   *seek_bytes;
 	const char *tree_key;
 	uint32		tree_key_len = 0;
+	Walk		walk = {.scan = NULL};
 	int			examined = 0;
 	int			n = 0;
 
@@ -115,10 +164,23 @@ lease_collect_keys(StoreView *view, LeaseEdits *edits, int64 id,
 		if (cmp >= 0)
 			batch_position++;
 
-		old_context = MemoryContextSwitchTo(lookup_context);
-		attached = lease_has_key(view, id, next->key, next->key_len, &version);
-		MemoryContextSwitchTo(old_context);
-		MemoryContextReset(lookup_context);
+		if (examined == SCAN_AFTER && view->overlay == NULL && !view->limited)
+			begin_walk(&walk, view, next->key, next->key_len);
+		if (walk_to(&walk, next->key, next->key_len))
+		{
+			version = walk.at;
+			attached = version.lease == id &&
+				bytes_equal(version.key, version.key_len, next->key,
+							next->key_len);
+		}
+		else
+		{
+			old_context = MemoryContextSwitchTo(lookup_context);
+			attached = lease_has_key(view, id, next->key, next->key_len,
+									 &version);
+			MemoryContextSwitchTo(old_context);
+			MemoryContextReset(lookup_context);
+		}
 		if (attached)
 		{
 			next->create_revision = version.create_revision;
@@ -130,6 +192,7 @@ lease_collect_keys(StoreView *view, LeaseEdits *edits, int64 id,
 			view_poll(view);
 	}
 
+	end_walk(&walk);
 	MemoryContextDelete(lookup_context);
 	tree_scan_end(scan);
 	pfree(seek_bytes);

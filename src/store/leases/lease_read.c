@@ -29,8 +29,9 @@
 #include "store/read/read.h"
 #include "store/store_int.h"
 
-/* Number of keys of a lease that are collected at a time */
-#define READ_SLICE_KEYS		256
+/* Keys of a lease that are collected at a time; many callers want only one */
+#define FIRST_SLICE_KEYS	32
+#define SLICE_KEYS			1024
 
 typedef struct LeaseReader
 {
@@ -222,6 +223,7 @@ store_lease_keys_after(Relation tree, const StoreCaller *caller, int64 id,
 	uint32		start_len = 0;
 	StoreError	error = STORE_OK;
 	bool		go_on = true;
+	int			most;
 	int			n;
 
 	if (after_len > 0)
@@ -241,12 +243,13 @@ store_lease_keys_after(Relation tree, const StoreCaller *caller, int64 id,
 
 		CHECK_FOR_INTERRUPTS();
 		old_context = MemoryContextSwitchTo(context);
-		keys = palloc(READ_SLICE_KEYS * sizeof(AttachedKey));
+		most = start_len == 0 ? FIRST_SLICE_KEYS : SLICE_KEYS;
+		keys = palloc(most * sizeof(AttachedKey));
 		do
 		{
 			read_view(&view, tree);
 			n = lease_collect_keys(&view, NULL, id, start, start_len, keys,
-								   READ_SLICE_KEYS);
+								   most);
 			error = read_verify(tree, generation, view.latest, &compacted);
 		} while (error == STORE_COMPACTED);
 		if (error == STORE_OK)
@@ -269,7 +272,7 @@ store_lease_keys_after(Relation tree, const StoreCaller *caller, int64 id,
 			start_len = keys[n - 1].key_len + 1;
 		}
 		MemoryContextReset(context);
-	} while (go_on && error == STORE_OK && n == READ_SLICE_KEYS);
+	} while (go_on && error == STORE_OK && n == most);
 
 	MemoryContextDelete(context);
 	pfree(start);
