@@ -109,6 +109,9 @@ is(row_of($there, 'shop', 'work_time > 0, refusals'),
 	't|0', 'they take time, and a mistake is no refusal');
 
 my $token = token_of($there, 'shop');
+my $calls = row_of($there, 'shop', 'calls');
+post($there, $token, 'kv/put', { key => encode_base64('shop/e', '') }) for 1 .. 5;
+is(row_of($there, 'shop', 'calls') - $calls, 5, "calls of etcd's API count in the same row");
 
 is(sql_as('idle', $there, q{SELECT quorum.wait('never', since => 1, timeout => '2s')}),
 	'', 'a call waits');
@@ -194,6 +197,10 @@ like(
 	metrics_at($address),
 	qr/^pg_quorum_application_refusals_total\{application="import",cause="no_space"\} 1$/m,
 	'which is counted');
+post($here, token_of($here, 'import'),
+	'kv/put',
+	{ key => encode_base64('import/hot', ''), value => encode_base64('x' x 200_000, '') });
+is(row_of($here, 'import', 'refusals'), 2, "and so is a refusal in etcd's API");
 unlike(diagnosis(), qr/overload/, 'but is no overload');
 
 $cluster->sql($here, q{SELECT quorum.login_set_quota('import', NULL)});
