@@ -44,12 +44,12 @@ margin_of_quota(uint64 quota, uint64 used)
 }
 
 Margin
-margin_of_disks(const Sizes *sizes)
+margin_of_disks(uint64 reserve, uint64 used, uint64 left)
 {
-	Room		room = room_plan(sizes);
+	uint64		size = Min(reserve, DISK_MARGIN_MAX);
 
-	return (Margin) {.size = Min(room.reserve, DISK_MARGIN_MAX),
-		.left = room.store_growth};
+	/* on a small volume, even an empty store would be within the margin */
+	return (Margin) {.size = Min(size, used / 2 + left / 2), .left = left};
 }
 
 Margin

@@ -28,7 +28,7 @@ typedef struct Margin
 
 /* A quota of 0 is none */
 extern Margin margin_of_quota(uint64 quota, uint64 used);
-extern Margin margin_of_disks(const Sizes *sizes);
+extern Margin margin_of_disks(uint64 reserve, uint64 used, uint64 left);
 
 /* The one that a growing store reaches first */
 extern Margin margin_nearer(Margin a, Margin b);

@@ -290,17 +290,13 @@ store_growth(const Sizes *sizes)
 	const DiskSizes *disks = &sizes->disks;
 	Volume		volume = disks->volumes[VOLUME_STORE];
 	uint64		usable = volume.free + sizes->member.store_unused +
-		sizes->member.log_file;
-	uint64		needed = reserve_of(disks, volume) + LOG_MIN;
+		less(sizes->member.log_file, LOG_MIN);
 
 	if (volume.size == 0 || disks->reserve == 0)
 		return ROOM_UNLIMITED;
 	if (disks->volumes[VOLUME_WAL].size == volume.size)
-	{
-		usable += disks->wal_files;
-		needed += least_wal(disks);
-	}
-	return less(usable, needed);
+		usable += less(disks->wal_files, least_wal(disks));
+	return less(usable, reserve_of(disks, volume));
 }
 
 Room

@@ -24,7 +24,7 @@ extern void space_check_create(void);
  */
 extern bool space_check_passes(RequestSlot *slot);
 
-/* So many bytes of the store count against the quota now; and so its disks are */
+/* The bytes that count against the quota now, and the margin on the volumes */
 extern void space_check_set_size(uint64 size, Margin disks);
 
 /*

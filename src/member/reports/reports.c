@@ -154,10 +154,14 @@ decode_catch_up(const Quorum__CatchUpReport *message, uint64 term)
 static void
 describe_self(MemberReport *report)
 {
+	Room		room = sizes_room();
+
 	memset(report, 0, sizeof(*report));
 	strlcpy(report->version, PGQ_VERSION, sizeof(report->version));
 	report->size = gauge_get(&member_shared->space_in_use);
-	report->disk_free = sizes_room().free;
+	report->disk_free = room.free;
+	if (room.store_growth != ROOM_UNLIMITED)
+		report->size_that_fits = report->size + room.store_growth;
 	report->stalled = gauge_get(&member_shared->stalled_workers) > 0;
 	report->clients = reserve_clients();
 	report->room = reserve_room();
@@ -239,6 +243,7 @@ encode(Peer *peer)
 	message->n_outlived = report->outlived[0] != 0 ? MEMBER_OUTLIVED : 0;
 	message->size = report->size;
 	message->disk_free = report->disk_free;
+	message->size_that_fits = report->size_that_fits;
 	message->stalled = report->stalled;
 	message->clients = report->clients;
 	message->room = report->room;
@@ -290,6 +295,7 @@ decode(const Quorum__Report *message, MemberReport *report)
 			message->outlived[i] : 0;
 	report->size = message->size;
 	report->disk_free = message->disk_free;
+	report->size_that_fits = message->size_that_fits;
 	report->stalled = message->stalled;
 	report->clients = message->clients;
 	report->room = message->room;

@@ -215,6 +215,7 @@ typedef struct MemberReport
 	char		version[32];	/* empty: only the lag is known */
 	uint64		size;			/* bytes of the store that are in use */
 	uint64		disk_free;		/* bytes; PG_UINT64_MAX: not known */
+	uint64		size_that_fits; /* on its volume; 0: any, or not known */
 	int			nunreached;
 	uint64		unreached[MEMBER_MAX_PEERS];	/* do not answer it */
 	bool		stalled;		/* one of its workers makes no progress */

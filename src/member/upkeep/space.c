@@ -127,30 +127,41 @@ is_recent(Space *space)
 		(commit != 0 && worker->applied >= commit);
 }
 
-/*
- * This member's disks stand for all, unless a majority can do without them.
- * Only here is it known how much the WAL and the log would give back.
- */
-static Margin
-margin_of_most_disks(void)
+/* A report can be a second old, and the store has grown there as it has here */
+static uint64
+left_on(const Peer *peer, uint64 size)
 {
-	Sizes		sizes = sizes_get();
-	Margin		margin = margin_of_disks(&sizes);
-	uint64		much_more = room_plan(&sizes).free + 2 * margin.size;
-	struct raft_conf conf;
-	int			roomier = 0;
+	uint64		fits = peer != NULL ? peer->report.size_that_fits : 0;
 
-	if (margin.left == ROOM_UNLIMITED ||
-		(worker->disk != DISK_FINE && !member_most_disks_low()))
-		return MARGIN_NONE;
+	if (fits == 0)
+		return ROOM_UNLIMITED;
+	return fits - Min(Max(size, peer->report.size), fits);
+}
+
+/* With the most room that a majority has: the cluster can do without the rest */
+static Margin
+margin_of_most_disks(uint64 size)
+{
+	Room		room = sizes_room();
+	struct raft_conf conf;
+	uint64		left[RAFT_MAX_MEMBERS];
+	uint64		most;
+
 	raft_current_conf(worker->raft, &conf);
 	for (int i = 0; i < conf.n_voters; i++)
+		left[i] = conf.voters[i] == worker->meta.member_id ? room.store_growth :
+			left_on(peers_find(conf.voters[i]), size);
+	most = conf.n_voters > 0 ? 0 : ROOM_UNLIMITED;
+	for (int i = 0; i < conf.n_voters; i++)
 	{
-		const Peer *peer = peers_find(conf.voters[i]);
+		int			as_roomy = 0;
 
-		roomier += peer != NULL && peer->report.disk_free >= much_more;
+		for (int k = 0; k < conf.n_voters; k++)
+			as_roomy += left[k] >= left[i];
+		if (as_roomy > conf.n_voters / 2)
+			most = Max(most, left[i]);
 	}
-	return roomier > conf.n_voters / 2 ? MARGIN_NONE : margin;
+	return margin_of_disks(room.reserve, size, most);
 }
 
 /*
@@ -165,6 +176,7 @@ space_watch_store(void)
 	ClockTime	now = clock_now();
 	TreeStat	stat;
 	uint64		in_use;
+	uint64		size;
 	bool		has_two_stores;
 
 	if (!clock_exceeds(space->looked_at, now, UPKEEP_MS))
@@ -184,8 +196,8 @@ space_watch_store(void)
 	gauge_set(&member_shared->space_in_use, in_use);
 	if (worker->handicap == HANDICAP_NONE)
 		census_follow_logins(store_census(worker->store), worker->tree_rel);
-	space_check_set_size(in_use - exempt_bytes(space, in_use, has_two_stores),
-						 margin_of_most_disks());
+	size = in_use - exempt_bytes(space, in_use, has_two_stores);
+	space_check_set_size(size, margin_of_most_disks(size));
 	if (is_recent(space))
 		space_check_watch_quota();
 }
