@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The store of {{ $labels.instance }} has almost used up its space."}
       - alert: QuorumApplicationQuotaNear
-        expr: max by (job, application) (pg_quorum_application_bytes{job="pg_quorum"} / pg_quorum_application_quota_bytes) > 0.8
+        expr: pg_quorum_application_bytes{job="pg_quorum"} / pg_quorum_application_quota_bytes > 0.8
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The application {{ $labels.application }} has almost used up its quota."}

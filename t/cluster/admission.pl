@@ -27,8 +27,8 @@ local $ENV{PGQ_FAULTS} = 1;
 my $cluster = QuorumCluster->new(
 	'admission',
 	members => 1,
-	conf => "pg_quorum.request_timeout = '5min'\npg_quorum.queue_size = '4MB'\nmax_connections = 50")
-  ->start;
+	conf => "pg_quorum.request_timeout = '5min'\npg_quorum.queue_size = '4MB'\nmax_connections = 50"
+)->start;
 my $hold = $cluster->node(1)->data_dir . '/fault.hold_apply';
 
 sub sql { my ($query) = @_; return $cluster->sql(1, $query) }
@@ -76,21 +76,30 @@ my $own = begin_put('import', 'progress', 10);
 ok($cluster->wait_until('the small writes', sub { last_index() - $before == 3 }),
 	'small writes pass them, also those of the same application');
 
-is(state_of(begin_put('shop', 'late', LARGE, '10s')), '53000', 'a write that waits for too long is refused');
+is(state_of(begin_put('shop', 'late', LARGE, '10s')),
+	'53000', 'a write that waits for too long is refused');
 
 my $cancelled = begin_put('shop', 'cancelled', LARGE);
-sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.put(''cancelled%'");
+sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT quorum.put(''cancelled%'"
+);
 is(state_of($cancelled), '57014', 'one that waits can be cancelled');
 
 unlink($hold) or die "could not remove $hold: $!\n";
 is(state_of($_), '00000', 'a write beside the import is done') for $report, $shop, $own;
 my @states = map { state_of($_) } @imports;
 my $done = grep { $_ eq '00000' } @states;
-is(scalar(grep { $_ eq '53000' } @states), SESSIONS - $done, 'those of the import are done or refused');
+is( scalar(grep { $_ eq '53000' } @states),
+	SESSIONS - $done,
+	'those of the import are done or refused');
+is( sql('SELECT name, refusals FROM quorum.applications WHERE refusals > 0'),
+	'import|' . (SESSIONS - $done) . "\nshop|1",
+	'each refusal counts once, for its application');
 cmp_ok($done, '<', SESSIONS, 'it could not take all memory for requests');
-is(sql("SELECT quorum.count('import/', prefix => true)"), $done, 'its refused writes have no effect');
+is(sql("SELECT quorum.count('import/', prefix => true)"),
+	$done, 'its refused writes have no effect');
 is(revision_of($_), '', "nor has the $_ one") for qw(late cancelled);
-cmp_ok(revision_of('report'), '<', revision_of('import/4'), 'applications take turns with large writes');
+cmp_ok(revision_of('report'), '<', revision_of('import/4'),
+	'applications take turns with large writes');
 
 $cluster->stop;
 done_testing();
