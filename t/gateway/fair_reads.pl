@@ -154,6 +154,30 @@ subtest 'long reads that wait in vain' => sub {
 	done_testing();
 };
 
+subtest 'a backlog' => sub {
+	append_to_file($endless_sorts, '');
+	my $client = client_of('greedy');
+	my @old = map { ask($client, 'sorted') } 1 .. SCANS;
+	$cluster->wait_until('waiting scans', sub { metric('waiting_answers') >= SCANS - 12 });
+
+	# A refusal counts only for a moment, which a busy machine may miss.
+	my $refuses_scan_only = sub {
+		my $hasty = ask($client, 'sorted', 'grpc-timeout', '200S');
+		status_of($client, 'get');
+		$cluster->advance_clock(180);
+		$client->status($hasty);
+		my $scan = ask($client, 'sorted');
+		return status_of($client, 'get') == DONE && ($client->{status}{$scan} // -1) == REFUSED;
+	};
+	ok($cluster->wait_until('an early refusal', $refuses_scan_only),
+		'after a refusal, a call that would join the backlog is refused, but not a smaller one');
+	unlink($endless_sorts) or die "could not remove $endless_sorts: $!\n";
+	is(scalar(grep { $client->status($_) == DONE } @old), SCANS, 'the backlog is done');
+	$cluster->advance_clock(3);
+	is(status_of($client, 'sorted'), DONE, 'and then the next one');
+	done_testing();
+};
+
 # Whether a new watch of the client is created
 sub watch
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * overload.c
- *	  Refuses calls that wait too long for the gateway's own time or memory.
+ *	  Refuses calls that would wait in vain.
  *
  * If more arrives than can be done, the oldest call is always about to be given
  * up by its client.  A queue that serves it first then does only useless work.
@@ -23,8 +23,11 @@
 /* The longest wait of a new call on an overloaded connection */
 #define SHORT_WAIT_MS		250
 
+/* The same for a call that has begun, before others like it are refused */
+#define BACKLOG_MS			500
+
 /* A connection counts as overloaded for so long after a refusal */
-#define OVERLOAD_MS			1000
+#define OVERLOAD_MS			2000
 
 /* Time between two looks at a waiting answer that has no deadline */
 #define LOOK_MS				1000
@@ -52,6 +55,34 @@ is_late(const ServerCall *sc)
 	return clock_exceeds(since, gateway_now, setting_request_timeout);
 }
 
+/*
+ * Would it queue behind an old call of the same kind?  At ten times the
+ * capacity, to decode each call and refuse it later takes all the time.  A much
+ * smaller request is of another kind, such as that for a lock amid an import.
+ */
+static bool
+joins_backlog(const ServerCall *sc)
+{
+	dlist_iter	iter;
+
+	if (likely(gateway_now >= sc->stream.conn->overloaded_until))
+		return false;
+	dlist_foreach(iter, &sc->stream.conn->streams)
+	{
+		const ServerCall *old =
+			server_call_of_stream(dlist_container(Stream, conn_node, iter.cur));
+
+		if (!old->started || old->finished)
+			continue;
+		if (!clock_exceeds(old->began, gateway_now, BACKLOG_MS))
+			return false;
+		if (old->call.method == sc->call.method &&
+			sc->request_bytes >= old->request_bytes - old->request_bytes / 4)
+			return true;
+	}
+	return false;
+}
+
 bool
 overload_admits(ServerCall *sc)
 {
@@ -59,12 +90,20 @@ overload_admits(ServerCall *sc)
 
 	if (conn == NULL)
 		return true;
-	if (sc->stream.brief && is_late(sc))
-		conn->overloaded_until = clock_plus_ms(gateway_now, OVERLOAD_MS);
-	else if (sc->stream.brief || conn_may_stay_busy(conn))
+	sc->request_bytes = sc->stream.in_head->len;
+	if (sc->stream.brief ? !is_late(sc) && !joins_backlog(sc) :
+		conn_may_stay_busy(conn))
 		return true;
 	refuse(sc);
 	return false;
+}
+
+void
+overload_note_refusal(ServerCall *sc)
+{
+	if (sc->stream.conn != NULL && sc->stream.brief)
+		sc->stream.conn->overloaded_until = clock_plus_ms(gateway_now,
+														  OVERLOAD_MS);
 }
 
 static void

@@ -154,6 +154,8 @@ server_call_finish(ServerCall *sc, GrpcCode code, const char *message)
 	{
 		keep_error(sc, message);
 		count_refusal(&sc->call, message);
+		if (strcmp(message, error_too_many_requests.text) == 0)
+			overload_note_refusal(sc);
 	}
 	stream_drop_input(&sc->stream);
 	if (sc->unwritten != NULL && sc->stream.conn != NULL)

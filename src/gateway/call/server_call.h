@@ -117,6 +117,7 @@ struct ServerCall
 	char	   *error;			/* malloc'd */
 	ClockTime	wait_until;		/* end of that wait; 0: not waiting */
 	Timer		deadline;
+	size_t		request_bytes;	/* of its first message */
 	Timer		patience;		/* see overload_limit_wait() */
 	LeaderNeed	leader_need;
 	CallerWait	caller_wait;
@@ -206,6 +207,9 @@ extern void server_call_add_over(ServerCall *sc);
 
 /* Before the first message is decoded.  False: the call has been refused. */
 extern bool overload_admits(ServerCall *sc);
+
+/* It is refused with "too many requests", here or elsewhere */
+extern void overload_note_refusal(ServerCall *sc);
 
 /* Its claim has begun to wait: refuse the call if that takes too long */
 extern void overload_limit_wait(ServerCall *sc);
