@@ -104,11 +104,15 @@ func (d *apiDoor) lock(ctx context.Context, name string, ttl time.Duration) (fun
 	_, err = client.Put(ctx, fmt.Sprintf("%s/%x", name, lease.ID), "", etcd.WithLease(lease.ID))
 	return func(ctx context.Context) error {
 		_, err := client.KeepAliveOnce(ctx, lease.ID)
-		if errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			return errLost
-		}
-		return err
-	}, err
+		return asLoss(err)
+	}, asLoss(err)
+}
+
+func asLoss(err error) error {
+	if errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return errLost
+	}
+	return err
 }
 
 func (d *apiDoor) sessionLock(name string, ttl time.Duration) func(context.Context) error {

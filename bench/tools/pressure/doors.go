@@ -24,7 +24,7 @@ type door interface {
 	get(ctx context.Context, key string) error
 	// list reads all keys below the prefix, and counts those that it gets.
 	list(ctx context.Context, prefix string, shape listShape) (int, error)
-	// lock takes a free lock, and returns the function that renews it.
+	// lock takes a free lock, and returns the function that renews it.  Both can fail with errLost.
 	lock(ctx context.Context, name string, ttl time.Duration) (func(context.Context) error, error)
 	// sessionLock takes a lock that is renewed without the application.  The function gives it up.
 	sessionLock(name string, ttl time.Duration) func(context.Context) error

@@ -91,12 +91,16 @@ func (t *tenant) listLong() {
 // outliveHolder takes a lock that nobody renews, and waits until it is free.
 func (t *tenant) outliveHolder() {
 	var name string
+	var isTaken bool
 	take := func(ctx context.Context) error {
 		name = lockName()
 		_, err := t.door.lock(ctx, name, deadTTL)
+		if isTaken = err == nil; errors.Is(err, errLost) {
+			return nil // on a slow machine, so short a lock can end while it is taken
+		}
 		return err
 	}
-	for !t.try(take) {
+	for t.try(take); !isTaken; t.try(take) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	died := time.Now()

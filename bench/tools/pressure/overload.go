@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"log"
@@ -103,9 +104,19 @@ func overload() {
 	call := func(parent context.Context, number int, due time.Time) bool {
 		ctx, cancel := context.WithDeadline(parent, due.Add(*timeout))
 		defer cancel()
-		err := oneCall(ctx, number)
+		var err error
+		if *conninfo == "" {
+			err = oneCall(ctx, number)
+		} else {
+			// statement_timeout ends it.  pgx would drop the session, and the row would measure logins.
+			err = cmp.Or(oneCall(background, number), ctx.Err())
+		}
 		failures.note(err)
 		return err == nil
+	}
+	if *conninfo != "" {
+		// The first statement of a session fills its caches, at many times the cost of a later one.
+		together(2**sessions, func(number int) { _ = oneCall(background, number) })
 	}
 	await("ready")
 	before := startProbe(probeRate, oneCall)
@@ -114,10 +125,14 @@ func overload() {
 	capacity := measureCapacity(call)
 
 	await("measured")
-	offered, succeeded := offer(factor*capacity, call)
+	var load sync.WaitGroup
+	var offered, succeeded float64
+	load.Go(func() { offered, succeeded = offer(factor*capacity, call) })
+	time.Sleep(*duration)
 	ended := time.Now()
 	after := startProbe(probeRate, oneCall)
 	becameNormal := after.awaitNormal(before.percentile(99, atRest), ended)
+	load.Wait()
 	figure("capacity, a second", capacity)
 	figure("succeeded, a second", succeeded)
 	figure("succeeded, % of the capacity", 100*succeeded/capacity)

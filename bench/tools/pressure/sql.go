@@ -38,7 +38,14 @@ func (d sqlDoor) isRefusal(err error) bool {
 	}
 	report, isReport := errors.AsType[*pgconn.PgError](err)
 	return isReport && (report.Code == "57P03" || report.Code == "40001" ||
-		strings.HasPrefix(report.Code, "53") || report.ConstraintName == "lease_not_found")
+		strings.HasPrefix(report.Code, "53") || reasonOf(err) == "lease_not_found")
+}
+
+func reasonOf(err error) string {
+	if report, isReport := errors.AsType[*pgconn.PgError](err); isReport {
+		return report.ConstraintName
+	}
+	return ""
 }
 
 func (d sqlDoor) run(ctx context.Context, statement string, arguments ...any) error {
@@ -85,9 +92,12 @@ func (d sqlDoor) list(ctx context.Context, prefix string, shape listShape) (int,
 }
 
 func (d sqlDoor) lock(ctx context.Context, name string, ttl time.Duration) (func(context.Context) error, error) {
-	var token int64
+	var token *int64
 	err := d.pool.QueryRow(ctx, "SELECT quorum.acquire($1::text, $2, ttl => $3::interval)",
 		name, rand.Text(), ttl).Scan(&token)
+	if reasonOf(err) == "lease_not_found" || reasonOf(err) == "lock_lost" || (err == nil && token == nil) {
+		return nil, errLost
+	}
 	return func(ctx context.Context) error {
 		var isLost bool
 		err := d.pool.QueryRow(ctx, "SELECT quorum.renew($1::text, $2) IS NULL", name, token).Scan(&isLost)

@@ -39,10 +39,16 @@ sub servers
 {
 	my ($self) = @_;
 	my %ours = map { (readlink($_->path('/proc/1/ns/pid')) => 1) } $self->hosts;
-	return grep {
+	my %is_postgres = map { ($_ => 1) } grep {
 		$ours{ readlink("/proc/$_/ns/pid") // '' }
 		  && file_content("/proc/$_/cmdline") =~ m{^[^\0]*/postgres\0}
 	} Hosts::System::processes();
+
+	# A new child has the command line of its postmaster for a moment.
+	return grep {
+		my (undef, $parent) = Hosts::System::state_and_parent($_);
+		defined $parent && !$is_postgres{$parent}
+	} keys %is_postgres;
 }
 
 sub stop_member

@@ -52,6 +52,7 @@ sub start_callers
 	{
 		my $sessions = min(SESSIONS, $leader->sql('SHOW max_connections') - SPARE_CONNECTIONS);
 		%flag = (%flag, $side->access($leader), sessions => $sessions);
+		$flag{sql} .= ' statement_timeout=5s';
 	}
 	return $side->client($leader, 'overload', %flag, limit => '15s');
 }
@@ -64,6 +65,7 @@ sub measure
 	my ($term, $leader) = $cluster->settle;
 	my @holders = map { $side->client($_, 'leases', ttl => '5s') } $cluster->hosts;
 	my $callers = start_callers($side, $leader, %load);
+	$side->await_rest;
 	$_->send_line('begin') for @holders;
 	$load{limit}->($_, 1) for $cluster->hosts;
 
