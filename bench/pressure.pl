@@ -13,7 +13,7 @@ use lib "$FindBin::RealBin/lib", "$FindBin::RealBin/../t/lib";
 use Bench::Common qw(in_turn median);
 use Bench::Pressure::Draw;
 use Bench::Pressure::Lists;
-use Bench::Pressure::Neighbors;
+use Bench::Pressure::Neighbours;
 use Bench::Pressure::Overload;
 use Bench::Pressure::Ranges;
 use Bench::Pressure::Side;
@@ -32,18 +32,18 @@ use List::Util qw(max min pairs uniq);
 #   drawn      if each round has another load: gets the seed, and describes that
 my %rows = (
 	Bench::Pressure::Lists::rows(), Bench::Pressure::Ranges::rows(),
-	Bench::Pressure::Overload::rows(), Bench::Pressure::Neighbors::rows());
+	Bench::Pressure::Overload::rows(), Bench::Pressure::Neighbours::rows());
 
 # These stand for several rows.
 my %sets = (
 	answers => [qw(lists narrow limited ranges)],
-	neighbors => [ Bench::Pressure::Draw::kinds() ]);
+	neighbours => [ Bench::Pressure::Draw::kinds() ]);
 
 # A median would hide a failure, so the table has each round of these figures.
 my $is_count = qr/failed|attempts|kills|lost|elections|starved|refused/;
 
 my %option = (
-	rows => 'answers,overload,neighbors,throttled,throttled_sql',
+	rows => 'answers,overload,neighbours,throttled,throttled_sql',
 	rounds => 5,
 	seed => 1,
 	keys => 1_000_000,

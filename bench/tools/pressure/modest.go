@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log"
 	"maps"
 	"slices"
 	"sync"
@@ -167,6 +168,7 @@ func report(tenants []*tenant, atRest, loaded period) {
 		}
 		listed, freed = max(listed, t.listed), max(freed, t.freed)
 		becameNormal = max(becameNormal, t.becameNormal)
+		log.Printf("%s: the longest put, list, get and renewal: %v", t.name, t.probe.longest(4))
 		figure(t.name+", p99 at rest, ms", milliseconds(t.probe.percentile(99, atRest)))
 		figure(t.name+", p99 beside the load, ms", milliseconds(t.probe.percentile(99, loaded)))
 	}

@@ -101,6 +101,17 @@ func (p *probe) percentile(percent int, when period) time.Duration {
 	return times[(len(times)-1)*percent/100]
 }
 
+// longest returns the longest time of each of so many kinds of calls, which take turns.
+func (p *probe) longest(kinds int) []time.Duration {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	times := make([]time.Duration, kinds)
+	for number, s := range p.samples {
+		times[number%kinds] = max(times[number%kinds], s.took.Round(time.Millisecond))
+	}
+	return times
+}
+
 func (p *probe) failed() (count int) {
 	for _, s := range p.during(since(time.Time{})) {
 		if s.hasFailed {

@@ -1,12 +1,12 @@
-# Bench::Pressure::Neighbors - the rows in which a modest application runs beside a greedy one.
-# t/machines/random_neighbors.pl plays them too.
+# Bench::Pressure::Neighbours - the rows in which a modest application runs beside a greedy one.
+# t/machines/random_neighbours.pl plays them too.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   bench/lib/Bench/Pressure/Neighbors.pm
+#   bench/lib/Bench/Pressure/Neighbours.pm
 
-package Bench::Pressure::Neighbors;
+package Bench::Pressure::Neighbours;
 
 use strict;
 use warnings;
