@@ -41,8 +41,11 @@ sub bytes_on
 	my ($name, $prefix) = @_;
 	my $put =
 	  "SELECT quorum.txn(NULL, ARRAY[quorum.op_put('${prefix}probe', repeat('x', 200000))], NULL)";
-	eval { $members->sql($name, $put); 1 }
-	  and return $members->sql($name, "SELECT quorum.delete('${prefix}probe')") && -1;
+	if (eval { $members->sql($name, $put); 1 })
+	{
+		$members->sql($name, "SELECT quorum.delete('${prefix}probe')");
+		return 'no limit';
+	}
 	return $@ =~ /Its keys take (\d+) bytes/ ? $1 : $@;
 }
 
@@ -123,10 +126,10 @@ counts('a restore, which has no history', 30_070, 'shop/', 'again');
 $members->sql(n1 => q{SELECT quorum.put('new/a', 'x')});
 like(role(qw(shop --prefix new/ --yes)), qr/\A0: .*quota of 100 kB/s, 'another prefix');
 counts('another prefix', 70, 'new/', qw(n1 n2));
-is(bytes_on('n1', 'shop/'), -1, 'the former one has no limit');
+is(bytes_on('n1', 'shop/'), 'no limit', 'the former one has no limit');
 
 like(role(qw(shop --quota none)), qr/\A0: .*no quota any more/s, 'the quota is lifted');
-is(bytes_on('n2', 'new/'), -1, 'at once');
+is(bytes_on('n2', 'new/'), 'no limit', 'at once');
 like(role(qw(shop --quota 1kB)), qr/\A0: /, 'a quota below what the role has');
 like(as_shop('n1', q{SELECT quorum.delete('a')}), qr/\A0: /, 'lets it delete');
 like(role(qw(shop --drop --yes)), qr/\A0: /, 'the role is dropped');
