@@ -1,6 +1,6 @@
 # Large writes of many SQL sessions wait outside of the log, where other applications pass them.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers

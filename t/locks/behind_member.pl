@@ -1,7 +1,7 @@
 # A member that is behind, but reaches its leader, costs no lock and no lease.  A holder still
 # learns that it has lost one.
 #
-# Tier: ci
+# Tier: default
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
