@@ -206,11 +206,13 @@ make_claim(const RowLockList *rows, int options)
 	{
 		is_granted = row_claim_make(number, rows, options);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
 		timed_call_note_wait();
+		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	timed_call_note_wait();
 	return is_granted;
 }
 
