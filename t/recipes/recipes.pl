@@ -1,7 +1,7 @@
 # The programs of docs/use/recipes in SQL, Bash and Python, as they are printed there: as a
 # quorum_writer, through a transaction pooler and a proxy.
 #
-# Tier: default
+# Tier: ci
 # Needs: pgbouncer
 #
 # Copyright (c) 2026, pg_quorum developers

@@ -44,6 +44,7 @@ typedef struct Admission
 	Window	   *window;
 	Candidate  *candidates;		/* by the index of the slot */
 	Candidate  *called;			/* admission_next() has just returned it */
+	ClockTime	leaderless_at;	/* when requests last found no leader */
 	Timer		look_timer;		/* for late and lost commands */
 	Timer		rest_timer;
 } Admission;
@@ -166,6 +167,8 @@ look_at_waiting(const struct raft_status *status)
 void
 admission_begin(const struct raft_status *status)
 {
+	if (!has_leader(status))
+		worker->admission->leaderless_at = requests_taken_at();
 	in_flight_drop_lost();
 	if (admission_has_waiting() && !timer_is_set(&worker->admission->look_timer))
 		look_at_waiting(status);
@@ -250,7 +253,8 @@ has_turn(Candidate *candidate, RequestSlot *slot,
 		(window_lets_pass(window, &candidate->work) && throttle_may_take() &&
 		 !rests(&candidate->work, status)))
 		return true;
-	candidate->late_at = request_late_at(&slot->head, requests_taken_at());
+	candidate->late_at = request_late_at(&slot->head,
+										 worker->admission->leaderless_at);
 	window_wait(window, &candidate->work);
 	return false;
 }

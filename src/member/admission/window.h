@@ -63,11 +63,16 @@ work_of_request(const RequestHead *head)
 		.cost = Max(head->cost.work + STORE_WRITE_COST, LEAST_COST)};
 }
 
-/* When a request that begins to wait now is refused: half of its time is kept */
+/*
+ * When a request that waits is refused: half of its time is kept for the log.
+ * The time until leaderless_at does not count.
+ */
 static inline ClockTime
-request_late_at(const RequestHead *head, ClockTime now)
+request_late_at(const RequestHead *head, ClockTime leaderless_at)
 {
-	return now + (head->deadline - now) / 2;
+	ClockTime	from = Max(head->began, leaderless_at);
+
+	return from + (head->deadline - from) / 2;
 }
 
 /* In the current memory context */

@@ -339,7 +339,7 @@ begin_waiting(MemberCall *call)
 	{
 		window_wait(calls->window, &call->work);
 		timers_add(calls->timers, &call->timer,
-				   request_late_at(&request->head, clock_now()), call_is_late);
+				   request_late_at(&request->head, 0), call_is_late);
 	}
 }
 
@@ -405,13 +405,15 @@ call_begin(MemberCalls *calls, const MemberClient *client, SlotRequest request,
 {
 	MemberCall *call = MemoryContextAlloc(calls->context, sizeof(MemberCall));
 	MemberCallOutcome outcome = owner_check(&request);
-	ClockTime	deadline = clock_plus_ms(clock_now(), timeout_ms < 0 ?
+	ClockTime	now = clock_now();
+	ClockTime	deadline = clock_plus_ms(now, timeout_ms < 0 ?
 										 setting_request_timeout : timeout_ms);
 
 	if (client != NULL)
 	{
 		request.head.application = client->application;
 		request.head.connection = (uintptr_t) client->connection;
+		request.head.began = now;
 		request.head.deadline = client->deadline == 0 ? deadline :
 			Min(client->deadline, deadline);
 	}

@@ -561,7 +561,9 @@ session_command(Quorum__Command *command)
 
 	request.head.application = usage_of_session();
 	request.head.connection = my_slot()->index + 1;
-	request.head.deadline = clock_plus_ms(clock_now(), setting_request_timeout);
+	request.head.began = clock_now();
+	request.head.deadline = clock_plus_ms(request.head.began,
+										  setting_request_timeout);
 	return request;
 }
 

@@ -89,8 +89,9 @@ typedef struct RequestHead
 	bool		detached;		/* see member_execute_detached() */
 	bool		any_cluster;	/* if SLOT_REJOIN */
 	StoreCost	cost;			/* if SLOT_COMMAND */
-	Application application;	/* these three are for admission */
+	Application application;	/* these four are for admission */
 	uint64		connection;		/* only compared; see request_is_own() */
+	ClockTime	began;
 	ClockTime	deadline;		/* when its client gives up */
 	int64		skip_revisions; /* if SLOT_NEW_CLUSTER */
 } RequestHead;
