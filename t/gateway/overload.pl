@@ -105,7 +105,8 @@ sub count_status
 		my $client = begin_puts('gone');
 		cancel($client, @{ $client->{puts} });
 	}
-	cmp_ok(last_index() - $before, '<', 300, 'puts that were given up count until they are applied');
+	cmp_ok(last_index() - $before, '<', 300,
+		'puts that were given up count until they are applied');
 	unlink($hold) or die "could not remove $hold: $!\n";
 	my $client = begin_puts('after');
 	is(count_status($client, DONE, @{ $client->{puts} }), MANY, 'and no longer');

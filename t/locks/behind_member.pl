@@ -130,8 +130,7 @@ like(
 	qr/ERROR:  08007/,
 	'an unlock has no answer');
 ok($cluster->wait_until('the unlock', sub { keys_below('inner') == 0 }), 'but takes effect');
-ok($cluster->hear($waiter, qr/ERROR:  57P03: this member is too far behind/),
-	'a waiter gives up');
+ok($cluster->hear($waiter, qr/ERROR:  57P03: this member is too far behind/), 'a waiter gives up');
 ok($cluster->wait_until('the leave', sub { keys_below('taken') == 1 }), 'and blocks nobody');
 
 is(ask($client, $renew), 't', 'renew() works');
