@@ -32,7 +32,10 @@ $(BUILD)/watches: IGNORED = GetDatabaseEncoding GetSessionUserId InvalidateCatal
 	$(addprefix dsa_,attach_in_place create_in_place create_in_place_ext detach free pin pin_mapping \
 	set_size_limit) list_free list_free_deep member_store_went_back named_changed_at named_version \
 	open_commits open_commits_last_revision permit_role_changes progress_note relation_close \
-	store_auth_enabled
+	store_auth_enabled timed_call_note_wait
+
+# The same for the sessions
+$(BUILD)/sessions: IGNORED = GetSessionUserId GetUserNameFromId member_reaches_leader session_set_stake
 
 PROGRAMS = $(addprefix $(BUILD)/,requests watches sessions)
 RUNTIME = $(addprefix $(BUILD)/,kernel.o memory.o scheduler.o server.o)

@@ -174,13 +174,6 @@ bool		proxy_loopback;
 bool		setting_is_proxy;
 int			setting_max_watches;
 
-/* Stands for the functions that the Makefile lists as IGNORED */
-uint64
-do_nothing(void)
-{
-	return 0;
-}
-
 bool
 IsTransactionState(void)
 {

@@ -363,3 +363,10 @@ world_random_number(void)
 {
 	return 2 + random_below(1 << 30);
 }
+
+/* Stands for the functions that the Makefile lists as IGNORED */
+uint64
+do_nothing(void)
+{
+	return 0;
+}

@@ -215,28 +215,29 @@ member_lose_session_lease(int64 id)
  * come and go faster than that must leave entries to others.
  */
 static void
-require_share(const SessionLeases *table)
+require_share(SessionLeases *table, Oid login)
 {
 	int			held = 0;
 	int			used = 0;
 
-	/* without the mutexes, since the counts need not be exact */
 	for (int i = 0; i < table->size; i++)
 	{
-		const volatile SessionLease *lease = &table->entries[i];
+		SessionLease *lease = &table->entries[i];
 
-		if (lease->state == SESSION_LEASE_FREE)
-			continue;
-		used++;
-		held += lease->login == GetSessionUserId();
+		SpinLockAcquire(&lease->mutex);
+		if (lease->state != SESSION_LEASE_FREE)
+		{
+			used++;
+			held += lease->login == login;
+		}
+		SpinLockRelease(&lease->mutex);
 	}
 	if (used < table->size && !share_has_room(held, used, 1, table->size))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
 				 errmsg("too many leases of ended sessions wait to be revoked"),
 				 errdetail("Role \"%s\" has %d of the %d leases of sessions on this server.",
-						   GetUserNameFromId(GetSessionUserId(), false), held,
-						   table->size),
+						   GetUserNameFromId(login, false), held, table->size),
 				 errhint("They expire by themselves; check quorum.status for a leader.")));
 }
 
@@ -248,6 +249,7 @@ claim_entry(void)
 {
 	static bool registered = false;
 	SessionLeases *table = member_shared->session_leases;
+	Oid			login = GetSessionUserId();
 	int			start = pgq_my_procno() % table->size;
 	int			i;
 
@@ -256,7 +258,7 @@ claim_entry(void)
 		before_shmem_exit(give_up_at_exit, (Datum) 0);
 		registered = true;
 	}
-	require_share(table);
+	require_share(table, login);
 	for (i = 0; i < table->size; i++)
 	{
 		SessionLease *lease = &table->entries[(start + i) % table->size];
@@ -266,7 +268,9 @@ claim_entry(void)
 		{
 			lease->procno = pgq_my_procno();
 			lease->pid = MyProcPid;
-			lease->login = GetSessionUserId();
+			SpinLockAcquire(&lease->mutex);
+			lease->login = login;
+			SpinLockRelease(&lease->mutex);
 			lease->id = 0;
 			lease->kept = false;
 			own_lease = lease;
