@@ -65,13 +65,14 @@ sub member
 	return (grep { $_->{name} eq "n$i" } @{ $diagnosis->{members} })[0];
 }
 
-# Without what concerns this machine, and the tests' own settings
+# Without what concerns this machine, and the tests' own settings.  fills-store depends on how
+# lately the store has grown; usage.pl tests it.
 sub summary
 {
 	my ($diagnosis) = @_;
 	return join(' ',
 		(map { $json->encode($diagnosis->{$_}) } qw(works survives)),
-		grep { !/^(?:one-machine|history|durability|slow-disk)$/ }
+		grep { !/^(?:one-machine|history|durability|slow-disk|fills-store)$/ }
 		  map { $_->{id} } @{ $diagnosis->{findings} });
 }
 

@@ -32,10 +32,12 @@ my $cluster = QuorumCluster->new(
 		"pg_quorum.request_timeout = '2min'"))->start;
 my $port = $cluster->port(1);
 my $admin = IdleSession->new($cluster, 1);
-$admin->sql($_)
-  for (map { "CREATE ROLE $_ LOGIN IN ROLE quorum_writer" } qw(greedy modest proxy)),
-  'GRANT EXECUTE ON FUNCTION quorum.create_watch(name, text, text, bool, text, text, bool) TO PUBLIC',
-  'CREATE DATABASE other', "ALTER DATABASE other SET quorum.prefix = 'other/'";
+$admin->sql("CREATE ROLE $_ LOGIN IN ROLE quorum_writer") for qw(greedy modest proxy);
+$admin->sql(
+	'GRANT EXECUTE ON FUNCTION quorum.create_watch(name, text, text, bool, text, text, bool) TO PUBLIC'
+);
+$admin->sql('CREATE DATABASE other');
+$admin->sql("ALTER DATABASE other SET quorum.prefix = 'other/'");
 $cluster->node(1)->safe_psql('other', 'CREATE EXTENSION pg_quorum');
 
 sub session { my ($role) = @_; return IdleSession->on_port($port, $role, 'postgres') }

@@ -34,7 +34,7 @@
 
 #define WORD_BYTES				((int) sizeof(int64))
 
-/* Older leaders do not know the question */
+/* The cluster version that has the question */
 #define UNCHANGED_CLUSTER_VERSION	4
 
 /* ---------- the session's side ---------- */

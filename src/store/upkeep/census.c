@@ -4,7 +4,7 @@
  *	  What the keys of each application take of the store.
  *
  * The figures are those of the versions in the tree, and are not stored.  So
- * no crash, snapshot or earlier release can leave wrong ones.  The writer counts
+ * no crash, snapshot or upgrade can leave wrong ones.  The writer counts
  * all versions after its start, after an import, and when the prefixes of the
  * roles change.  From then on it books each one that it adds or removes.
  *
