@@ -14,7 +14,7 @@
 
 /* Sets of members are written as numbers, with a digit for each */
 #define foreach_digit(id, set) \
-	for (int rest_ = (set), id; (id = rest_ % 10) != 0; rest_ /= 10)
+	for (int rest_ = (set), (id); ((id) = rest_ % 10) != 0; rest_ /= 10)
 
 /* The members whose last message of this type can wait */
 static int

@@ -26,9 +26,9 @@ Psql::keep_all_sessions();
 # n1 leads, and comes back from a crash as a follower before n2 misses it; n3 is the
 # first to miss it, and leads next.
 my ($old, $follower, $new) = (1, 2, 3);
-my $commands = 5;
+my $commands = 1;    # further ones of this size would wait for its end
 my $cluster = QuorumCluster->new('refusal', proxies => 1,
-	conf => "pg_quorum.election_timeout = '50s'\npg_quorum.heartbeat_interval = '100ms'\npg_quorum.max_request_bytes = '1500kB'");
+	conf => "pg_quorum.election_timeout = '50s'\npg_quorum.heartbeat_interval = '100ms'\npg_quorum.max_request_bytes = '8MB'");
 {
 	# one of them is quick, so that a first leader is there soon
 	my $configure = \&QuorumCluster::configure;
@@ -79,7 +79,7 @@ my @sessions;
 for my $n (1 .. $commands)
 {
 	my $session = $cluster->session($follower);
-	$cluster->send_to($session, "SET pg_quorum.request_timeout = '60s'; SELECT 'revision', quorum.put('once/$n', repeat('x', 1400000));");
+	$cluster->send_to($session, "SET pg_quorum.request_timeout = '60s'; SELECT 'revision', quorum.put('once/$n', repeat('x', 7000000));");
 	push @sessions, $session;
 }
 $cluster->wait_until('the commands', sub { $cluster->sql($follower, 'SELECT proposals_forwarded FROM quorum.pg_stat_quorum') >= $commands })

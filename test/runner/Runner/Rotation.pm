@@ -21,7 +21,7 @@ use Runner::Needs qw(has_hosts has_need need needs_of);
 our @EXPORT_OK = qw(choose_for_ci choose_for_default slices CI_BUDGET);
 
 # Processor seconds.  Two cores have 5400 in CI's 45 minutes, and are not busy all the time.
-use constant CI_BUDGET => 4800;
+use constant CI_BUDGET => 5000;
 
 # A test that costs more has a slice of its own.
 use constant SLICE_BUDGET => 330;
