@@ -16,6 +16,7 @@
 #include "postgres.h"
 
 #include "connect/resolve.h"
+#include "member/admission/seats.h"
 #include "member/leases/keywait.h"
 #include "member/leases/released.h"
 #include "member/leases/renewals.h"
@@ -60,6 +61,7 @@ member_shmem_size(void)
 	size = add_size(size, clients_shmem_size());
 	size = add_size(size, stored_shmem_size());
 	size = add_size(size, usage_shmem_size());
+	size = add_size(size, seats_shmem_size());
 	size = add_size(size, notify_queue_shmem_size());
 	size = add_size(size, recent_use_shmem_size());
 	size = add_size(size, slow_calls_shmem_size());
@@ -90,6 +92,7 @@ member_shmem_init(void)
 	clients_shmem_init();
 	stored_shmem_init();
 	usage_shmem_init();
+	seats_shmem_init();
 	notify_queue_shmem_init();
 	recent_use_shmem_init();
 	slow_calls_shmem_init();

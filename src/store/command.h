@@ -76,6 +76,9 @@ typedef struct StoreCost
 	uint64		growth;			/* in bytes, by etcd's rule */
 } StoreCost;
 
+/* The work of one operation with so many bytes */
+extern int	store_write_cost(Size len);
+
 extern StoreCost store_command_cost(const Quorum__Command *command, Size len);
 
 /*

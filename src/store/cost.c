@@ -210,6 +210,12 @@ add_command(Estimate *estimate, const Quorum__Command *command, Size len)
 	return store_command_grows(command) ? len + PUT_OVERHEAD : 0;
 }
 
+int
+store_write_cost(Size len)
+{
+	return STORE_WRITE_COST + len / COMMAND_BYTES_PER_COST;
+}
+
 StoreCost
 store_command_cost(const Quorum__Command *command, Size len)
 {

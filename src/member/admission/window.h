@@ -25,11 +25,14 @@
 /* So much short work of each application always has room */
 #define WINDOW_MIN				(4 * LEAST_COST)
 
+/* From this cost on, work is long: 64 kB, 32 operations, or 1,024 keys read */
+#define LONG_WORK				(WINDOW_MAX / 16)
+
 /* Each has a window and a queue of its own, so short work passes long work */
 typedef enum WorkLength
 {
 	WORK_SHORT,
-	WORK_LONG,					/* 64 kB, 32 operations, or more */
+	WORK_LONG,
 	WORK_LENGTHS
 } WorkLength;
 
@@ -51,7 +54,7 @@ typedef struct Window
 static inline WorkLength
 work_length(const Work *work)
 {
-	return work->cost < WINDOW_MAX / 16 ? WORK_SHORT : WORK_LONG;
+	return work->cost < LONG_WORK ? WORK_SHORT : WORK_LONG;
 }
 
 /* By what the request alone tells.  The way through the log adds an operation. */

@@ -42,6 +42,15 @@ typedef struct Lease
 	dlist_node	node;			/* in its slot, or in the list of its state */
 } Lease;
 
+/* The commands of the committed entries that follow the applied one */
+typedef struct Ahead
+{
+	MemoryContext context;		/* NULL: none is read */
+	List	   *commands;
+	uint64		last;			/* the index of the last */
+	Size		bytes;
+} Ahead;
+
 /* Exists only while this member leads, and for one term */
 typedef struct Lessor
 {
@@ -62,6 +71,8 @@ typedef struct Lessor
 	uint64		wanted;			/* the last that a question waits for */
 	dlist_head	changes;		/* by the entries that are not applied yet */
 	uint64		importing;		/* the last of them that ends an import; or 0 */
+
+	Ahead		ahead;			/* unchanged.c */
 
 	/* lessor.c */
 	uint64		ran_at;			/* its last turn, by staleness_clock() */

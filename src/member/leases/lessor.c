@@ -19,6 +19,7 @@
 
 #include "member/admission/window.h"
 #include "member/leases/lease_table.h"
+#include "member/leases/unchanged.h"
 #include "member/reports/tenures.h"
 #include "member/shmem/stats.h"
 #include "member/state/timeouts.h"
@@ -264,6 +265,7 @@ lessor_applied(void)
 	if (lessor == NULL)
 		return;
 	lease_table_follow();
+	unchanged_forget_ahead();
 	if (lessor->batch_last == 0 || worker->applied < lessor->batch_last)
 		return;
 

@@ -17,11 +17,13 @@
 
 /*
  * In the place of a read barrier, for a caller that reads only these keys: true
- * if they exist, and this member has their present versions.  A member that is
- * not behind asks nothing, and returns false.  Raises the errors of
- * member_ask_leader().
+ * if this member has their present versions.  It waits for no other changes.
+ * Raises the errors of member_ask_leader().
  */
-extern bool member_keys_are_unchanged(const ProtobufCBinaryData *keys, int n);
+extern bool member_keys_are_current(const ProtobufCBinaryData *keys, int n);
+
+/* The leader has applied a batch */
+extern void unchanged_forget_ahead(void);
 
 /* The leader's handler of QUESTION_UNCHANGED */
 extern QuestionVerdict unchanged_answer(Question *question, char **answer,

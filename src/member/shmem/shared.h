@@ -185,6 +185,7 @@ typedef struct MemberShared
 	struct StoredLists *stored; /* stored.c */
 	struct ChangeRing *changes; /* recent_changes.c */
 	struct ClientTable *clients;	/* clients.c */
+	struct Seats *seats;		/* admission/seats.c */
 	struct UsageTable *usage;	/* usage.c */
 } MemberShared;
 

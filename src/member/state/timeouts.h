@@ -120,6 +120,9 @@
 /* An application counts as a neighbour for so long after its last command */
 #define NEIGHBOURS_MS			3000
 
+/* A long statement may lose its seat after so long (admission/seats.c) */
+#define SEAT_MS					250
+
 /* A backend sleeps at most so long, since a signal may come just before */
 #define PARK_MS					100
 
@@ -130,6 +133,9 @@
 #define REJOIN_MS				30000
 
 /* ---------- leases ---------- */
+
+/* A renewal waits so long for a read barrier, and then asks for its keys alone */
+#define BARRIER_FIRST_MS		setting_heartbeat_interval
 
 /*
  * The lease of a session that shows no life is renewed for another TTL, and at

@@ -22,6 +22,7 @@ typedef struct TimedCall
 {
 	const char *name;			/* NULL before its first step */
 	bool		is_function;	/* the name is that of its C function */
+	bool		needs_seat;		/* if it scans for long (admission/seats.h) */
 	Application application;
 	ClockTime	step_began;
 	int64		usec;			/* of its steps, since its last wait */

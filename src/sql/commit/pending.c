@@ -29,6 +29,7 @@
 #include "storage/predicate.h"
 #include "utils/memutils.h"
 
+#include "member/admission/seats.h"
 #include "member/member.h"
 #include "member/process/sent_write.h"
 #include "member/rows/row_locks.h"
@@ -354,6 +355,7 @@ sql_write(WriteMode mode, Quorum__Command *command)
 {
 	if (likely(mode != WRITE_PENDING))
 		return unless_refused(write_at_once(mode, command));
+	seats_note_write(STORE_WRITE_COST);
 	return write_call(command, store_trial_depends(command));
 }
 

@@ -30,6 +30,7 @@
 #include "utils/rel.h"
 
 #include "util/bytes.h"
+#include "member/admission/seats.h"
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
@@ -584,6 +585,12 @@ take_row(KeysModify *modify, CmdType command, TupleTableSlot *slot,
 	else
 		result = keys_take_row(modify, command, slot, plan_slot);
 	MemoryContextSwitchTo(context);
+	if (modify->changes != NIL && !proxy_is_on())
+	{
+		const KeysChange *change = llast(modify->changes);
+
+		seats_note_write(store_write_cost(change->kv.value.len));
+	}
 	return result;
 }
 

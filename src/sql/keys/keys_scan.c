@@ -34,6 +34,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "member/admission/seats.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
@@ -210,6 +211,7 @@ read_from_store(void *arg)
 		timed_call_note_key(scan->sought.keys[0]);
 	else if (scan->sought.ranges.count > 0)
 		timed_call_note_key(scan->sought.ranges.items[0].start);
+	seats_watch_read();
 	if (is_slow(scan))
 		keys_read_rest(scan);
 	else

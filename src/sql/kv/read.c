@@ -24,6 +24,7 @@
 
 #include "util/bytes.h"
 #include "json/pbjson.h"
+#include "member/admission/seats.h"
 #include "member/member.h"
 #include "migration/catalog.h"
 #include "proxy/connection.h"
@@ -98,6 +99,7 @@ read_range(FunctionCallInfo fcinfo, const Etcdserverpb__RangeRequest *request,
 	Relation	store;
 
 	sql_check(error, &info);
+	seats_watch_read();
 	store = guarded_begin_read(snapshot, request->serializable, max_staleness);
 	error = pending_range(store, sql_caller(store), request, snapshot,
 						  request->count_only, visit, arg, &info);

@@ -63,7 +63,7 @@ renew_place(Contender *place, int64 ttl, bool shorten)
 	if (ttl == 0 || ttl == granted || (ttl < granted && !shorten))
 	{
 		place->ttl = granted;
-		if (!member_keys_are_unchanged(&place->key, 1))
+		if (!member_keys_are_current(&place->key, 1))
 			member_read_barrier(-1);
 		return queue_known_token(place->key) == place->token;
 	}

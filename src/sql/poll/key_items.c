@@ -249,7 +249,7 @@ key_items_need_no_barrier(const Poll *poll)
 			return false;
 		keys[i] = key->key;
 	}
-	return member_keys_are_unchanged(keys, n);
+	return member_keys_are_current(keys, n);
 }
 
 /* ---------- commands ---------- */

@@ -36,8 +36,8 @@ extern void key_items_write(Poll *poll);
 extern void key_items_renew(Poll *poll);
 
 /*
- * Are all items renewals that this member can answer although it is behind?
- * Waits for the leader too.
+ * Are all items renewals, of keys whose present versions this member has?  Waits
+ * for the leader, but not for other changes.
  */
 extern bool key_items_need_no_barrier(const Poll *poll);
 

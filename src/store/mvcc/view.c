@@ -79,6 +79,8 @@ struct ViewScan
 	char		key[TREE_MAX_KEY_BYTES];
 };
 
+void		(*view_scan_hook) (int items);
+
 /*
  * Must be called regularly during long operations.  It makes them
  * interruptible, and calls the poll function of the writer's caller.
@@ -377,6 +379,8 @@ advance_tree(ViewScan *scan, bool want_value)
 		{
 			scan->items = 0;
 			view_poll(scan->view);
+			if (view_scan_hook != NULL)
+				view_scan_hook(VIEW_POLL_ITEMS);
 			scan->stop_is_due = view_slice_is_over(scan->view);
 		}
 

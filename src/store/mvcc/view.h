@@ -62,6 +62,9 @@ typedef struct ViewScan ViewScan;
 
 extern void view_poll(StoreView *view);
 
+/* A scan has read so many more items.  It may wait, or raise an ERROR. */
+extern void (*view_scan_hook) (int items);
+
 extern bool view_lookup(StoreView *view, const char *key, uint32 key_len,
 						int64 revision, bool want_value, KeyVersion *version);
 

@@ -19,11 +19,10 @@
  */
 #include "postgres.h"
 
-#include <sched.h>
-
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
+#include "fairness/processors.h"
 #include "sql/notify/feed/turns.h"
 
 /* A backlog: so much of the feed, or so many revisions before the feed */
@@ -78,20 +77,10 @@ has_backlog(const Reader *reader)
 		state.unread_end > state.unread.offset + BACKLOG_BYTES;
 }
 
-static int
-processors_for_backlogs(void)
-{
-	cpu_set_t	allowed;
-
-	if (sched_getaffinity(0, sizeof(allowed), &allowed) != 0)
-		return 1;
-	return Max(CPU_COUNT(&allowed) / 2, 1);
-}
-
 static ClockTime
 book(ClockTime now, int64 cost_us)
 {
-	int64		length = cost_us / processors_for_backlogs();
+	int64		length = cost_us / Max(count_processors() / 2, 1);
 	ClockTime	begin;
 
 	SpinLockAcquire(&calendar->mutex);
