@@ -43,16 +43,17 @@ my %sets = (
 my $is_count = qr/failed|attempts|kills|lost|elections|starved|refused/;
 
 my %option = (
+	cores => 0.1,
 	rows => 'answers,overload,neighbours,throttled,throttled_sql',
 	rounds => 5,
 	seed => 1,
 	keys => 1_000_000,
 	limit => 30);
 GetOptions(\%option,
-	qw(rows=s rounds=i seed=i keys=i limit=i alone etcd=s clients=s disks=s logs=s))
+	qw(rows=s rounds=i seed=i cores=f keys=i limit=i alone etcd=s clients=s disks=s logs=s))
   or exit 2;
 die "unknown argument \"$ARGV[0]\"\n" if @ARGV;
-die "--rounds and --limit must be positive\n" if min(@option{qw(rounds limit)}) <= 0;
+die "--rounds, --limit and --cores must be positive\n" if min(@option{qw(rounds limit cores)}) <= 0;
 die "--keys must be at least 1000\n" if $option{keys} < 1000;
 die "--seed must not be negative\n" if $option{seed} < 0;
 my @names = uniq map { @{ $sets{$_} // [$_] } } split(/,/, $option{rows});

@@ -153,15 +153,18 @@ set_state(SeatRow *row, SeatUser *user, SeatState state, ClockTime now)
  * would only pile up there instead.  Without a leader they wait in any case.
  */
 static bool
-may_keep(const SeatUser *holder, SeatKind kind, ClockTime now)
+may_keep(SeatUser *holder, SeatKind kind, ClockTime now)
 {
 	RequestSlot *slot = slot_at(procno_of(holder));
 	uint32		wait = GetPGProcByNumber(procno_of(holder))->wait_event_info &
 		WAIT_CLASS_MASK;
 
 	if (kind == SEAT_WRITE && slot_state(slot) != SLOT_FREE &&
-		slot->head.kind != SLOT_QUESTION)
-		return member_shared->status.leader_id != 0;
+		!slot->head.detached && member_shared->status.leader_id != 0)
+	{
+		holder->since = now;
+		return true;
+	}
 	if (holder->knows && wait != 0 && wait != PG_WAIT_IO && wait != PG_WAIT_LWLOCK)
 		return false;
 	return !clock_exceeds(holder->since, now, SEAT_MS);
@@ -234,8 +237,8 @@ visit_row(bool leaves, bool *is_first)
 	return state;
 }
 
-static void
-leave_row(void)
+void
+seats_leave(void)
 {
 	bool		is_first;
 
@@ -249,7 +252,7 @@ on_transaction(XactEvent event, void *arg)
 {
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT ||
 		event == XACT_EVENT_PREPARE)
-		leave_row();
+		seats_leave();
 }
 
 /* A waiter that is cancelled must not keep its place, whoever catches the error */
@@ -258,7 +261,7 @@ on_subtransaction(SubXactEvent event, SubTransactionId id,
 				  SubTransactionId parent, void *arg)
 {
 	if (event == SUBXACT_EVENT_ABORT_SUB)
-		leave_row();
+		seats_leave();
 }
 
 /* When a statement that has had no seat yet is refused */
@@ -327,7 +330,7 @@ need_seat(SeatKind kind)
 		registered = true;
 	}
 	if (kind == SEAT_WRITE && statement.kind == SEAT_READ)
-		leave_row();
+		seats_leave();
 	if (statement.row == NULL)
 	{
 		statement.kind = kind;
@@ -341,7 +344,7 @@ note_work(SeatKind kind, int cost)
 {
 	if (statement.began != GetCurrentStatementStartTimestamp())
 	{
-		leave_row();
+		seats_leave();
 		statement.began = GetCurrentStatementStartTimestamp();
 		statement.cost = 0;
 		statement.had_seat = false;

@@ -28,4 +28,7 @@ extern void seats_note_write(int cost);
  */
 extern void seats_watch_read(void);
 
+/* The statement waits for another session, which may be waiting for a seat */
+extern void seats_leave(void);
+
 #endif							/* PGQ_MEMBER_SEATS_H */

@@ -18,6 +18,7 @@
 #include "storage/proc.h"
 #include "utils/memutils.h"
 
+#include "member/admission/seats.h"
 #include "member/leases/client_watch.h"
 #include "member/leases/session_lease.h"
 #include "member/rows/row_claim.h"
@@ -340,6 +341,7 @@ await_grant(Claim *claim, const RowLockList *rows, bool for_proxy)
 
 		if (is_granted(claim, Min(period, left)))
 			return;
+		seats_leave();
 		elog(DEBUG1, "still waiting for a row of quorum.keys");
 		look_around(claim, for_proxy);
 		if (rows->revise != NULL && rows->revise(rows->arg))

@@ -38,6 +38,7 @@
 #include "sql/keys/keys_modify.h"
 
 #include "sql/commit/pending.h"
+#include "store/command.h"
 #include "util/compat.h"
 #include "util/reason.h"
 

@@ -11,7 +11,7 @@ use strict;
 use warnings;
 use List::Util qw(min pairvalues sum0);
 
-use constant { MEGABITS => 10, CORES => 0.1 };
+use constant MEGABITS => 10;
 
 # The most sessions of an overload in SQL, and the connections that it leaves to others
 use constant { SESSIONS => 400, SPARE_CONNECTIONS => 40 };
@@ -21,8 +21,11 @@ use constant PUTS_STARTED => 'grpc_server_started_total\{[^}]*"Put"[^}]*\}';
 
 sub rows
 {
-	my $narrow = sub { my ($host, $is_on) = @_; $host->limit_bandwidth($is_on * MEGABITS) };
-	my $throttle = sub { my ($host, $is_on) = @_; $host->group->limit_cores($is_on * CORES) };
+	my $narrow = sub { my (undef, $host, $is_on) = @_; $host->limit_bandwidth($is_on * MEGABITS) };
+	my $throttle = sub {
+		my ($side, $host, $is_on) = @_;
+		$host->group->limit_cores($is_on * $side->option('cores'));
+	};
 	my %throttled = (group => { controller => 'cpu' }, cluster => 'shared');
 	my %load = (limit => $throttle, seconds => 9);
 	my %batches = (%load, work => 'batches', callers => 16);
@@ -67,12 +70,12 @@ sub measure
 	my $callers = start_callers($side, $leader, %load);
 	$side->await_rest;
 	$_->send_line('begin') for @holders;
-	$load{limit}->($_, 1) for $cluster->hosts;
+	$load{limit}->($side, $_, 1) for $cluster->hosts;
 
 	$side->advance($callers, 'measured');
 	my $before = $cluster->metric($leader, PUTS_STARTED);
 	$side->advance($callers, 'done');
-	$load{limit}->($_, 0) for $cluster->hosts;
+	$load{limit}->($side, $_, 0) for $cluster->hosts;
 	my $arrived = $cluster->metric($leader, PUTS_STARTED) - $before;
 	$_->send_line('stop') for @holders;
 
