@@ -81,8 +81,9 @@ report_filler(Diagnosis *d, const ApplicationRow *row)
 	Finding    *finding;
 
 	finding = finding_add(d, "fills-store", SEVERITY_WARNING,
-						  "Space is short, so writes to %s are refused, or soon will be.  They take %s.  Stop what writes too much, and delete what is not needed.  " HISTORY_ADVICE ": wait for that, or give the store more room.",
-						  keys_of(row), extent_of(row));
+						  "Space is short, so writes to %s are refused, or soon will be.  They take %s.  Stop what writes too much%s.  " HISTORY_ADVICE ".  So raise pg_quorum.quota_bytes or enlarge the disks, or wait until the retention has passed.  quorum.compact() helps at once, but discards the history of all applications.",
+						  keys_of(row), extent_of(row),
+						  row->keys > 0 ? ", and delete what is not needed" : "");
 	fillers_advise_look(d, finding);
 }
 

@@ -39,7 +39,7 @@ name_applications(StringInfo text, const ApplicationRow *refused,
 					 (int) (100 * (double) busiest->recent.usec / all->usec),
 					 application_subject(busiest));
 	if (busiest->busiest_member != NULL)
-		appendStringInfo(text, ", which mostly calls \"%s\"", busiest->busiest_member);
+		appendStringInfo(text, ", mostly on member \"%s\"", busiest->busiest_member);
 	appendStringInfoChar(text, '.');
 }
 
@@ -77,7 +77,7 @@ examine_overload(Diagnosis *d)
 		appendStringInfo(&text, " of %s.", application_subject(refused));
 	finding_mend(d,
 				 finding_add(d, "overload", SEVERITY_WARNING,
-							 "%s  Make fewer or smaller calls at a time, or give the members more processors and memory.",
+							 "%s  If an application leaks connections or watches, close them; its errors name the limit.  Otherwise make fewer or smaller calls at a time, or give the members more processors and memory.",
 							 text.data),
 				 LOOK_SQL, "pg_quorum psql -c '" LOOK_SQL "'",
 				 "pg_quorum psql -c '" LOOK_SQL "'");

@@ -25,6 +25,7 @@
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
 #include "utils/memutils.h"
 
 #include "member/admission/key_shares.h"
@@ -36,6 +37,9 @@
 #include "member/requests/rounds.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
+
+/* Refusals are logged once a minute in each of so many groups */
+#define LOG_GROUPS				256
 
 #define PUBLISH_EVERY_MS	100
 
@@ -72,7 +76,7 @@ typedef struct SpaceCheck
 
 	MemoryContext scratch;
 	ClockTime	published_at;
-	ClockTime	logged_at;
+	ClockTime	logged_at[LOG_GROUPS];
 	ClockTime	alarm_proposed_at;
 	Timer		alarm_timer;
 	bool		reported;		/* the alarm was on since the last put */
@@ -149,6 +153,18 @@ space_is_current(const RequestSlot *slot)
 		check->measurements > over_quota->measurements;
 }
 
+/* One application's refusals must not keep another's out of the log */
+static ClockTime *
+logged_at(const SpaceRefusal *refusal)
+{
+	const StoredRow *holder = &refusal->holder;
+	uint32		hash = hash_combine(string_hash(holder->role, NAMEDATALEN),
+									hash_bytes((const unsigned char *) holder->prefix,
+											   holder->prefix_len));
+
+	return &worker->space_check->logged_at[(hash + refusal->cause) % LOG_GROUPS];
+}
+
 /* etcd's API has one text for all causes, so the log tells them */
 static void
 refuse(RequestSlot *slot, const SpaceRefusal *refusal)
@@ -156,7 +172,7 @@ refuse(RequestSlot *slot, const SpaceRefusal *refusal)
 	StaticAssertStmt(sizeof(SpaceRefusal) <= SLOT_INLINE_BYTES,
 					 "a refusal must need no memory");
 	if (refusal->cause != SPACE_QUOTA_OF_STORE &&
-		worker_may_log(&worker->space_check->logged_at))
+		worker_may_log(logged_at(refusal)))
 		space_refusal_report(LOG, refusal);
 	memcpy(slot_bytes_reserve(&slot->result, sizeof(*refusal)), refusal,
 		   sizeof(*refusal));
