@@ -110,7 +110,8 @@ sql('CREATE ROLE import SUPERUSER; CREATE ROLE shop SUPERUSER');
 	my $update = "UPDATE quorum.keys SET value = 'w' WHERE key LIKE 'hot/%' OR key LIKE 'shop/%'";
 	my @blocked = map { begin('import', "blocked$_", $update) } 1 .. WRITE_SEATS;
 	send_statements($holder, "SET statement_timeout = '1min';\n" . insert('more', 100));
-	is(state_of($holder), '00000', 'statements that wait for a row leave their seats to its holder');
+	is(state_of($holder), '00000',
+		'statements that wait for a row leave their seats to its holder');
 	send_statements($holder, 'COMMIT');
 	succeed('and go on after it', $holder, @blocked);
 
@@ -126,7 +127,8 @@ sql('CREATE ROLE import SUPERUSER; CREATE ROLE shop SUPERUSER');
 	my $scan = "SELECT count(*) FROM quorum.range('scanned/', prefix => true), pg_sleep(0.01)";
 	my @readers = map { send_statements($cluster->session(1), "$scan;" x 10) } 1 .. 20;
 	state_of($_) for @readers;
-	is(scalar(map { $_->{out} =~ /^5000$/mg } @readers), 200, 'long reads that take turns are whole');
+	is(scalar(map { $_->{out} =~ /^5000$/mg } @readers),
+		200, 'long reads that take turns are whole');
 }
 
 $cluster->stop;

@@ -54,7 +54,8 @@ sub acquire
 {
 	my ($name) = @_;
 	my $token = sql("SELECT quorum.acquire('$name', 'me', '1h')");
-	return ("SELECT quorum.renew('$name', $token) > '30min'",
+	return (
+		"SELECT quorum.renew('$name', $token) > '30min'",
 		$cluster->current_sql($follower, "SELECT key FROM quorum.range('$name/', prefix => true)"));
 }
 

@@ -25,6 +25,7 @@
 
 #include "json/jsonb_tree.h"
 #include "json/pbjson.h"
+#include "member/admission/seats.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
@@ -191,7 +192,11 @@ run_txn(WriteMode mode, Etcdserverpb__TxnRequest *request,
 
 	refuse_no_revision(request);
 	if (store_txn_is_read_only(request))
+	{
+		if (fcinfo != NULL)
+			seats_watch_read();
 		return read_txn(mode, command, fcinfo);
+	}
 	sql_require_writable("txn");
 	result = sql_write(mode, command);
 	/* a trial has its own conditions; a statement only looks for duplicates */
