@@ -80,7 +80,8 @@ has_backlog(const Reader *reader)
 static ClockTime
 book(ClockTime now, int64 cost_us)
 {
-	int64		length = cost_us / Max(count_processors() / 2, 1);
+	int			half = count_processors() / 2;
+	int64		length = cost_us / Max(half, 1);
 	ClockTime	begin;
 
 	SpinLockAcquire(&calendar->mutex);
