@@ -43,6 +43,7 @@
 #include "member/process/server_log.h"
 #include "member/process/workers.h"
 #include "member/upkeep/lapse_sessions.h"
+#include "member/upkeep/priority.h"
 #include "member/upkeep/stall.h"
 #include "member/upkeep/watchdog.h"
 #include "settings/tool.h"
@@ -203,6 +204,7 @@ watchdog_main(Datum arg)
 		logins_sessions_end_if_outside();
 		authority_renew();
 		server_log_rotate();
+		priority_look();
 		progress_note();
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,

@@ -1,0 +1,19 @@
+/*-------------------------------------------------------------------------
+ *
+ * priority.h
+ *	  Lets the workers go before new sessions if processor time is limited.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/member/upkeep/priority.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGQ_MEMBER_PRIORITY_H
+#define PGQ_MEMBER_PRIORITY_H
+
+/* For the watchdog, each time it wakes */
+extern void priority_look(void);
+
+#endif							/* PGQ_MEMBER_PRIORITY_H */
