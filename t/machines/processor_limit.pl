@@ -28,7 +28,8 @@ my ($limited, $free) = $side->cluster->hosts;
 sub lowered_by
 {
 	my ($host) = @_;
-	my $nice = q{split_part(split_part(pg_read_file('/proc/' || pid || '/stat'), ') ', 2), ' ', 17)::int};
+	my $nice =
+	  q{split_part(split_part(pg_read_file('/proc/' || pid || '/stat'), ') ', 2), ' ', 17)::int};
 	return $host->sql(
 		"SELECT (SELECT $nice FROM pg_backend_pid() pid) - $nice
 		FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum raft'");
