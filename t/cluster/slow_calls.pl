@@ -33,17 +33,33 @@ my $offset;
 sub news { return slurp_file($node->logfile, $offset) }
 sub lines { return news() =~ /LOG:  slow call: (.*)$/mg }
 
-# Set the duration, and begin a new period of the log.
-sub begin_with
+sub set_duration
 {
 	my ($duration) = @_;
 	$cluster->sql(1,
 		"ALTER SYSTEM SET pg_quorum.slow_call_duration = '$duration'; SELECT pg_reload_conf()");
 	$cluster->wait_until('the setting',
 		sub { $cluster->sql(1, 'SHOW pg_quorum.slow_call_duration') eq $duration });
+	return;
+}
+
+# Set the duration, and begin a new period of the log.
+sub begin_with
+{
+	my ($duration) = @_;
+	set_duration($duration);
 	$cluster->advance_clock(11);
 	$offset = -s $node->logfile;
 	return;
+}
+
+# Lines are written a moment after their calls, in their order.  So a last call shows that all are.
+sub all_lines
+{
+	set_duration('0');
+	$cluster->sql(1, q{SELECT quorum.get('last')});
+	$cluster->wait_until('the last line', sub { news() =~ /key "last"/ });
+	return join("\n", grep { !/key "last"/ } lines());
 }
 
 sub await_sessions
@@ -123,7 +139,7 @@ for my $case (
 	my ($sql, $name, $key) = @$case;
 	begin_with('0');
 	$cluster->sql(1, $sql);
-	like(join("\n", lines()), qr/^\Q$name\E took .*, key "$key"$/m, $name);
+	like(all_lines(), qr/^\Q$name\E took .*, key "$key"$/m, $name);
 }
 
 # ---- The rate
@@ -163,11 +179,11 @@ undef $client;
 $cluster->sql(1, q{SELECT quorum.put('w', '')});
 $cluster->sql(1, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE $WAITING");
 $cluster->hear($_, qr/DONE/) for @waiters;
-is(join("\n", lines()), '', 'waiting is not slow');
+is(all_lines(), '', 'waiting is not slow');
 
 begin_with('-1');
 $cluster->sql(1, q{SELECT quorum.get('k')});
-is(join("\n", lines()), '', 'the log can be turned off');
+is(all_lines(), '', 'the log can be turned off');
 
 $cluster->stop;
 done_testing();

@@ -24,7 +24,7 @@ plan(skip_all => $obstacle) if $obstacle;
 my $side = Bench::Pressure::Side->start(Hosts->new, 'pg_quorum', { controller => 'cpu' });
 my ($limited, $free) = $side->cluster->hosts;
 
-# How much nicer a new session is than the raft worker
+# How much nicer a new session is than the raft worker.  With options, no session is kept.
 sub lowered_by
 {
 	my ($host) = @_;
@@ -32,7 +32,7 @@ sub lowered_by
 	  q{split_part(split_part(pg_read_file('/proc/' || pid || '/stat'), ') ', 2), ' ', 17)::int};
 	return $host->sql(
 		"SELECT (SELECT $nice FROM pg_backend_pid() pid) - $nice
-		FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum raft'");
+		FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum raft'", options => []);
 }
 
 is(lowered_by($limited), 0, 'without a limit, a session is like a worker');

@@ -54,6 +54,7 @@
 #include "member/upkeep/flusher.h"
 #include "member/upkeep/watchdog.h"
 #include "member/upkeep/writeback.h"
+#include "member/usage/slow_calls.h"
 #include "member/volume/disks.h"
 #include "member/volume/notify_queue.h"
 #include "member/volume/wal_ahead.h"
@@ -186,6 +187,7 @@ member_flusher_main(Datum arg)
 			watch_disks();
 		watch_worker();
 		watchdog_watch();
+		slow_calls_write();
 		progress_note();
 		write_back();
 		polls = wal_ahead_run() || ShutdownRequestPending;

@@ -6,6 +6,10 @@
  * Under overload every call is slow.  So a period has only a few lines, of
  * which one application cannot take all, and a line at its end counts the rest.
  *
+ * A stalled disk makes calls slow, and may have the server's log too.  A session
+ * or the gateway that wrote a line would hang there, and renew no more leases.
+ * So they leave their lines in shared memory, and the flusher writes them.
+ *
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
@@ -19,6 +23,8 @@
 #include "storage/shmem.h"
 #include "storage/spin.h"
 
+#include "member/shmem/shared.h"
+#include "member/shmem/wakeup.h"
 #include "member/usage/slow_calls.h"
 #include "util/escape.h"
 
@@ -26,10 +32,13 @@
 #define LINES					10
 #define LINES_OF_APPLICATION	3
 
+#define LINE_BYTES				1024
+
 typedef struct Period
 {
 	ClockTime	began;			/* with its first slow call */
 	int			nlines;
+	int			nwritten;
 	Application logged[LINES];
 	uint64		left_out;
 } Period;
@@ -38,6 +47,8 @@ typedef struct SlowShared
 {
 	slock_t		mutex;
 	Period		period;
+	char		lines[LINES][LINE_BYTES];
+	uint64		left_out;		/* of periods that are over; not logged yet */
 } SlowShared;
 
 Size
@@ -94,52 +105,80 @@ call_key_note_request(CallKey *to, const ProtobufCMessage *request)
 
 /* ---------- the log ---------- */
 
-/*
- * The statement and its context can hold values and passwords.  An interrupt
- * must not turn a call that has succeeded into an error.
- */
-#define log_line(...) \
-	do { \
-		HOLD_INTERRUPTS(); \
-		ereport(LOG_SERVER_ONLY, \
-				(__VA_ARGS__, errhidestmt(true), errhidecontext(true))); \
-		RESUME_INTERRUPTS(); \
-	} while (0)
-
-void
-slow_calls_flush(ClockTime now)
+/* The caller holds the mutex */
+static void
+end_period_if_over(SlowShared *shared, ClockTime now)
 {
-	SlowShared *shared = usage_parts()->slow;
-	uint64		left_out = 0;
+	Period	   *period = &shared->period;
 
-	SpinLockAcquire(&shared->mutex);
-	if (clock_exceeds(shared->period.began, now, PERIOD_MS))
+	if (period->nwritten == period->nlines &&
+		clock_exceeds(period->began, now, PERIOD_MS))
 	{
-		left_out = shared->period.left_out;
-		shared->period = (Period) {0};
+		shared->left_out += period->left_out;
+		*period = (Period) {0};
 	}
-	SpinLockRelease(&shared->mutex);
-	if (left_out > 0)
-		log_line(errmsg("slow calls that were not logged: %llu",
-						(unsigned long long) left_out));
 }
 
+/* Returns false if no line waits to be written */
 static bool
-take_line(Application application, ClockTime now)
+take_line(char *line, uint64 *left_out)
+{
+	SlowShared *shared = usage_parts()->slow;
+	ClockTime	now = clock_now();
+	bool		waits;
+
+	SpinLockAcquire(&shared->mutex);
+	end_period_if_over(shared, now);
+	*left_out = shared->left_out;
+	shared->left_out = 0;
+	waits = shared->period.nwritten < shared->period.nlines;
+	if (waits)
+		memcpy(line, shared->lines[shared->period.nwritten++], LINE_BYTES);
+	SpinLockRelease(&shared->mutex);
+	return waits;
+}
+
+void
+slow_calls_write(void)
+{
+	char		line[LINE_BYTES];
+	uint64		left_out;
+	bool		has_line;
+
+	do
+	{
+		has_line = take_line(line, &left_out);
+		if (left_out > 0)
+			ereport(LOG,
+					(errmsg("slow calls that were not logged: %llu",
+							(unsigned long long) left_out)));
+		if (has_line)
+			ereport(LOG, (errmsg("slow call: %s", line)));
+	} while (has_line);
+}
+
+/* Returns false if the period has no room for it */
+static bool
+add_line(Application application, const char *line)
 {
 	SlowShared *shared = usage_parts()->slow;
 	Period	   *period = &shared->period;
+	ClockTime	now = clock_now();
 	int			own = 0;
 	bool		is_free;
 
 	SpinLockAcquire(&shared->mutex);
+	end_period_if_over(shared, now);
 	if (period->nlines == 0)
 		period->began = now;
 	for (int i = 0; i < period->nlines; i++)
 		own += period->logged[i] == application;
 	is_free = period->nlines < LINES && own < LINES_OF_APPLICATION;
 	if (is_free)
+	{
+		memcpy(shared->lines[period->nlines], line, LINE_BYTES);
 		period->logged[period->nlines++] = application;
+	}
 	else
 		period->left_out++;
 	SpinLockRelease(&shared->mutex);
@@ -149,24 +188,22 @@ take_line(Application application, ClockTime now)
 void
 slow_calls_report(const SlowCall *call)
 {
-	ClockTime	now = clock_now();
 	const CallKey *key = call->key;
 	const char *name = usage_name(call->application);
 	char		shown_name[ESCAPED_SIZE(NAMEDATALEN)];
 	char		shown_key[ESCAPED_SIZE(sizeof(key->data))];
 	char		of_key[sizeof(shown_key) + 16] = "";
+	char		line[LINE_BYTES] = "";
 
 	usage_add(call->application, USAGE_SLOW_CALLS, 1);
-	slow_calls_flush(now);
-	if (!take_line(call->application, now))
-		return;
 	escape_bytes(shown_name, name, strnlen(name, NAMEDATALEN));
 	escape_bytes(shown_key, key->data, Min(key->len, sizeof(key->data)));
 	if (key->len > 0)
 		snprintf(of_key, sizeof(of_key), ", key \"%s\"%s", shown_key,
 				 key->len > sizeof(key->data) ? "..." : "");
-	log_line(errmsg("slow call: %s %s %lld ms, application \"%s\" at %s%s",
-					call->name, call->failed ? "failed after" : "took",
-					(long long) (call->usec / 1000), shown_name, call->address,
-					of_key));
+	snprintf(line, sizeof(line), "%s %s %lld ms, application \"%s\" at %s%s",
+			 call->name, call->failed ? "failed after" : "took",
+			 (long long) (call->usec / 1000), shown_name, call->address, of_key);
+	if (add_line(call->application, line))
+		wake_procno(member_shared->flusher_procno);
 }

@@ -54,11 +54,11 @@ typedef struct SlowCall
 	bool		failed;
 } SlowCall;
 
-/* Count it, and log it if the rate allows.  Raises no ERROR. */
+/* Count it, and have it logged if the rate allows.  Raises no ERROR. */
 extern void slow_calls_report(const SlowCall *call);
 
-/* Tell of the calls that were left out, if that is due */
-extern void slow_calls_flush(ClockTime now);
+/* For the flusher: log the lines that wait, and the number of those left out */
+extern void slow_calls_write(void);
 
 extern Size slow_calls_shmem_size(void);
 extern void slow_calls_shmem_init(void);

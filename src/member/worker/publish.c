@@ -34,7 +34,6 @@
 #include "member/state/timeouts.h"
 #include "member/upkeep/suspend.h"
 #include "member/usage/recent_use.h"
-#include "member/usage/slow_calls.h"
 #include "member/volume/sizes.h"
 #include "settings/audit.h"
 
@@ -492,7 +491,6 @@ publish_status(void)
 	{
 		worker->peers_published_at = now;
 		recent_use_sample(worker->meta.member_id, now);
-		slow_calls_flush(now);
 		publish_peers(status.role == MEMBER_LEADER && worker->raft != NULL);
 	}
 }
