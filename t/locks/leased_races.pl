@@ -195,22 +195,12 @@ sub stands_still
 	my $token  = $cluster->sql($follower, "SELECT quorum.acquire('$name', '$w1', ttl => '200s')");
 	my ($again) = sessions($leader, 1);
 	my ($first) = sessions($follower, 1);
-	append_to_file("$folder/fault.renewing", 'stop');
+	append_to_file("$folder/fault." . ($when eq 'after' ? 'renewed' : 'renewing'), 'stop');
 	$cluster->send_to($first, "SELECT 'pid ' || pg_backend_pid();\n"
 		  . "SELECT 'held ' || (quorum.$call IS NOT NULL) FROM (VALUES ('$name', $token)) v (name, token);");
 	$cluster->hear($first, qr/pid \d+\n/);
 	my ($pid) = $first->{out} =~ /pid (\d+)/ or die 'no session';
 	$cluster->wait_until('its stop', sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die 'no renewal';
-	if ($when eq 'after')
-	{
-		append_to_file($hold, '');
-		$cluster->sql($leader, "SELECT quorum.put('ahead of its barrier', '')");
-		kill('CONT', $pid);
-		let_run($pid);
-		$cluster->stop_asleep($follower, $pid);
-		unlink($hold);
-		$cluster->sql($follower, 'SELECT quorum.read_barrier()');
-	}
 	append_to_file($hold, '');
 	$cluster->advance_clock(200) if $when eq 'after';
 	$cluster->sql($leader, "SELECT quorum.release('$name', $token), quorum.acquire('$name', 'w2', ttl => '1h')");

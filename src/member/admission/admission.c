@@ -36,7 +36,7 @@ typedef struct Candidate
 {
 	Work		work;			/* first */
 	uint64		number;
-	ClockTime	late_at;		/* if it waits */
+	RequestHead head;			/* the slot's may be read only while TAKING */
 } Candidate;
 
 typedef struct Admission
@@ -44,7 +44,7 @@ typedef struct Admission
 	Window	   *window;
 	Candidate  *candidates;		/* by the index of the slot */
 	Candidate  *called;			/* admission_next() has just returned it */
-	ClockTime	leaderless_at;	/* when requests last found no leader */
+	ClockTime	closed_at;		/* when requests last found the log closed */
 	Timer		look_timer;		/* for late and lost commands */
 	Timer		rest_timer;
 } Admission;
@@ -140,24 +140,40 @@ has_leader(const struct raft_status *status)
 	return phase_takes_part() && status->leader != 0;
 }
 
+/* If not, load is not why commands wait, so none is refused as surplus */
+static bool
+log_is_open(const struct raft_status *status)
+{
+	return has_leader(status) && throttle_may_take();
+}
+
+static bool
+is_late(const Candidate *candidate)
+{
+	ClockTime	closed_at = worker->admission->closed_at;
+
+	return closed_at != requests_taken_at() &&
+		requests_taken_at() >= request_late_at(&candidate->head, closed_at);
+}
+
 /*
- * Refuse the commands that are late.  Without a leader, load is not why they
- * wait; then they go back to the worker's queue, and later begin anew.
+ * Refuse the commands that are late.  If the member takes no part any more, all
+ * go back to the worker's queue, where they get their answers.
  */
 static void
-look_at_waiting(const struct raft_status *status)
+look_at_waiting(void)
 {
 	for (int i = 0; i < member_shared->requests->slot_count; i++)
 	{
 		Candidate  *candidate = &worker->admission->candidates[i];
 
 		if (!fair_item_waits(&candidate->work) ||
-			(has_leader(status) && requests_taken_at() < candidate->late_at))
+			(phase_takes_part() && !is_late(candidate)))
 			continue;
 		stop_waiting(candidate);
 		if (!take(candidate))
 			continue;
-		if (has_leader(status))
+		if (phase_takes_part())
 			slot_answer(slot_of(candidate), MEMBER_CALL_BUSY);
 		else
 			slot_put_back(slot_of(candidate));
@@ -167,11 +183,11 @@ look_at_waiting(const struct raft_status *status)
 void
 admission_begin(const struct raft_status *status)
 {
-	if (!has_leader(status))
-		worker->admission->leaderless_at = requests_taken_at();
+	if (!log_is_open(status))
+		worker->admission->closed_at = requests_taken_at();
 	in_flight_drop_lost();
 	if (admission_has_waiting() && !timer_is_set(&worker->admission->look_timer))
-		look_at_waiting(status);
+		look_at_waiting();
 }
 
 /* Must this work leave the log to others for a while?  A timer ends the rest. */
@@ -195,8 +211,8 @@ first_in_turn(const struct raft_status *status)
 
 	if (work == NULL)
 		work = window_next(window, WORK_LONG);
-	return work != NULL && has_leader(status) && throttle_may_take() &&
-		!rests(work, status) ? (Candidate *) work : NULL;
+	return work != NULL && log_is_open(status) && !rests(work, status) ?
+		(Candidate *) work : NULL;
 }
 
 RequestSlot *
@@ -253,8 +269,7 @@ has_turn(Candidate *candidate, RequestSlot *slot,
 		(window_lets_pass(window, &candidate->work) && throttle_may_take() &&
 		 !rests(&candidate->work, status)))
 		return true;
-	candidate->late_at = request_late_at(&slot->head,
-										 worker->admission->leaderless_at);
+	candidate->head = slot->head;
 	window_wait(window, &candidate->work);
 	return false;
 }

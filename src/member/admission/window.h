@@ -68,12 +68,12 @@ work_of_request(const RequestHead *head)
 
 /*
  * When a request that waits is refused: half of its time is kept for the log.
- * The time until leaderless_at does not count.
+ * The time until closed_at, when the log took nothing, does not count.
  */
 static inline ClockTime
-request_late_at(const RequestHead *head, ClockTime leaderless_at)
+request_late_at(const RequestHead *head, ClockTime closed_at)
 {
-	ClockTime	from = Max(head->began, leaderless_at);
+	ClockTime	from = Max(head->began, closed_at);
 
 	return from + (head->deadline - from) / 2;
 }

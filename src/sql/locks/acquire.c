@@ -65,6 +65,7 @@ renew_place(Contender *place, int64 ttl, bool shorten)
 		place->ttl = granted;
 		if (!member_keys_are_current(&place->key, 1))
 			member_read_barrier(-1);
+		FAULT_POINT("renewed");
 		return queue_known_token(place->key) == place->token;
 	}
 	place->renewed = clock_now();
