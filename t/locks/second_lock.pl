@@ -91,13 +91,13 @@ is( $holders[1]->run(
 	'f|t',
 	'a session can repeat the call, and take the lock anew');
 
-# The call of a proxy reaches no member
+# The call of a proxy reaches no member.  It may have learned of the second one.
 my $remote = session($proxy);
 $remote->run("SELECT quorum.lock('remote')");
-$cluster->node(1)->stop('fast');
+$cluster->node($_)->stop('fast') for 1, 2;
 $cluster->send_to($remote->{session}, "SELECT quorum.unlock('remote');");
 ok($cluster->hear($remote->{session}, qr/57P0[13]/), 'unlock fails on a proxy without members');
-$cluster->start_member(1);
+$cluster->start_member($_) for 1, 2;
 $cluster->leader;
 eventually('that lock becomes free too', sub { keys_below('remote/') == 0 }, 40);
 
