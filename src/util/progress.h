@@ -15,10 +15,14 @@
 
 #include "postmaster/bgworker.h"
 
-/* What a worker does that shows no progress, and has no excuse */
+/* What a worker does that shows no progress */
 typedef enum Stall
 {
-	STALL_NONE,
+	/* excuses */
+	STALL_NONE,					/* any but the disk */
+	STALL_DISK,
+
+	/* faults */
 	STALL_STOPPED,
 	STALL_SPINS,
 	STALL_LWLOCK,

@@ -124,7 +124,9 @@ stall_examine(int procno, uint64 *ticks)
 	bool		has_run = task.ticks != *ticks;
 
 	*ticks = task.ticks;
-	if (waits_for_disk(proc, task) || is_stopped(read_task(PostmasterPid)))
+	if (waits_for_disk(proc, task))
+		return STALL_DISK;
+	if (is_stopped(read_task(PostmasterPid)))
 		return STALL_NONE;
 	if (is_stopped(task))
 		return STALL_STOPPED;
@@ -136,40 +138,49 @@ stall_examine(int procno, uint64 *ticks)
 		return all_progress[procno].idle && !proc->procLatch.is_set ?
 			STALL_NONE : STALL_SLEEPS;
 
-	/* PostgreSQL does not record for whom a process waits */
-	if (log_is_blocked() ||
-		(wait_class(proc) != 0 && anybody_waits_for_disk()))
+	if (log_is_blocked())
 		return STALL_NONE;
+
+	/* PostgreSQL does not record for whom a process waits */
+	if (wait_class(proc) != 0 && anybody_waits_for_disk())
+		return STALL_DISK;
 
 	/*
 	 * Some calls have no wait event, such as PostgreSQL's flushes for a new
-	 * file of the WAL.  Without the state D, a wait in them looks like any
-	 * sleep.
+	 * file of the WAL, or a write to the server log.  Without the state D, a
+	 * wait in them looks like any sleep.
 	 */
 	if (disk_probe_is_late())
-		return STALL_NONE;
+		return STALL_DISK;
 	return wait_class(proc) == PG_WAIT_LWLOCK ? STALL_LWLOCK : STALL_SLEEPS;
+}
+
+bool
+stall_is_excused(Stall stall)
+{
+	return stall == STALL_NONE || stall == STALL_DISK;
+}
+
+static bool
+has_made_no_step(const Progress *worker)
+{
+	return worker->pid != 0 && worker->steps == worker->seen_steps;
 }
 
 bool
 stall_raft_worker_waits_for_disk(void)
 {
 	int			procno = member_shared->worker_procno;
-	const PGPROC *proc;
 
-	if (procno < 0)
-		return false;
-	proc = &ProcGlobal->allProcs[procno];
-	if (waits_for_disk(proc, read_task(proc->pid)))
-		return true;
-	return wait_class(proc) == PG_WAIT_LWLOCK && anybody_waits_for_disk();
+	return procno >= 0 && has_made_no_step(&all_progress[procno]) &&
+		all_progress[procno].stall == STALL_DISK;
 }
 
 bool
 stall_is_evident(const Progress *worker)
 {
-	return worker->pid != 0 && worker->steps == worker->seen_steps &&
-		worker->stall != STALL_NONE && worker->stalled_for >= MIN_STALL_TIMEOUT;
+	return has_made_no_step(worker) && !stall_is_excused(worker->stall) &&
+		worker->stalled_for >= MIN_STALL_TIMEOUT;
 }
 
 const char *

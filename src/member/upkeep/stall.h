@@ -16,12 +16,14 @@
 #include "util/progress.h"
 
 /*
- * What the worker with this process number does now.  STALL_NONE if it has an
- * excuse.  *ticks is its processor time at the last call, and is updated.
+ * What the worker with this process number does now.  *ticks is its processor
+ * time at the last call, and is updated.
  */
 extern Stall stall_examine(int procno, uint64 *ticks);
 
-/* Does the raft worker wait for the disk at this moment? */
+extern bool stall_is_excused(Stall stall);
+
+/* Did the raft worker wait for the disk at the watchdog's last look? */
 extern bool stall_raft_worker_waits_for_disk(void);
 
 /* As a sentence */

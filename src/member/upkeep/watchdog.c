@@ -131,11 +131,12 @@ look_at(int procno)
 			pgq_remind_postmaster();
 		worker->stalled_for = worker->told_at = 0;
 		worker->stays = false;
+		worker->stall = STALL_NONE;
 		worker->seen_steps = worker->steps;
 		return;
 	}
 	worker->stall = stall_examine(procno, &worker->seen_ticks);
-	if (worker->stall == STALL_NONE)
+	if (stall_is_excused(worker->stall))
 		return;
 	worker->stalled_for++;
 	if (setting_stall_timeout == 0 ||
