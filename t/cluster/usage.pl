@@ -224,6 +224,17 @@ unlike(sql_as('shop', $here, q{SELECT quorum.diagnose(); TABLE quorum.applicatio
 
 # ---- Refusals
 
+# So far, chance decides whose calls have cost the most.
+eventually(
+	'one application causes most of the work',
+	sub {
+		sql_as('shop', $here,
+			q{SELECT count(quorum.get('a', serializable => true)) FROM generate_series(1, 50000)});
+		$cluster->sql(
+			$here,
+			q{SELECT sum(recent_work_time) FILTER (WHERE name = 'shop') > sum(recent_work_time) / 2
+			FROM quorum.applications}) eq 't';
+	});
 like(
 	sql_as('import', $there, q{SELECT quorum.watch('w' || n) FROM generate_series(1, 17) AS n}),
 	qr/too many watches/,
@@ -232,8 +243,10 @@ is(row_of($there, 'import', 'refusals'), 1, 'which is a refusal');
 my $finding = causes('overload', sub { $cluster->sql($here, 'SELECT quorum.diagnose()') });
 like(
 	$finding->{text},
-	qr/minute: 1, of which 1 came from application "import"\.  \d+ % of the members' work was for app/,
+	qr/minute: 1, of which 1 came from application "import"\./,
 	'another member names it');
+like($finding->{text}, qr/\d+ % of the members' work was for application "shop"/,
+	'and the busiest');
 unlike(sql_as('shop', $here, q{SELECT quorum.diagnose() -> 'findings'}),
 	qr/overload|import/, 'but not to another application');
 
