@@ -30,6 +30,9 @@ use Test::More;
 # application is served.  The other two times only end what would never end.
 my %PACE = (time => 12, ttl => 10, limit => 60, timeout => 60);
 
+# With the weight of one process, a member would get about a tenth of a core beside other tests.
+my %GROUP = (%{ +Bench::Pressure::Neighbours::GROUP }, weight => 8);
+
 # The figures that must be 0
 my @ORACLES = (
 	'calls that failed',
@@ -41,9 +44,8 @@ my @ORACLES = (
 sub judge
 {
 	my ($drawn, $logs) = @_;
-	my $side = Bench::Pressure::Side->start(
-		Hosts->new(logs => $logs), 'pg_quorum',
-		Bench::Pressure::Neighbours::GROUP, clients => "$program_folder/clients/pressure/client");
+	my $side = Bench::Pressure::Side->start(Hosts->new(logs => $logs),
+		'pg_quorum', \%GROUP, clients => "$program_folder/clients/pressure/client");
 	my @figures = Bench::Pressure::Neighbours::play($side, $drawn, %PACE);
 	my %figure = @figures;
 	print "WRONG ($_): $figure{$_}\n" for grep { $figure{$_} ne '0' } @ORACLES;

@@ -67,6 +67,7 @@ sub parent_for
 }
 
 # The group has one "controller", by default "memory", and may be limited to so many "bytes".
+# With "cpu", it competes for the processors like one process, or like "weight" of them.
 sub new
 {
 	my ($class, $name, %args) = @_;
@@ -78,6 +79,7 @@ sub new
 	my $self = bless { folder => $folder }, $class;
 	push @groups, $self;
 	$self->limit_memory($args{bytes}) if $args{bytes};
+	$self->set_weight($args{weight}) if $args{weight};
 	return $self;
 }
 
@@ -92,6 +94,13 @@ sub limit_memory
 	$self->put($is_unified ? 'memory.max' : 'memory.limit_in_bytes', $bytes);
 	$self->put($swap, 0) if -e "$self->{folder}/$swap";
 	return;
+}
+
+sub set_weight
+{
+	my ($self, $processes) = @_;
+	return $self->put('cpu.weight', 100 * $processes) if $is_unified;
+	return $self->put('cpu.shares', 1024 * $processes);
 }
 
 # This needs the controller "cpu".  0 ends the limit.
