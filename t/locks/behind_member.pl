@@ -121,8 +121,11 @@ my $console = EtcdConsole->new;
 my $renewals =
   $console->open($cluster->endpoint($behind), 'Lease/LeaseKeepAlive', 'hasleader=true');
 
+my $writer = open_session($ALWAYS, "SET pg_quorum.request_timeout = '10min'");
+
 append_to_file($hold_file, '');
-$cluster->sql($leader, "SELECT quorum.put('bulk', 'withheld')");
+$cluster->send_to($writer,
+	"SELECT quorum.put('bulk', 'withheld') AS revision \\gset\n\\echo written");
 ok(ends($pooled), 'a session that holds nothing any more is ended');
 
 like(
@@ -158,6 +161,8 @@ is(keys_below($_), 1, "the key below \"$_\" is still there")
 ok(!$renewals->end(0), "and so is a stream of etcd's renewals");
 
 unlink($hold_file) or die "could not remove $hold_file: $!\n";
+ok($cluster->hear($writer, qr/written/) && $writer->{out} !~ /FATAL|ERROR/,
+	'a write that was under way gets its answer');
 is(ask($keeps{$_}, 'SELECT 1'), 1, "the session with $_ goes on") for sort keys %keeps;
 is(ask($keeps{'a row lock'}, 'COMMIT'), '', 'the row lock has lasted');
 

@@ -30,7 +30,8 @@ use Test::More;
 # application is served.  The other two times only end what would never end.
 my %PACE = (time => 12, ttl => 10, limit => 60, timeout => 60);
 
-# With the weight of one process, a member would get about a tenth of a core beside other tests.
+# With the weight of one process, a member beside other tests needs longer for one write of 5,000 keys
+# than a request may take.
 my %GROUP = (%{ +Bench::Pressure::Neighbours::GROUP }, weight => 8);
 
 # The figures that must be 0

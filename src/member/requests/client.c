@@ -722,15 +722,27 @@ member_has_requests(void)
 	return false;
 }
 
+static bool
+has_pending_command(RequestSlot *slot)
+{
+	return slot->head.kind == SLOT_COMMAND && slot_state(slot) != SLOT_FREE &&
+		slot_state(slot) != SLOT_DONE;
+}
+
 int
 member_pending_commands(void)
 {
 	int			n = 0;
 
 	foreach_slot(slot)
-		n += slot->head.kind == SLOT_COMMAND && slot_state(slot) != SLOT_FREE &&
-			slot_state(slot) != SLOT_DONE;
+		n += has_pending_command(slot);
 	return n;
+}
+
+bool
+member_session_writes(int procno)
+{
+	return has_pending_command(slot_at(procno));
 }
 
 /* Submit a request that changes this member's own status, not the store */

@@ -82,6 +82,9 @@ extern bool member_has_requests(void);
 /* Number of commands of this instance's clients that have no answer yet */
 extern int	member_pending_commands(void);
 
+/* Has the session with this process number such a command? */
+extern bool member_session_writes(int procno);
+
 /*
  * Questions to the leader (questions.c)
  *

@@ -12,7 +12,8 @@
  * nobody logs these ends during the lapse, and the watchdog does so afterwards.
  *
  * A member that is only behind still renews leases.  It spares the sessions
- * that would lose something, or anybody's bulk load could take their locks.
+ * that would lose something, or anybody's bulk load could take their locks, and
+ * leave their writes in doubt.
  *
  * If all members lapse, the sessions lose nothing that they could have used, and
  * their next logins are refused before they cost a session.
@@ -36,6 +37,7 @@
 #include "lockfree/gauge.h"
 #include "member/leases/stakes.h"
 #include "member/reports/serving.h"
+#include "member/requests/client.h"
 #include "member/upkeep/lapse_sessions.h"
 #include "settings/settings.h"
 #include "util/compat.h"
@@ -114,7 +116,8 @@ lapse_sessions_end(void)
 	{
 		pid_t		pid = (pid_t) gauge_get(&pids[i]);
 
-		if (pid == 0 || (renews && session_has_stakes(i)))
+		if (pid == 0 ||
+			(renews && (session_has_stakes(i) || member_session_writes(i))))
 			continue;
 		if (kill(pid, SIGTERM) == 0)
 			cause = serving;

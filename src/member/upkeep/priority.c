@@ -1,15 +1,18 @@
 /*-------------------------------------------------------------------------
  *
  * priority.c
- *	  Lets the workers go before new sessions if processor time is limited.
+ *	  Lets the workers go before new sessions within the server's control group.
  *
  * A login costs milliseconds before any code of an extension runs.  On a
  * fraction of a core, fifty at once keep the raft worker from its heartbeats,
- * and the member loses its leadership and its clients' leases.
+ * and the member loses its leadership and its clients' leases.  Fifty busy
+ * sessions do the same.  A limit can leave the server so little, and so can
+ * other programs.
  *
  * Only root may raise a priority.  So the postmaster's is lowered once the
- * workers run, and its later children inherit that.  Without a limit this is
- * not done, because the sessions would then give way to other programs too.
+ * workers run, and its later children inherit that.  This is done only if the
+ * kernel gives processor time to the server's group as a whole.  Otherwise the
+ * sessions would give way to other programs too.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -20,8 +23,8 @@
  */
 #include "postgres.h"
 
-#include <ctype.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "storage/fd.h"
 
@@ -34,40 +37,12 @@
 /* A process then gets a ninth of a worker's time */
 #define NICENESS				10
 
-/* A file with a quota begins with "max" or "-1" if there is none */
+/*
+ * A line is "ID:CONTROLLERS:GROUP".  Version 2 names no controllers, and gives
+ * a weight to each group that has the processor's, except the machine's root.
+ */
 static bool
-names_quota(const char *root, const char *group, const char *name)
-{
-	char		path[MAXPGPATH];
-	FILE	   *file;
-	bool		is_number;
-
-	snprintf(path, sizeof(path), "%s%s/%s", root, group, name);
-	if ((file = AllocateFile(path, "r")) == NULL)
-		return false;
-	is_number = isdigit(fgetc(file));
-	FreeFile(file);
-	return is_number;
-}
-
-/* Of this group or one above it.  A container may see only the topmost. */
-static bool
-has_quota(const char *root, char *group, const char *name)
-{
-	char	   *slash;
-
-	while (!names_quota(root, group, name))
-	{
-		if ((slash = strrchr(group, '/')) == NULL)
-			return false;
-		*slash = '\0';
-	}
-	return true;
-}
-
-/* A line is "ID:CONTROLLERS:GROUP"; version 2 names no controllers */
-static bool
-line_has_quota(char *line)
+line_names_group(char *line)
 {
 	char	   *controllers;
 
@@ -77,28 +52,33 @@ line_has_quota(char *line)
 		return false;
 	line[strcspn(line, "\n")] = '\0';
 	if (controllers[0] == '\0')
-		return has_quota(CGROUP_ROOT, line, "cpu.max");
+	{
+		char		weight[MAXPGPATH];
+
+		snprintf(weight, sizeof(weight), CGROUP_ROOT "%s/cpu.weight", line);
+		return access(weight, F_OK) == 0;
+	}
 	while (controllers != NULL)
 	{
 		if (strcmp(strsep(&controllers, ","), "cpu") == 0)
-			return has_quota(CGROUP_ROOT "/cpu", line, "cpu.cfs_quota_us");
+			return strcmp(line, "/") != 0;
 	}
 	return false;
 }
 
 static bool
-time_is_limited(void)
+is_scheduled_as_group(void)
 {
 	FILE	   *file = AllocateFile("/proc/self/cgroup", "r");
 	char		line[MAXPGPATH];
-	bool		is_limited = false;
+	bool		is_group = false;
 
 	if (file == NULL)
 		return false;
-	while (!is_limited && fgets(line, sizeof(line), file) != NULL)
-		is_limited = line_has_quota(line);
+	while (!is_group && fgets(line, sizeof(line), file) != NULL)
+		is_group = line_names_group(line);
 	FreeFile(file);
-	return is_limited;
+	return is_group;
 }
 
 /* A proxy has none of them, so an application's own server stays as it is */
@@ -110,7 +90,7 @@ workers_run(void)
 		(member_shared->caller_procno >= 0 || !settings_want_gateway());
 }
 
-/* A limit can be set while the server runs */
+/* A group gets the controller when a limit is set, also while the server runs */
 void
 priority_look(void)
 {
@@ -121,7 +101,7 @@ priority_look(void)
 		!clock_exceeds(looked_at, clock_now(), RECHECK_MS))
 		return;
 	looked_at = clock_now();
-	if (!time_is_limited())
+	if (!is_scheduled_as_group())
 		return;
 	is_lowered = true;
 	if (setpriority(PRIO_PROCESS, PostmasterPid,

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * priority.h
- *	  Lets the workers go before new sessions if processor time is limited.
+ *	  Lets the workers go before new sessions within the server's control group.
  *
  * Copyright (c) 2026, pg_quorum developers
  *

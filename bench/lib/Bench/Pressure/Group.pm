@@ -12,7 +12,7 @@ use warnings;
 use Bench::Common qw(file_content write_file wait_until);
 use File::Basename 'dirname';
 use File::Temp 'tempdir';
-use List::Util qw(first sum0);
+use List::Util qw(any first sum0);
 
 use constant TOP => '/sys/fs/cgroup';
 
@@ -40,6 +40,14 @@ sub obstacle
 	my ($controller) = @_;
 	return if eval { __PACKAGE__->new('trial', controller => $controller); remove_all(); 1 };
 	return $@ =~ s/\n//r;
+}
+
+# Does the kernel give processor time to the group of this process as a whole?
+sub is_in_group
+{
+	my %own = file_content('/proc/self/cgroup') =~ /^\d+:([^:]*):(.*)$/mg;
+	return -e TOP . "$own{''}/cpu.weight" if $is_unified;
+	return any { /\bcpu\b/ && $own{$_} ne '/' } keys %own;
 }
 
 # The folder in which a new group gets this controller.  In version 2, a group that has processes

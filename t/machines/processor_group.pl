@@ -1,4 +1,5 @@
-# Under a limit of processor time, new sessions give way to the workers.  Otherwise nothing changes.
+# In a control group for processor time, new sessions give way to the workers.  Elsewhere they do not,
+# since they would give way to other programs too.
 #
 # Tier: all
 # Needs: hosts
@@ -6,23 +7,20 @@
 # Copyright (c) 2026, pg_quorum developers
 #
 # IDENTIFICATION
-#   t/machines/processor_limit.pl
+#   t/machines/processor_group.pl
 
 use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib", "$FindBin::RealBin/../../bench/lib";
 use Bench::Pressure::Group;
-use Bench::Pressure::Side;
+use Bench::Pressure::Host;
 use Hosts;
 use Test::More;
 use Timeout 'eventually';
 
 my $obstacle = Hosts::obstacle() // Bench::Pressure::Group::obstacle('cpu');
 plan(skip_all => $obstacle) if $obstacle;
-
-my $side = Bench::Pressure::Side->start(Hosts->new, 'pg_quorum', { controller => 'cpu' });
-my ($limited, $free) = $side->cluster->hosts;
 
 # How much nicer a new session is than the raft worker.  With options, no session is kept.
 sub lowered_by
@@ -35,8 +33,15 @@ sub lowered_by
 		FROM pg_stat_activity WHERE backend_type ~ '^pg_quorum raft'", options => []);
 }
 
-is(lowered_by($limited), 0, 'without a limit, a session is like a worker');
-$limited->group->limit_cores(0.5);
-eventually('with one, it gives way', sub { lowered_by($limited) == 10 });
-is(lowered_by($free), 0, 'but not on another member');
+my $bed = Hosts->new;
+my $grouped = $bed->add('n1', class => 'Bench::Pressure::Host', group => { controller => 'cpu' });
+my $plain = $bed->add('n2');
+$_->create for $grouped, $plain;
+
+eventually('in a group without a limit, a session gives way', sub { lowered_by($grouped) == 10 });
+SKIP:
+{
+	skip('this test runs in a group itself', 1) if Bench::Pressure::Group::is_in_group();
+	is(lowered_by($plain), 0, 'elsewhere it is like a worker');
+}
 done_testing();
