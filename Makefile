@@ -180,7 +180,7 @@ INSPECT = build/pg_quorum_inspect
 INSPECT_OWN = $(wildcard src/inspect/*.c)
 INSPECT_OBJS = $(patsubst %.c,build/inspect/%.o,$(INSPECT_OWN) $(PROTO_C) \
 	$(addprefix src/,backup/load.c bolt/page.c bolt/reader.c migration/backups/backups.c \
-	store/auth/bcrypt.c store/auth/password.c store/copy/copy.c util/pbmem.c))
+	store/auth/bcrypt.c store/auth/password.c store/copy/copy.c store/provenance/block.c util/pbmem.c))
 INSPECT_CFLAGS = $(filter-out -fsanitize% --coverage,$(CFLAGS)) -ffunction-sections -fdata-sections
 build/inspect/%.o: %.c build/flags | $(PROTO_H)
 	@$(MKDIR_P) $(@D)

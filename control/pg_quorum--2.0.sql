@@ -1003,6 +1003,214 @@ COMMENT ON FUNCTION quorum.revision IS 'current revision of the store';
 GRANT EXECUTE ON FUNCTION quorum.revision
 TO quorum_reader, quorum_writer, quorum_admin;
 
+CREATE FUNCTION quorum.revision_at(
+	at timestamptz,
+	serializable boolean DEFAULT false
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_revision_at'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 500;
+COMMENT ON FUNCTION quorum.revision_at(timestamptz, boolean)
+IS 'revision that the store had at a time';
+GRANT EXECUTE ON FUNCTION quorum.revision_at(timestamptz, boolean)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE TYPE quorum.audited_event AS (
+	changed_at timestamptz,
+	author text,
+	type text,
+	key text,
+	value text,
+	create_revision bigint,
+	mod_revision bigint,
+	version bigint,
+	lease bigint,
+	prev_value text
+);
+COMMENT ON TYPE quorum.audited_event IS 'a change of a key with its time and author, as text';
+REVOKE ALL ON TYPE quorum.audited_event FROM PUBLIC;
+GRANT USAGE ON TYPE quorum.audited_event
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE TYPE quorum.audited_kv AS (
+	changed_at timestamptz,
+	author text,
+	key text,
+	value text,
+	create_revision bigint,
+	mod_revision bigint,
+	version bigint,
+	lease bigint
+);
+COMMENT ON TYPE quorum.audited_kv IS 'a key with the time and author of its last change, as text';
+REVOKE ALL ON TYPE quorum.audited_kv FROM PUBLIC;
+GRANT USAGE ON TYPE quorum.audited_kv
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.audit(
+	key text,
+	range_end text DEFAULT NULL,
+	prefix boolean DEFAULT false,
+	since bigint DEFAULT 0,
+	until bigint DEFAULT 0,
+	max_rows bigint DEFAULT 0,
+	serializable boolean DEFAULT false
+)
+RETURNS SETOF quorum.audited_event
+AS 'MODULE_PATHNAME', 'quorum_audit_text'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION quorum.audit(text, text, boolean, bigint, bigint, bigint, boolean)
+IS 'the history of keys, with times and authors';
+GRANT EXECUTE ON FUNCTION quorum.audit(text, text, boolean, bigint, bigint, bigint, boolean)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.blame(
+	key text,
+	range_end text DEFAULT NULL,
+	prefix boolean DEFAULT false,
+	revision bigint DEFAULT 0,
+	max_rows bigint DEFAULT 0,
+	serializable boolean DEFAULT false
+)
+RETURNS SETOF quorum.audited_kv
+AS 'MODULE_PATHNAME', 'quorum_blame_text'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION quorum.blame(text, text, boolean, bigint, bigint, boolean)
+IS 'keys, and when and by whom each was last changed';
+GRANT EXECUTE ON FUNCTION quorum.blame(text, text, boolean, bigint, bigint, boolean)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.diff(
+	prefix text,
+	revision bigint DEFAULT NULL,
+	source refcursor DEFAULT NULL,
+	as_of bigint DEFAULT 0
+)
+RETURNS TABLE (
+	type text,
+	key text,
+	value text,
+	prev_value text
+)
+AS 'MODULE_PATHNAME', 'quorum_diff_text'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION quorum.diff(text, bigint, refcursor, bigint)
+IS 'the changes that revert() would make';
+GRANT EXECUTE ON FUNCTION quorum.diff(text, bigint, refcursor, bigint)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.revert(
+	prefix text,
+	revision bigint DEFAULT NULL,
+	source refcursor DEFAULT NULL,
+	as_of bigint DEFAULT 0
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_revert'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.revert(text, bigint, refcursor, bigint)
+IS 'take the keys of a prefix back to an earlier state, in one revision';
+GRANT EXECUTE ON FUNCTION quorum.revert(text, bigint, refcursor, bigint)
+TO quorum_writer, quorum_admin;
+
+CREATE TYPE quorum.audited_event_bytes AS (
+	changed_at timestamptz,
+	author text,
+	type text,
+	key bytea,
+	value bytea,
+	create_revision bigint,
+	mod_revision bigint,
+	version bigint,
+	lease bigint,
+	prev_value bytea
+);
+COMMENT ON TYPE quorum.audited_event_bytes IS 'a change of a key with its time and author, as bytea';
+REVOKE ALL ON TYPE quorum.audited_event_bytes FROM PUBLIC;
+GRANT USAGE ON TYPE quorum.audited_event_bytes
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE TYPE quorum.audited_kv_bytes AS (
+	changed_at timestamptz,
+	author text,
+	key bytea,
+	value bytea,
+	create_revision bigint,
+	mod_revision bigint,
+	version bigint,
+	lease bigint
+);
+COMMENT ON TYPE quorum.audited_kv_bytes IS 'a key with the time and author of its last change, as bytea';
+REVOKE ALL ON TYPE quorum.audited_kv_bytes FROM PUBLIC;
+GRANT USAGE ON TYPE quorum.audited_kv_bytes
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.audit(
+	key bytea,
+	range_end bytea DEFAULT NULL,
+	prefix boolean DEFAULT false,
+	since bigint DEFAULT 0,
+	until bigint DEFAULT 0,
+	max_rows bigint DEFAULT 0,
+	serializable boolean DEFAULT false
+)
+RETURNS SETOF quorum.audited_event_bytes
+AS 'MODULE_PATHNAME', 'quorum_audit_bytea'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION quorum.audit(bytea, bytea, boolean, bigint, bigint, bigint, boolean)
+IS 'the history of keys, with times and authors';
+GRANT EXECUTE ON FUNCTION quorum.audit(bytea, bytea, boolean, bigint, bigint, bigint, boolean)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.blame(
+	key bytea,
+	range_end bytea DEFAULT NULL,
+	prefix boolean DEFAULT false,
+	revision bigint DEFAULT 0,
+	max_rows bigint DEFAULT 0,
+	serializable boolean DEFAULT false
+)
+RETURNS SETOF quorum.audited_kv_bytes
+AS 'MODULE_PATHNAME', 'quorum_blame_bytea'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION quorum.blame(bytea, bytea, boolean, bigint, bigint, boolean)
+IS 'keys, and when and by whom each was last changed';
+GRANT EXECUTE ON FUNCTION quorum.blame(bytea, bytea, boolean, bigint, bigint, boolean)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.diff(
+	prefix bytea,
+	revision bigint DEFAULT NULL,
+	source refcursor DEFAULT NULL,
+	as_of bigint DEFAULT 0
+)
+RETURNS TABLE (
+	type text,
+	key bytea,
+	value bytea,
+	prev_value bytea
+)
+AS 'MODULE_PATHNAME', 'quorum_diff_bytea'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
+COMMENT ON FUNCTION quorum.diff(bytea, bigint, refcursor, bigint)
+IS 'the changes that revert() would make';
+GRANT EXECUTE ON FUNCTION quorum.diff(bytea, bigint, refcursor, bigint)
+TO quorum_reader, quorum_writer, quorum_admin;
+
+CREATE FUNCTION quorum.revert(
+	prefix bytea,
+	revision bigint DEFAULT NULL,
+	source refcursor DEFAULT NULL,
+	as_of bigint DEFAULT 0
+)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'quorum_revert'
+LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000;
+COMMENT ON FUNCTION quorum.revert(bytea, bigint, refcursor, bigint)
+IS 'take the keys of a prefix back to an earlier state, in one revision';
+GRANT EXECUTE ON FUNCTION quorum.revert(bytea, bigint, refcursor, bigint)
+TO quorum_writer, quorum_admin;
+
 CREATE FUNCTION quorum.last_commit_revision()
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'quorum_last_commit_revision'

@@ -528,6 +528,7 @@ etcd_dir_next(EtcdDir *dir, const char **wrong)
 		request->planned_revision = self->planned;
 	quorum__command__init(command);
 	command->internal = true;
+	command->author = "(restore)";
 	command->op_case = QUORUM__COMMAND__OP_IMPORT;
 	command->import = request;
 	return command;

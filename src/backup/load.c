@@ -64,6 +64,7 @@ typedef enum LoadPhase
 	LOAD_USER_MAP,
 	LOAD_LEASES,
 	LOAD_REQUESTS,
+	LOAD_PROVENANCE,
 	LOAD_KEYS,
 	LOAD_TRAILER
 } LoadPhase;
@@ -81,6 +82,7 @@ struct Load
 	bool		have_item;
 	BoltItem	item;
 	bool		may_lack_passwords;
+	bool		has_provenance; /* of all its revisions */
 	List	   *lost_passwords; /* names of users */
 	List	   *requests;		/* packed commands, ProtobufCBinaryData * */
 	int			next_request;
@@ -570,6 +572,27 @@ add_lease(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 	return NULL;
 }
 
+static const char *
+add_provenance(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
+{
+	chunk->provenance[chunk->n_provenance++] =
+		bytes_copy(item->value, item->value_len);
+	return NULL;
+}
+
+/*
+ * If etcd has gone on with a file of ours, its revisions have no times.  The
+ * last revision with a time would be taken for the state at any later time.
+ */
+static bool
+has_provenance(Load *load, int64 revision)
+{
+	Label		label;
+
+	(void) load_label(load, &label);
+	return label.revision == revision && load_count_requests(load) == 0;
+}
+
 /*
  * "etcdutl snapshot restore --bump-revision" adds an item without a key, so that
  * the revision is used.  The header takes it into account.
@@ -707,15 +730,18 @@ load_next(Load *load, Quorum__CopyChunk *chunk)
 	{
 		load->may_lack_passwords = migrate_may_lack_passwords(load->reader);
 		wrong = fill_header(load, chunk);
+		load->has_provenance = wrong == NULL &&
+			has_provenance(load, chunk->header->revision);
 		load->phase++;
 		return wrong != NULL ? wrong : bolt_reader_wrong(load->reader);
 	}
 	chunk->auth = palloc(CHUNK_ITEMS * sizeof(void *));
 	chunk->leases = palloc(CHUNK_ITEMS * sizeof(void *));
+	chunk->provenance = palloc(CHUNK_ITEMS * sizeof(ProtobufCBinaryData));
 	chunk->keys = palloc(CHUNK_ITEMS * sizeof(void *));
 	while (wrong == NULL && chunk->trailer == NULL &&
 		   chunk->n_auth + chunk->n_leases + chunk->n_requests +
-		   chunk->n_keys == 0)
+		   chunk->n_provenance + chunk->n_keys == 0)
 	{
 		CHECK_FOR_INTERRUPTS();
 		switch (load->phase)
@@ -734,6 +760,12 @@ load_next(Load *load, Quorum__CopyChunk *chunk)
 				break;
 			case LOAD_REQUESTS:
 				fill_requests(load, chunk);
+				break;
+			case LOAD_PROVENANCE:
+				if (load->has_provenance)
+					wrong = fill(load, chunk, BUCKET_PROVENANCE, add_provenance);
+				else
+					load->phase++;
 				break;
 			case LOAD_KEYS:
 				wrong = fill(load, chunk, BUCKET_KEY, add_key);

@@ -57,6 +57,7 @@
 #include "store/policy.h"
 #include "store/mvcc/values.h"
 #include "store/mvcc/versions.h"
+#include "store/provenance/reader.h"
 #include "store/read/meta.h"
 
 /* A step ends after this many bytes of output */
@@ -115,12 +116,14 @@ enum
 	IN_MEMBERS,
 	IN_REMOVED,
 	IN_META,
+	IN_PROVENANCE,				/* not in memory */
 	BUCKETS
 };
 
 static const char *const bucket_names[BUCKETS] = {
 	BUCKET_ALARM, BUCKET_AUTH, BUCKET_ROLES, BUCKET_USERS, BUCKET_CLUSTER,
-	BUCKET_KEY, BUCKET_LEASE, BUCKET_MEMBERS, BUCKET_REMOVED, BUCKET_META
+	BUCKET_KEY, BUCKET_LEASE, BUCKET_MEMBERS, BUCKET_REMOVED, BUCKET_META,
+	BUCKET_PROVENANCE
 };
 
 struct Save
@@ -152,6 +155,7 @@ struct Save
 	int			bucket;			/* the current one */
 	bool		begun;			/* has it begun? */
 	uint64		next_lease;		/* id */
+	int64		next_revision;	/* of the times and authors */
 
 	/* the current step */
 	ClockTime	deadline;
@@ -771,6 +775,28 @@ put_lease(const StoreLease *lease, void *arg)
 	return true;
 }
 
+/* Returns true after the last block */
+static bool
+put_provenance(Save *save, Relation tree)
+{
+	ProvenanceReader *reader = provenance_begin(save->meta);
+	ProvenanceBlock *block = palloc(sizeof(ProvenanceBlock));
+
+	while (provenance_next_block(reader, tree, &save->next_revision, block))
+	{
+		if (block->nrecords > 0)
+		{
+			uint64		first = pg_hton64((uint64) block->records[0].revision);
+
+			bolt_writer_put(save->writer, &first, sizeof(first), block->bytes,
+							block->len);
+		}
+		if (step_is_over(save))
+			return false;
+	}
+	return true;
+}
+
 static void
 put_small(Save *save, const SmallBucket *small)
 {
@@ -800,6 +826,8 @@ put_some(Save *save, Relation tree)
 		else if (save->bucket == IN_LEASE)
 			done = store_scan_leases_at(tree, save->meta->applied_index,
 										save->next_lease, put_lease, save);
+		else if (save->bucket == IN_PROVENANCE)
+			done = put_provenance(save, tree);
 		else
 			put_small(save, &save->small[save->bucket]);
 		if (!done)
@@ -831,6 +859,7 @@ begin_database(Save *save, bool write)
 									 save);
 	save->bucket = 0;
 	save->next_lease = 0;
+	save->next_revision = 0;
 	MemoryContextSwitchTo(old_context);
 }
 

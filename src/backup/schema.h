@@ -45,6 +45,12 @@
 #define BUCKET_REMOVED			"members_removed"
 #define BUCKET_META				"meta"
 
+/*
+ * etcd ignores this one.  It has the blocks of src/store/provenance, each under
+ * the number of its first revision.
+ */
+#define BUCKET_PROVENANCE		"pg_quorum.provenance"
+
 #define KEY_AUTH_ENABLED		"authEnabled"
 #define KEY_AUTH_REVISION		"authRevision"
 #define KEY_CLUSTER_VERSION		"clusterVersion"

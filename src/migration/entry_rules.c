@@ -23,6 +23,7 @@
 #define UP_TO_VERSION_3 \
 	.ignores_capacities = true, \
 	.lacks_long_numbers = true, \
+	.lacks_provenance = true, \
 	.ignores_sequential = true
 
 #define UP_TO_VERSION_2 \

@@ -30,6 +30,7 @@ typedef struct EntryRules
 	bool		lacks_long_numbers; /* of sequential keys: just the revision */
 	bool		ignores_sequential; /* the field of Command */
 	bool		ignores_capacities; /* of the other keys in a lock's queue */
+	bool		lacks_provenance;	/* the times and authors of revisions */
 } EntryRules;
 
 /* The rules for the entry that follows this state of the store */

@@ -35,13 +35,13 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "member/requests/author.h"
 #include "proxy/internal.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "util/compat.h"
 #include "util/reason.h"
 
-static char *setting_caller = "";
 static char *setting_inner_prefix = "";
 
 /* Only sessions that log in as a proxy pay for the hooks */
@@ -100,11 +100,11 @@ check_caller(char **value, void **extra, GucSource source)
 static void
 name_caller(ErrorData *error)
 {
-	if (setting_caller[0] != '\0')
+	if (setting_proxy_caller[0] != '\0')
 		error->context = psprintf("%s%scall through a proxy by %s",
 								  error->context != NULL ? error->context : "",
 								  error->context != NULL ? "\n" : "",
-								  setting_caller);
+								  setting_proxy_caller);
 	if (next_log != NULL)
 		next_log(error);
 }
@@ -205,7 +205,7 @@ proxy_client_install(void)
 	DefineCustomStringVariable(PROXY_CALLER_SETTING,
 							   "Names the role, the database and the application that call a proxy.",
 							   "For internal use.",
-							   &setting_caller, "", PGC_USERSET, flags,
+							   &setting_proxy_caller, "", PGC_USERSET, flags,
 							   check_caller, NULL, NULL);
 	DefineCustomStringVariable(PROXY_PREFIX_SETTING,
 							   "Sets the prefix of a proxy's session, below that of its login.",

@@ -42,6 +42,8 @@
 #include "store/leases/leased_key.h"
 #include "util/pbmem.h"
 #include "store/policy_apply.h"
+#include "store/provenance/recorder.h"
+#include "store/stage.h"
 #include "store/store_int.h"
 
 /*
@@ -87,6 +89,7 @@ lease_exists(Store *store, int64 lease)
 void
 store_add_version(Store *store, KeyVersion *version)
 {
+	stage_yield(store, store_next_revision(store));
 	if (version->tombstone)
 	{
 		if (store->key_gone != NULL)
@@ -554,7 +557,10 @@ static void
 end_command(Store *store)
 {
 	if (store->sub > 0)
+	{
 		store->meta->revision = store_next_revision(store);
+		recorder_note(store, store->meta->revision);
+	}
 	Assert(store->view.latest == store->meta->revision);
 	store->view.current = store->meta->revision;
 	store->view.compacted = store->meta->compacted_revision;
@@ -641,6 +647,8 @@ apply_command(Store *store, uint64 index, const Quorum__Command *command,
 		case QUORUM__COMMAND__OP_DELETE_RANGE:
 			return apply_delete_range(store, command->delete_range, result);
 		case QUORUM__COMMAND__OP_TXN:
+			if (unlikely(command->part != NULL))
+				return apply_txn_part(store, command, result);
 			if (command->n_sequential > 0 &&
 				!entry_rules(store->meta)->ignores_sequential)
 				return apply_sequential_txn(store, command, result);
@@ -802,6 +810,7 @@ store_apply(Store *store, uint64 index, uint64 term,
 	advance(store, index, term);
 	store->sub = 0;
 	store->skipped = 0;
+	recorder_begin_entry(store, command);
 	result_space_init(&store->result, CurrentMemoryContext);
 	if (want_result)
 	{
@@ -817,6 +826,7 @@ store_apply(Store *store, uint64 index, uint64 term,
 
 	Assert(error == STORE_OK || store->sub == 0);
 	end_command(store);
+	recorder_end_entry(store);
 
 	if (answer != NULL)
 	{
@@ -934,6 +944,7 @@ store_skip_revisions(Store *store, int64 count)
 {
 	Quorum__StoreMeta *meta = store->meta;
 
+	stage_yield(store, meta->revision + count);
 	meta->compacted_revision = meta->revision += count;
 	store->view.latest = store->view.current = meta->revision;
 	store->view.compacted = meta->revision;

@@ -15,6 +15,7 @@
 #include "utils/memutils.h"
 
 #include "store/auth/auth.h"
+#include "store/provenance/recorder.h"
 #include "store/read/meta.h"
 #include "util/pbmem.h"
 #include "store/upkeep/census.h"
@@ -212,6 +213,7 @@ store_open(Relation tree)
 	MemoryContextSwitchTo(store->scratch);
 	store_purge_unpublished(store, tree);
 	lease_purge_unpublished(store, tree);
+	recorder_open(store, tree);
 	store->auth = auth_load(store, tree);
 
 	MemoryContextSwitchTo(old_context);

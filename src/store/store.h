@@ -51,6 +51,10 @@
 /* From this one on, they know AuthClose, and users that follow a login. */
 #define APPLICATION_CLUSTER_VERSION		4
 
+/* From this one on, they know TxnPart.  Its gap is at most so large. */
+#define STAGE_CLUSTER_VERSION			4
+#define STORE_MAX_STAGE_GAP				100000000
+
 /*
  * Maximum length of a key, in bytes.  The tree must take it with a lease id
  * before it and a zero byte after it.
@@ -138,7 +142,10 @@ typedef enum StoreError
 	/* counters */
 	STORE_NOT_A_NUMBER = 45,
 	STORE_NUMBER_OUT_OF_RANGE = 46,
-	/* keys with a lease of their own: another create revision than expected */
+	/*
+	 * keys with a lease of their own: another create revision than expected;
+	 * the part of a transaction: its stage is gone
+	 */
 	STORE_CONDITION_FAILED = 47,
 	/* users, continued: the command would part a user from its login */
 	STORE_FOLLOWS_LOGIN = 48,
@@ -158,7 +165,8 @@ typedef enum StoreError
 	STORE_DONE_RESULT_TOO_LARGE = 81,
 	STORE_TXN_TOO_LONG = 82,	/* its compares concern too many keys */
 	STORE_REPLACED = 83,		/* the whole store, while it was read */
-	STORE_GUARD_FAILED = 84		/* Command.guard */
+	STORE_GUARD_FAILED = 84,	/* Command.guard */
+	STORE_STAGE_BUSY = 85		/* the parts of another transaction are coming */
 } StoreError;
 
 /*

@@ -39,6 +39,8 @@ typedef struct MemberEdit
 typedef struct Compaction Compaction;
 typedef struct IndexWork IndexWork;
 typedef struct LeaseEdits LeaseEdits;
+typedef struct Recorder Recorder;
+typedef struct Sweep Sweep;
 struct AuthState;
 
 struct Store
@@ -89,6 +91,8 @@ struct Store
 	int64		new_deletions;
 
 	struct Census *census;		/* upkeep/census.c; NULL in a trial */
+	Recorder   *recorder;		/* provenance/recorder.c; NULL in a trial */
+	Sweep	   *sweep;			/* provenance/sweep.c; NULL if none is running */
 	Compaction *compaction;		/* compact.c; NULL if none is running */
 	StoreHistoryNeeded history_needed;	/* may be NULL */
 	bool		lease_garbage;	/* there may be leases to clean up after */
@@ -154,6 +158,8 @@ extern void store_write_upkeep(Store *store, Relation tree,
 							   const TreeChange *changes, int n);
 extern int	sort_removals(TreeChange *changes, int n);
 extern void remove_items(StoreView *view, const TreeChange *changes, int n);
+extern bool store_purge_some(StoreView *view, StorePosition from,
+							 StorePosition end);
 extern void store_purge_unpublished(Store *store, Relation tree);
 
 /* members.c */

@@ -27,6 +27,7 @@
 #include "store/copy/import.h"
 #include "store/leases/leased_key.h"
 #include "store/policy.h"
+#include "store/stage.h"
 #include "store/mvcc/txn.h"
 
 typedef struct TxnLimits
@@ -243,6 +244,9 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 									limits.max_bound);
 			break;
 		case QUORUM__COMMAND__OP_TXN:
+			/* the sender has cut the parts, and a part may have the longest value */
+			if (command->part != NULL)
+				max_bytes = max_ops = 0;
 			if (max_ops > 0)
 			{
 				limits.parts_left = MAX_TXN_PARTS(max_ops);
@@ -255,6 +259,8 @@ validate(StoreView *view, const Quorum__Command *command, uint64 max_bytes,
 			if (error == STORE_OK && command->n_sequential > 0 &&
 				!rules->ignores_sequential)
 				error = validate_sequential_txn(command, rules);
+			if (error == STORE_OK && command->part != NULL)
+				error = validate_txn_part(command);
 			break;
 		case QUORUM__COMMAND__OP_INCREMENT:
 			error = validate_key(&command->increment->key, max_key);

@@ -29,7 +29,9 @@
 #include "store/auth/auth.h"
 #include "store/copy/import.h"
 #include "store/policy_apply.h"
+#include "store/mvcc/changes.h"
 #include "store/mvcc/values.h"
+#include "store/provenance/recorder.h"
 
 /* Write the collected changes, and the meta if it is given */
 static void
@@ -165,12 +167,14 @@ store_write(Store *store, bool finish)
 		auth_write(store, AUTH_ROLES, &slice);
 	}
 	lease_write_attachments(&slice);
+	if (finish)
+		auth_write(store, AUTH_USERS, &slice);
+	recorder_write(store, &slice);
 
 	if (finish)
 	{
 		char		meta[TREE_MAX_META_BYTES];
 
-		auth_write(store, AUTH_USERS, &slice);
 		auth_write(store, AUTH_MAP, &slice);
 		flush_slice(&slice, meta, meta_encode(store->meta, meta));
 		auth_written(store);
@@ -183,6 +187,7 @@ store_write(Store *store, bool finish)
 	else
 		flush_slice(&slice, NULL, 0);
 
+	recorder_written(store);
 	overlay_reset(overlay);
 	dead_keys_reset(store->view.dead_keys);
 	lease_edits_reset(store->lease_edits);
@@ -240,72 +245,63 @@ remove_items(StoreView *view, const TreeChange *changes, int n)
 	}
 }
 
-/* Remove the versions of a set that are above a revision */
-static void
-purge_above(Relation tree, KeySet set, int64 revision)
+/*
+ * store_purge_some
+ *		Remove the first of the changes from one position to before another.
+ *		Returns false if there was none.
+ */
+bool
+store_purge_some(StoreView *view, StorePosition from, StorePosition end)
 {
-	uint8		index_space = space_in_set(SPACE_REVISION, set);
-	StoreView	view;
-	MemoryContext context;
-	MemoryContext old_context;
-	int			n;
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext,
+												  "quorum purge",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old_context = MemoryContextSwitchTo(context);
+	TreeChange *versions = palloc(STORE_WRITE_SLICE * sizeof(TreeChange) *
+								  (1 + VALUE_MAX_PIECES));
+	TreeChange *indexes = palloc0(STORE_WRITE_SLICE * sizeof(TreeChange));
+	ChangeScan	changes;
+	KeyVersion	version;
+	int			nversions = 0;
+	int			n = 0;
 
-	memset(&view, 0, sizeof(view));
-	view.tree = tree;
-	context = AllocSetContextCreate(CurrentMemoryContext, "quorum purge",
-									ALLOCSET_DEFAULT_SIZES);
-	old_context = MemoryContextSwitchTo(context);
-
-	do
+	changes_begin(&changes, view->tree, view->set, from, end);
+	while (n < STORE_WRITE_SLICE && changes_next(&changes, &version))
 	{
-		TreeScan   *scan = tree_scan_begin(tree, TREE_MAIN);
-		TreeChange *versions = palloc(STORE_WRITE_SLICE * sizeof(TreeChange) *
-									  (1 + VALUE_MAX_PIECES));
-		int			nversions = 0;
-		TreeChange *indexes = palloc(STORE_WRITE_SLICE * sizeof(TreeChange));
-		TreeKey		seek_key;
-		TreeItem	item;
+		char	   *key = palloc(version.key_len);
 
-		number_tree_key(&seek_key, index_space, revision + 1, 0);
-		tree_seek(scan, &seek_key);
-		n = 0;
-		while (n < STORE_WRITE_SLICE && tree_next(scan, &item) &&
-			   item.key.space == index_space)
-		{
-			KeyVersion	version;
-			char	   *key;
+		memcpy(key, version.key, version.key_len);
+		memset(&versions[nversions], 0, sizeof(TreeChange));
+		version_tree_key(&versions[nversions].key, view->set, key,
+						 version.key_len, version.revision, version.sub);
+		versions[nversions++].remove = true;
+		for (int piece = 0; piece < value_pieces(&version); piece++)
+			value_piece(&version, piece, &versions[nversions++]);
+		number_tree_key(&indexes[n].key, space_in_set(SPACE_REVISION, view->set),
+						version.revision, version.sub);
+		indexes[n++].remove = true;
+	}
+	changes_end(&changes);
 
-			if (item.value == NULL && !tree_scan_value(scan, &item))
-				break;
-			decode_index(&item, &version);
-			key = palloc(version.key_len);
-			memcpy(key, version.key, version.key_len);
-			memset(&versions[nversions], 0, sizeof(TreeChange));
-			version_tree_key(&versions[nversions].key, set, key,
-							 version.key_len, version.revision, version.sub);
-			versions[nversions++].remove = true;
-			for (int piece = 0; piece < value_pieces(&version); piece++)
-				value_piece(&version, piece, &versions[nversions++]);
-			memset(&indexes[n], 0, sizeof(TreeChange));
-			number_tree_key(&indexes[n].key, index_space, version.revision,
-							version.sub);
-			indexes[n].remove = true;
-			n++;
-		}
-		tree_scan_end(scan);
-
-		remove_items(&view, versions, sort_removals(versions, nversions));
-		remove_items(&view, indexes, n);
-		MemoryContextReset(context);
-	} while (n > 0);
-
+	remove_items(view, versions, sort_removals(versions, nversions));
+	remove_items(view, indexes, n);
 	MemoryContextSwitchTo(old_context);
 	MemoryContextDelete(context);
+	return n > 0;
+}
+
+static void
+purge(Relation tree, KeySet set, StorePosition from, StorePosition end)
+{
+	StoreView	view = {.tree = tree, .set = set};
+
+	while (store_purge_some(&view, from, end))
+		continue;
 }
 
 /*
  * store_purge_unpublished
- *		Remove everything above the published revision.
+ *		Remove everything above the published revision, except the stage.
  *
  * Applying the log again would write most of it again.  But the next entries
  * can be different ones, if an operator founds a new cluster on this member's
@@ -315,9 +311,18 @@ void
 store_purge_unpublished(Store *store, Relation tree)
 {
 	const Quorum__ImportState *import = store->meta->import;
+	const Quorum__Stage *stage = store->meta->stage;
+	StorePosition from = position_after(store->meta->revision);
+	StorePosition end = {PG_INT64_MAX, 0};
 
-	purge_above(tree, store->meta->key_set, store->meta->revision);
+	if (stage != NULL && stage->id != 0)
+	{
+		purge(tree, store->meta->key_set, from, (StorePosition) {stage->revision, 0});
+		from = (StorePosition) {stage->revision, stage->changes};
+	}
+	purge(tree, store->meta->key_set, from, end);
 	/* the batch may have ended an import, and gone on in its set */
 	if (import != NULL && import->key_set != 0)
-		purge_above(tree, import->key_set, import->revision + import->shift);
+		purge(tree, import->key_set,
+			  position_after(import->revision + import->shift), end);
 }

@@ -109,15 +109,18 @@ extern XLogRecPtr store_commit(Store *store);
  * writer: register a function that is called for each key that a command
  * deletes.  The call comes when the deletion is added to the batch; readers
  * see the deletion only after store_commit().  create_revision is that of the
- * deleted key, 0 if it is not known.  key is NULL if an import has replaced all
- * keys.  The function must not use the Store.  The registration lasts until
+ * deleted key, 0 if it is not known.  key is NULL if any keys may be gone, as
+ * after an import.  The function must not use the Store.  The registration lasts until
  * store_close().
  */
 typedef void (*StoreKeyGone) (const char *key, uint32 key_len,
 							  int64 create_revision, void *arg);
 extern void store_on_delete(Store *store, StoreKeyGone gone, void *arg);
 
-/* writer: the same for each put and deletion, but not for those of an import */
+/*
+ * writer: the same for each put and deletion, but not for those of an import.
+ * An empty key stands for changes of any keys.
+ */
 typedef void (*StoreKeyChanged) (const char *key, uint32 key_len,
 								 int64 revision);
 extern void store_on_change(Store *store, StoreKeyChanged changed);

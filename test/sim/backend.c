@@ -17,6 +17,7 @@
 
 #include "backend.h"
 #include "lockfree/parking.h"
+#include "member/requests/author.h"
 #include "member/shmem/usage.h"
 #include "server.h"
 
@@ -105,6 +106,12 @@ Application
 usage_of_session(void)
 {
 	return usage_find(sim_process_name());
+}
+
+char *
+session_author(void)
+{
+	return unconstify(char *, sim_process_name());
 }
 
 void

@@ -19,6 +19,7 @@ SIM_REPLACED_FILES = \
 	src/member/network/streams.c \
 	src/member/process/launcher.c \
 	src/member/reports/ages_file.c \
+	src/member/requests/author.c \
 	src/member/shmem/usage_session.c \
 	src/member/shmem/wakeup.c \
 	src/member/trust/certificates.c \

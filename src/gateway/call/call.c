@@ -155,6 +155,12 @@ call_client(const Call *call)
 	return stream_client(&server_call_of(call)->stream);
 }
 
+const char *
+call_peer_name(const Call *call)
+{
+	return stream_peer_name(&server_call_of(call)->stream);
+}
+
 void
 call_pause(Call *call)
 {

@@ -240,6 +240,9 @@ extern ClockTime call_connection_failed_at(const Call *call);
 /* The same for the address of the client, which may have other connections */
 extern const void *call_client(const Call *call);
 
+/* The common name of the client's certificate, or its address; NULL if it has gone */
+extern const char *call_peer_name(const Call *call);
+
 /* Stop and resume taking messages from the client (flow control) */
 extern void call_pause(Call *call);
 extern void call_resume(Call *call);

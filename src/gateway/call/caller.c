@@ -163,6 +163,8 @@ caller_name_command(const Call *call, Quorum__Command *command)
 	{
 		command->user = unconstify(char *, caller.user);
 		command->auth_revision = caller.auth_revision;
+		if (!enabled && call_peer_name(call) != NULL)
+			command->author = unconstify(char *, call_peer_name(call));
 	}
 	return error;
 }

@@ -290,6 +290,7 @@ conn_new(int fd, TlsUse tls, Purpose purpose,
 	conn->state = CONN_UNKNOWN;
 	conn->purpose = purpose;
 	conn->host = client_host_of(address);
+	conn->host_text = client_host_text(&conn->host, conn->host_buffer);
 	conn->is_unix = address != NULL && address->ss_family == AF_UNIX;
 	conn->accepted_at = gateway_now;
 	conn->last_read = conn->progress_at = gateway_now;

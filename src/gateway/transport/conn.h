@@ -97,6 +97,8 @@ struct Conn
 	bool		within_share;	/* see conn_may_stay_busy() */
 	ClockTime	overloaded_until;	/* belongs to the handler */
 	ClientHost	host;
+	const char *host_text;
+	char		host_buffer[INET6_ADDRSTRLEN];
 	ClientAddress *address;		/* where the client connects from */
 	uint32		requests;		/* streams whose request has a complete head */
 	bool		idle;			/* in the two lists of conn_idle.c */

@@ -164,6 +164,15 @@ stream_peer_user(const Stream *stream)
 	return stream->conn->peer_user;
 }
 
+const char *
+stream_peer_name(const Stream *stream)
+{
+	if (stream->conn == NULL)
+		return NULL;
+	return stream->conn->peer_user != NULL ? stream->conn->peer_user :
+		stream->conn->host_text;
+}
+
 void
 stream_count_client(Stream *stream)
 {

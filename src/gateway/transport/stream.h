@@ -298,6 +298,9 @@ extern Purpose stream_purpose(const Stream *stream);
  */
 extern const char *stream_peer_user(const Stream *stream);
 
+/* That name, or else the client's address.  NULL if the client has gone. */
+extern const char *stream_peer_name(const Stream *stream);
+
 /*
  * Enter the connection in the table of clients.  One without a certificate gets
  * there with its first call, so that probes and Prometheus do not.

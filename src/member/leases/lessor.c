@@ -17,6 +17,7 @@
 
 #include "utils/memutils.h"
 
+#include "member/reports/time_of_day.h"
 #include "member/admission/window.h"
 #include "member/leases/lease_table.h"
 #include "member/leases/unchanged.h"
@@ -99,6 +100,7 @@ make_entry(Quorum__Command *command)
 	size_t		size;
 
 	command->internal = true;
+	command->time = time_of_day_agreed();
 	command->lease_index = worker->applied;
 	entry.data = pb_pack(&command->base, &size);
 	entry.size = size;
@@ -185,6 +187,7 @@ revocation_of(const Lease *lease)
 	Quorum__Command *command = palloc(sizeof(Quorum__Command));
 
 	quorum__command__init(command);
+	command->author = lease->state == LEASE_GIVEN_UP ? "(end of session)" : "(expiry)";
 	command->op_case = QUORUM__COMMAND__OP_LEASE_REVOKE;
 	command->lease_revoke = palloc(sizeof(Etcdserverpb__LeaseRevokeRequest));
 	etcdserverpb__lease_revoke_request__init(command->lease_revoke);

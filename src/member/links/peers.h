@@ -144,6 +144,7 @@ typedef struct Peer
 
 	/* how far its time of day is ahead of ours, in us (time_of_day.c) */
 	int64		time_ahead;
+	int64		time_offset;	/* and ahead of clock_now(); 0: not known */
 	ClockTime	time_differs_since; /* 0: the difference is small */
 
 	/* uses of tokens (token_uses.c) */

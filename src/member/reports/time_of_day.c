@@ -4,8 +4,9 @@
  *	  Comparing the members' time of day.
  *
  * Consensus, leases and timeouts do not depend on the time of day (clock.h).
- * But the tokens and certificates of clients expire by it.  So a member says in
- * its status if its time of day differs from that of the others.
+ * But the tokens and certificates of clients expire by it, and revisions have
+ * it.  So a member says in its status if its time of day differs from that of
+ * the others.
  *
  * Every batch contains the sender's time.  A leader hears from all members, and
  * compares its time with that of the majority.  A follower can only compare it
@@ -42,11 +43,51 @@ time_of_day_receive(uint64 from, const Quorum__PeerBatch *batch)
 
 	if (peer == NULL || batch->time_of_day == 0)
 		return;
+	peer->time_offset = (int64) batch->time_of_day - clock_now();
 	peer->time_ahead = (int64) batch->time_of_day - GetCurrentTimestamp();
 	if (peer->time_ahead < TOLERANCE && peer->time_ahead > -TOLERANCE)
 		peer->time_differs_since = 0;
 	else if (peer->time_differs_since == 0)
 		peer->time_differs_since = clock_now();
+}
+
+static int
+compare_times(const void *a, const void *b)
+{
+	TimestampTz x = *(const TimestampTz *) a;
+	TimestampTz y = *(const TimestampTz *) b;
+
+	return (x > y) - (x < y);
+}
+
+/*
+ * time_of_day_agreed() -- see time_of_day.h.
+ *
+ * The others' times run on with the monotonic clock, so a jump of ours shows at
+ * once.  Of two medians the earlier counts: a time that is too early is left
+ * behind, but one that is too late would stay with all later revisions.
+ */
+TimestampTz
+time_of_day_agreed(void)
+{
+	TimestampTz times[RAFT_MAX_PEERS + 1];
+	TimestampTz own = GetCurrentTimestamp();
+	ClockTime	now = clock_now();
+	int			close = 1;
+	int			n = 0;
+
+	times[n++] = own;
+	for (int i = 0; i < worker->npeers && n < (int) lengthof(times); i++)
+	{
+		if (worker->peers[i].time_offset == 0)
+			continue;
+		times[n] = now + worker->peers[i].time_offset;
+		close += llabs(times[n++] - own) < TOLERANCE;
+	}
+	if (likely(close > n / 2))
+		return own;
+	qsort(times, n, sizeof(TimestampTz), compare_times);
+	return times[(n - 1) / 2];
 }
 
 /*

@@ -26,6 +26,7 @@
 
 #include "member/process/sent_write.h"
 #include "util/fault.h"
+#include "member/requests/author.h"
 #include "member/requests/owner.h"
 #include "member/requests/space_refusal.h"
 #include "member/shmem/open_store.h"
@@ -554,10 +555,19 @@ member_execute(Quorum__Command *command)
 	return member_execute_permitted(command);
 }
 
+/* A command that names its role anyway need not have that name twice */
+static SlotRequest
+signed_command(Quorum__Command *command)
+{
+	if (command->author[0] == '\0' && strcmp(session_author(), command->role) != 0)
+		command->author = session_author();
+	return owner_command(command);
+}
+
 static SlotRequest
 session_command(Quorum__Command *command)
 {
-	SlotRequest request = owner_command(command);
+	SlotRequest request = signed_command(command);
 
 	request.head.application = usage_of_session();
 	request.head.connection = my_slot()->index + 1;
@@ -592,7 +602,7 @@ submit_detached(SlotRequest request)
 bool
 member_execute_detached(Quorum__Command *command)
 {
-	return submit_detached(owner_command(command));
+	return submit_detached(signed_command(command));
 }
 
 void

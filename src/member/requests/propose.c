@@ -17,15 +17,36 @@
 #include "postgres.h"
 
 #include "member/links/peers.h"
+#include "member/reports/time_of_day.h"
 #include "member/requests/generation.h"
 #include "member/requests/requests_int.h"
 #include "member/shmem/stats.h"
+#include "util/bytes.h"
 #include "util/fault.h"
 #include "util/pbmem.h"
 
 #define NOT_NOW					QUORUM__REFUSAL__REASON__NOT_NOW
 #define TOO_LARGE				QUORUM__REFUSAL__REASON__TOO_LARGE
 #define UNKNOWN_KIND			QUORUM__REFUSAL__REASON__UNKNOWN_KIND
+
+/* Command.time on the wire: its tag, and eight bytes with the lowest first */
+#define TIME_TAG				(62 << 3 | PROTOBUF_C_WIRE_TYPE_64BIT)
+#define TIME_BYTES				10
+
+/*
+ * Give a packed command its time.  protobuf merges concatenated messages into
+ * one.  Its own packing would look at all fields of a Command again.
+ */
+static size_t
+append_time(char *end)
+{
+	uint64		time = (uint64) time_of_day_agreed();
+
+	end += varint_put(end, TIME_TAG);
+	for (size_t i = 0; i < sizeof(time); i++)
+		end[i] = (char) (time >> (i * BITS_PER_BYTE));
+	return TIME_BYTES;
+}
 
 static struct raft_entry
 entry_of(const void *data, size_t len)
@@ -112,11 +133,12 @@ propose_slot(RequestSlot *slot, const struct raft_status *status)
 		slot_put_back(slot);
 		return;
 	}
-	copy = palloc(len + GENERATION_STAMP_BYTES);
+	copy = palloc(len + GENERATION_STAMP_BYTES + TIME_BYTES);
 	memcpy(copy, slot_bytes(&slot->request), len);
 	len += generation_stamp(slot, copy + len);
 	if (leader == NULL)
 	{
+		len += append_time(copy + len);
 		requests->entries[requests->nbatch] = entry_of(copy, len);
 		if (may_propose(&requests->entries[requests->nbatch], status->term,
 						status->last + requests->nbatch + 1, &reason))
@@ -175,12 +197,15 @@ bool
 requests_propose(Quorum__Command *command)
 {
 	size_t		size;
-	char	   *packed = pb_pack(&command->base, &size);
-	struct raft_entry entry = entry_of(packed, size);
+	char	   *packed;
+	struct raft_entry entry;
 	struct raft_status status;
 	Peer	   *leader;
 
 	raft_status(worker->raft, &status);
+	command->time = status.role == RAFT_LEADER ? time_of_day_agreed() : 0;
+	packed = pb_pack(&command->base, &size);
+	entry = entry_of(packed, size);
 	if (status.role == RAFT_LEADER)
 		return raft_propose(worker->raft, &entry, 1, NULL) == RAFT_OK;
 	leader = peers_find(status.leader);
@@ -213,8 +238,9 @@ receives_next_entry(uint64 follower, const struct raft_status *status)
 void
 requests_take_forward(uint64 from, const Quorum__Forward *forward)
 {
-	struct raft_entry entry = entry_of(forward->command.data,
-									   forward->command.len);
+	size_t		len = forward->command.len;
+	char	   *copy = memcpy(palloc(len + TIME_BYTES), forward->command.data, len);
+	struct raft_entry entry = entry_of(copy, len + append_time(copy + len));
 	Quorum__Refusal__Reason reason = NOT_NOW;
 	struct raft_status status;
 	Peer	   *peer;

@@ -45,7 +45,7 @@ typedef struct ShownFields
 static const ShownFields shown_fields[] = {
 	{&quorum__command__descriptor,
 		{"origin", "request", "user", "auth_revision", "internal", "role",
-	"auth_enabled", "cluster_version"}},
+	"auth_enabled", "cluster_version", "author"}},
 	/* keys */
 	{&etcdserverpb__put_request__descriptor,
 	{"key", "value", "lease", "prev_kv", "ignore_value", "ignore_lease"}},

@@ -417,6 +417,18 @@ sql_try_write(WriteMode mode, Quorum__Command *command)
 	return unless_refused(result);
 }
 
+Quorum__Result *
+sql_try_lone_write(Quorum__Command *command)
+{
+	Quorum__Result *result;
+
+	sent_write_expect();
+	result = sql_try_execute(command);
+	if (result->changed)
+		last_revision = result->revision;
+	return result;
+}
+
 void
 pending_require(ProtobufCBinaryData key, int64 token)
 {

@@ -52,6 +52,12 @@ extern Quorum__Result *sql_write_row(WriteMode mode, Quorum__Command *command,
 extern Quorum__Result *sql_try_write(WriteMode mode, Quorum__Command *command);
 
 /*
+ * Send a lone write that has a guard of its own.  A refusal is returned in
+ * result->error.
+ */
+extern Quorum__Result *sql_try_lone_write(Quorum__Command *command);
+
+/*
  * Execute a command that only reads, on the pending writes.  With
  * WRITE_PENDING, its result must still hold at the commit.  It reads the
  * revision "snapshot", or with 0 the newest.

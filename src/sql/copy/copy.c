@@ -34,6 +34,7 @@
 #include "util/bytes.h"
 #include "util/fault.h"
 #include "member/member.h"
+#include "member/requests/author.h"
 #include "proxy/proxy.h"
 #include "sql/sql.h"
 #include "sql/copy/import.h"
@@ -147,6 +148,7 @@ send_chunk(ImportRun *run, Quorum__CopyChunk *chunk, char *bytes, size_t len)
 	{
 		request.revision = run->revision;
 		request.replace = run->replace;
+		command.author = psprintf("(restore) by %s", session_author());
 		before = import_read_users();
 	}
 	command.op_case = QUORUM__COMMAND__OP_IMPORT;

@@ -23,6 +23,7 @@
 #include "lib/qunique.h"
 
 #include "sql/copy/renumber.h"
+#include "store/provenance/block.h"
 #include "util/reason.h"
 
 #define FIRST_CAPACITY		1024
@@ -121,6 +122,13 @@ renumber_finish(Renumbering *map)
 	return !map->has_requests;
 }
 
+/* NULL if no key of the copy has a revision in this block */
+static const int64 *
+find_block(const Renumbering *map, int64 block)
+{
+	return bsearch(&block, map->blocks, map->nblocks, sizeof(int64), compare_blocks);
+}
+
 int64
 renumber_revision(const Renumbering *map, int64 revision)
 {
@@ -132,8 +140,7 @@ renumber_revision(const Renumbering *map, int64 revision)
 
 	if (revision <= 0)
 		return revision;
-	found = bsearch(&block, map->blocks, map->nblocks, sizeof(int64),
-					compare_blocks);
+	found = find_block(map, block);
 	if (found == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
@@ -142,6 +149,27 @@ renumber_revision(const Renumbering *map, int64 revision)
 				 errhint("Nothing was imported.  The query must return the same rows each time.")));
 	rank = found - map->blocks + 1;
 	return revision - (block << map->bits) + (rank << map->bits);
+}
+
+/* The revisions get no further apart, so the records fit into one block again */
+static ProtobufCBinaryData
+renumber_provenance(const Renumbering *map, ProtobufCBinaryData bytes)
+{
+	ProvenanceBlock before;
+	ProvenanceBlock after;
+
+	(void) block_load(&before, bytes);
+	block_reset(&after);
+	for (int i = 0; i < before.nrecords; i++)
+	{
+		Provenance	record = before.records[i];
+
+		if (find_block(map, Min(record.revision, map->last_revision) >> map->bits) == NULL)
+			continue;
+		record.revision = renumber_revision(map, record.revision);
+		(void) block_add(&after, &record);
+	}
+	return bytes_copy(after.bytes, after.len);
 }
 
 void
@@ -155,6 +183,8 @@ renumber_chunk(const Renumbering *map, Quorum__CopyChunk *chunk)
 		header->compacted_revision =
 			renumber_revision(map, header->compacted_revision);
 	}
+	for (size_t i = 0; i < chunk->n_provenance; i++)
+		chunk->provenance[i] = renumber_provenance(map, chunk->provenance[i]);
 	for (size_t i = 0; i < chunk->n_keys; i++)
 	{
 		Quorum__CopyKey *key = chunk->keys[i];

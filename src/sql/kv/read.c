@@ -36,7 +36,6 @@
 #include "sql/commit/pending.h"
 
 #include "store/command.h"
-#include "store/read/events.h"
 #include "store/read/meta.h"
 #include "util/compat.h"
 
@@ -149,53 +148,6 @@ quorum_count(PG_FUNCTION_ARGS)
 		return quorum_count_form(fcinfo);
 	return count_range(fcinfo);
 }
-
-/*
- * history(key, range_end, prefix, since, until, max_rows, serializable)
- *
- * max_rows never splits a revision, or the next page would miss the rest.
- */
-static Datum
-history_form(FunctionCallInfo fcinfo, SqlForm form)
-{
-	SqlRowSink	sink;
-	ProtobufCBinaryData key;
-	ProtobufCBinaryData end;
-	int64		since;
-	int64		until;
-	int64		max_rows;
-	int64		next_after;
-	Quorum__StoreMeta *meta;
-	StoreError	error = STORE_OK;
-	Relation	store;
-
-	sql_arg_range(fcinfo, 0, 1, &key, &end);
-	if (key.len == 0)
-		sql_raise(STORE_EMPTY_KEY, 0, 0);
-	since = sql_arg_count(fcinfo, 3, "since");
-	until = sql_arg_count(fcinfo, 4, "until");
-	max_rows = sql_arg_count(fcinfo, 5, "max_rows");
-	sql_sink_begin(&sink, fcinfo, form);
-
-	store = sql_begin_read(sql_arg_bool(fcinfo, 6));
-	meta = store_read_meta(store);
-	if (since == 0)
-		since = Max(meta->compacted_revision - 1, 0);
-	if (since > meta->revision || until > meta->revision)
-		error = STORE_FUTURE_REVISION;
-	else
-		error = store_events(store, sql_caller(store),
-							 (const char *) key.data, (uint32) key.len,
-							 (const char *) end.data, (uint32) end.len,
-							 since, until, true, max_rows, sql_sink_event,
-							 &sink, &next_after);
-	sql_end_read(store);
-	if (error != STORE_OK)
-		sql_raise(error, meta->revision, meta->compacted_revision);
-	sql_sink_end(&sink);
-	return (Datum) 0;
-}
-KEY_FORMS(history)
 
 static Quorum__StoreMeta *
 read_meta(bool serializable)

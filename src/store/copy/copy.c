@@ -29,6 +29,7 @@
 #include "store/copy/copy.h"
 #include "store/mvcc/encoding.h"
 #include "store/auth/password.h"
+#include "store/provenance/block.h"
 #include "util/pbmem.h"
 
 /* Maximum time to live of a lease, the same as etcd's */
@@ -248,10 +249,17 @@ copy_admit(CopyState *state, const Quorum__CopyChunk *chunk)
 			return psprintf("A key in it is too long: it has %zu bytes, the limit is %d.  Delete it, and compact the history.",
 							chunk->keys[i]->key.len, STORE_MAX_KEY_BYTES);
 	}
+	for (size_t i = 0; i < chunk->n_provenance; i++)
+	{
+		ProvenanceBlock block;
+
+		if (!block_load(&block, chunk->provenance[i]))
+			return "The times and authors in it are not valid.";
+	}
 	wrong = copy_accept(state, chunk, STORE_MAX_KEY_BYTES);
-	if (wrong == NULL && chunk->n_requests > 0 &&
-		(!state->history || chunk->header != NULL || state->keys > 0 ||
-		 state->complete))
+	if (wrong == NULL && chunk->n_requests + chunk->n_provenance > 0 &&
+		((chunk->n_requests > 0 && !state->history) || chunk->header != NULL ||
+		 state->keys > 0 || state->complete))
 		wrong = "Its parts are out of order.";
 	return wrong;
 }

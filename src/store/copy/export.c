@@ -37,6 +37,7 @@
 #include "util/bytes.h"
 #include "store/auth/auth.h"
 #include "store/copy/copy.h"
+#include "store/provenance/reader.h"
 #include "store/read/meta.h"
 #include "store/read/read.h"
 
@@ -53,6 +54,7 @@ typedef enum ExportPhase
 	EXPORT_HEADER,
 	EXPORT_AUTH,
 	EXPORT_LEASES,
+	EXPORT_PROVENANCE,
 	EXPORT_KEYS,
 	EXPORT_TRAILER,
 	EXPORT_END
@@ -74,6 +76,7 @@ struct StoreExport
 	int			nauth;
 	int			auth_done;
 	uint64		next_lease;		/* id */
+	int64		next_revision;	/* of the times and authors */
 	char	   *next_key;
 	uint32		next_key_len;
 	uint8		digest[PG_SHA256_DIGEST_LENGTH];
@@ -202,7 +205,32 @@ fill_leases(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
 
 	if (store_scan_leases_at(tree, copy->meta->applied_index, copy->next_lease,
 							 add_lease, &fill))
-		copy->phase = EXPORT_KEYS;
+		copy->phase = EXPORT_PROVENANCE;
+}
+
+static void
+fill_provenance(StoreExport *copy, Relation tree, Quorum__CopyChunk *chunk)
+{
+	ProvenanceReader *reader = provenance_begin(copy->meta);
+	ProvenanceBlock *block = palloc(sizeof(ProvenanceBlock));
+	Size		bytes = 0;
+	int			max = 0;
+
+	while (bytes < (Size) store_export_bytes)
+	{
+		if (!provenance_next_block(reader, tree, &copy->next_revision, block))
+		{
+			copy->phase = EXPORT_KEYS;
+			return;
+		}
+		if (block->len == 0)
+			continue;
+		chunk->provenance = array_grow(chunk->provenance, chunk->n_provenance,
+									   &max, sizeof(ProtobufCBinaryData));
+		chunk->provenance[chunk->n_provenance++] =
+			bytes_copy(block->bytes, block->len);
+		bytes += block->len + ITEM_BYTES;
+	}
 }
 
 static void
@@ -309,6 +337,9 @@ store_export_next(StoreExport *copy, Relation tree, uint32 *len)
 			case EXPORT_LEASES:
 				fill_leases(copy, tree, &chunk);
 				break;
+			case EXPORT_PROVENANCE:
+				fill_provenance(copy, tree, &chunk);
+				break;
 			case EXPORT_KEYS:
 				fill_keys(copy, tree, &chunk);
 				break;
@@ -317,7 +348,7 @@ store_export_next(StoreExport *copy, Relation tree, uint32 *len)
 				break;
 		}
 	} while (chunk.header == NULL && chunk.trailer == NULL &&
-			 chunk.n_auth + chunk.n_leases + chunk.n_keys == 0);
+			 chunk.n_auth + chunk.n_leases + chunk.n_provenance + chunk.n_keys == 0);
 	MemoryContextSwitchTo(result_context);
 	bytes = copy_pack(&chunk, len);
 	MemoryContextDelete(work_context);

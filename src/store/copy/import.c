@@ -73,6 +73,8 @@
 #include "store/copy/copy.h"
 #include "store/copy/import.h"
 #include "store/copy/key_sets.h"
+#include "store/provenance/recorder.h"
+#include "store/stage.h"
 #include "store/upkeep/index.h"
 #include "util/pbmem.h"
 #include "store/mvcc/txn.h"
@@ -784,6 +786,38 @@ apply_requests(Store *store)
 	FAULT_POINT("import_requests");
 }
 
+/* Take the times and authors from the copy, which gets this revision */
+static void
+put_provenance(Store *store, int64 revision)
+{
+	const Quorum__ImportState *import = store->meta->import;
+	int64		shift = revision - import->revision;
+	MemoryContext context = AllocSetContextCreate(store->scratch,
+												  "quorum import",
+												  ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old_context = MemoryContextSwitchTo(context);
+
+	recorder_begin_import(store, shift == 0 && !import->keys_only);
+	for (uint64 number = 1; number < import->next; number++)
+	{
+		const Quorum__CopyChunk *chunk = read_portion(store, number);
+
+		if (chunk->n_keys > 0)
+			break;
+		/* the keys that are carried get that revision, and are not the copy's */
+		for (size_t i = 0; i < chunk->n_provenance; i++)
+		{
+			recorder_import(store, chunk->provenance[i], shift,
+							revision - (import->keys_only ? 1 : 0));
+			view_poll(&store->view);
+		}
+		store_write(store, false);
+		MemoryContextReset(context);
+	}
+	MemoryContextSwitchTo(old_context);
+	MemoryContextDelete(context);
+}
+
 /* Take users, roles and leases from the copy, and keys that have no set */
 static void
 put_rest(Store *store, int64 shift)
@@ -825,6 +859,8 @@ switch_over(Store *store, const Quorum__ImportRequest *request, int64 last_sub)
 	if (error != STORE_OK)
 		return error;
 
+	stage_remove(store);
+	put_provenance(store, revision);
 	store_index_reset(store);
 	if (has_set)
 		use_set(store);

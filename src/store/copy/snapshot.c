@@ -13,7 +13,8 @@
  * They are sent as they are when the walk reaches them, and may be newer than
  * the rest.  This is harmless: the receiver applies the entries after the
  * snapshot's index, which leads to the same records.  The same holds for the
- * keys of an unfinished import.
+ * keys of an unfinished import.  The stage (stage.c) is sent as far as it had
+ * got at the beginning.
  *
  * Between two chunks the sender keeps only the next key.
  *
@@ -48,6 +49,7 @@
 #include "util/pbmem.h"
 #include "store/auth/auth.h"
 #include "store/copy/snapshot.h"
+#include "store/mvcc/values.h"
 #include "store/read/meta.h"
 #include "store/read/read.h"
 #include "util/reason.h"
@@ -85,6 +87,8 @@ struct StoreSnapshotReader
 {
 	/* the last revision that is sent of each set; 0: nothing of it is */
 	int64		revisions[KEY_SETS];
+	KeySet		set;			/* of the store */
+	StorePosition staged;		/* the end of its stage; all 0: none */
 	uint32		generation;
 	uint64		applied_index;
 	uint32		sequence;
@@ -151,6 +155,10 @@ store_snapshot_begin(Relation tree, Quorum__StoreMeta **meta)
 	if ((*meta)->import != NULL && (*meta)->import->key_set != 0)
 		reader->revisions[(*meta)->import->key_set] =
 			(*meta)->import->revision + (*meta)->import->shift;
+	reader->set = (*meta)->key_set;
+	if ((*meta)->stage != NULL && (*meta)->stage->id != 0)
+		reader->staged = (StorePosition) {(*meta)->stage->revision,
+		(*meta)->stage->changes};
 	reader->generation = head.generation;
 	reader->applied_index = (*meta)->applied_index;
 	number_tree_key(&first, 0, 0, 0);
@@ -162,7 +170,7 @@ store_snapshot_begin(Relation tree, Quorum__StoreMeta **meta)
 int64
 store_snapshot_spares(const StoreSnapshotReader *reader)
 {
-	int64		revision = 0;
+	int64		revision = reader->staged.revision;
 
 	if (reader->next.key.space < SPACE_TALLY + KEY_SETS)
 		return PG_INT64_MAX;
@@ -178,6 +186,15 @@ store_snapshot_end(StoreSnapshotReader *reader)
 	pfree(reader);
 }
 
+static bool
+change_belongs(const StoreSnapshotReader *reader, int set, uint64 revision,
+			   uint64 sub)
+{
+	return revision <= (uint64) reader->revisions[set] ||
+		(set == reader->set && revision == (uint64) reader->staged.revision &&
+		 sub < (uint64) reader->staged.sub);
+}
+
 /* Is the item part of the state that is streamed? */
 static bool
 item_belongs(const StoreSnapshotReader *reader, const TreeKey *key)
@@ -188,13 +205,17 @@ item_belongs(const StoreSnapshotReader *reader, const TreeKey *key)
 
 	if (set >= 0 && reader->revisions[set] == 0)
 		return false;
-	if (space_letter(key->space) == SPACE_REVISION ||
-		space_letter(key->space) == SPACE_VALUE)
-		return key->major <= (uint64) reader->revisions[set];
+	if (space_letter(key->space) == SPACE_REVISION)
+		return change_belongs(reader, set, key->major, key->minor);
+	if (space_letter(key->space) == SPACE_VALUE)
+		return change_belongs(reader, set, key->major,
+							  key->minor / VALUE_MAX_PIECES);
+	if (key->space == SPACE_PROVENANCE)
+		return key->major <= (uint64) reader->revisions[reader->set];
 	if (key->space == SPACE_LEASE_CHANGE)
 		return key->major <= reader->applied_index;
 	if (set >= 0 && decode_version_key(key, set, &version))
-		return version.revision <= reader->revisions[set];
+		return change_belongs(reader, set, version.revision, version.sub);
 	if (decode_lease_key(key, &lease))
 		return lease.index <= reader->applied_index;
 	return !auth_is_space(key->space);
@@ -220,9 +241,19 @@ static void
 skip_to(StoreSnapshotReader *reader, const TreeKey *key)
 {
 	int			set = space_set(key->space);
+	uint64		staged = set == reader->set ? reader->staged.revision : 0;
+	bool		is_by_revision = space_letter(key->space) == SPACE_REVISION ||
+		space_letter(key->space) == SPACE_VALUE;
 
-	if (space_letter(key->space) == SPACE_REVISION ||
-		space_letter(key->space) == SPACE_VALUE ||
+	if (is_by_revision && key->major < staged)
+	{
+		TreeKey		stage;
+
+		number_tree_key(&stage, key->space, staged, 0);
+		position_set(&reader->next, &stage);
+		return;
+	}
+	if (is_by_revision || key->space == SPACE_PROVENANCE ||
 		key->space == SPACE_LEASE_CHANGE || auth_is_space(key->space) ||
 		(set >= 0 && reader->revisions[set] == 0))
 	{
@@ -241,7 +272,8 @@ skip_to(StoreSnapshotReader *reader, const TreeKey *key)
 		return;
 	}
 	position_set(&reader->next, key);
-	reader->next.key.major = ~(uint64) reader->revisions[set];
+	reader->next.key.major = staged != 0 && ~key->major > staged ? ~staged :
+		~(uint64) reader->revisions[set];
 	reader->next.key.minor = 0;
 }
 

@@ -34,6 +34,8 @@
  *		 no value.
  *	't'  Attachments.  bytes is a lease id (big-endian) and a user key.  No
  *		 value.
+ *	'v'  Blocks with the times and authors of revisions, at (the first revision
+ *		 of the next block, 0); see provenance/block.c.
  *	32	 The archive: old versions that were moved here from 'k', unchanged.
  *	64	 Tallies.  bytes is the level, a byte that is 1 if there is no upper
  *		 bound, and that bound.  Value: the number of keys; revision and sub of
@@ -76,6 +78,7 @@
 #define SPACE_ROLE		'r'
 #define SPACE_ATTACHMENT	't'
 #define SPACE_USER		'u'
+#define SPACE_PROVENANCE	'v'
 #define SPACE_USER_MAP	'x'
 #define SPACE_ARCHIVE	32
 #define SPACE_TALLY		64

@@ -73,7 +73,8 @@ store_mvcc_row(Relation tree, const TreeItem *item, Datum *values,
 						desc->natts)));
 
 	decode_version(item, &version);
-	if (!value_read(tree, &version, PG_UINT32_MAX))
+	if (version.revision > head.revision ||
+		!value_read(tree, &version, PG_UINT32_MAX))
 		return false;
 	memset(isnull, 0, 8 * sizeof(bool));
 	values[0] = bytes_datum(version.key, version.key_len);

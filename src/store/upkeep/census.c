@@ -24,10 +24,10 @@
 #include "utils/memutils.h"
 
 #include "store/mvcc/changes.h"
-#include "store/mvcc/versions.h"
 #include "store/policy.h"
 #include "store/store_int.h"
 #include "store/upkeep/census.h"
+#include "store/upkeep/walk.h"
 
 struct Census
 {
@@ -42,21 +42,15 @@ struct Census
 	/* at least one of these is not NULL */
 	Ledger	   *complete;
 	Ledger	   *partial;		/* of the count that is under way */
-
-	/* the last version that the count has passed; of length 0 at first */
-	TreeKey		passed;
-	char		passed_data[TREE_MAX_KEY_BYTES];
-	TreeAhead	ahead;
-	TreeAhead	archive_ahead;
+	Walk		walk;			/* of that count */
 };
 
-static void
-begin_count(Census *census)
+void
+census_begin_count(Census *census)
 {
 	ledger_destroy(census->partial);
 	census->partial = ledger_create(census->store->context, census->prefixes);
-	census->passed = (TreeKey) {.data = census->passed_data};
-	census->ahead.begun = census->archive_ahead.begun = false;
+	walk_begin(&census->walk);
 }
 
 Census *
@@ -68,7 +62,7 @@ census_create(Store *store)
 	census->roles_context = AllocSetContextCreate(store->context,
 												  "quorum roles",
 												  ALLOCSET_SMALL_SIZES);
-	begin_count(census);
+	census_begin_count(census);
 	return census;
 }
 
@@ -78,7 +72,7 @@ census_forget(Census *census)
 {
 	ledger_destroy(census->complete);
 	census->complete = NULL;
-	begin_count(census);
+	census_begin_count(census);
 }
 
 /* ---------- roles ---------- */
@@ -134,7 +128,7 @@ census_follow_logins(Census *census, Relation tree)
 	census->logins_index = logins_index;
 	if (!ledger_names(census->partial != NULL ? census->partial :
 					  census->complete, census->prefixes))
-		begin_count(census);
+		census_begin_count(census);
 }
 
 /* ---------- changes ---------- */
@@ -149,8 +143,7 @@ bytes_of_version(const KeyVersion *version)
 static bool
 has_passed(const Census *census, const TreeKey *key)
 {
-	return census->partial != NULL && census->passed.len > 0 &&
-		tree_key_compare(key, &census->passed) <= 0;
+	return census->partial != NULL && walk_has_passed(&census->walk, key);
 }
 
 static void
@@ -199,36 +192,18 @@ census_measure(VersionScan *scan, const TreeItem *item, KeyVersion *version)
 	return bytes_of_version(version);
 }
 
-/* The raft worker must not wait for the disk */
-static int
-prefetch(Census *census, Relation tree)
-{
-	TreeKey		archived = archive_tree_key(&census->passed);
-	TreeKey		end = {.space = census->passed.space + 1, .data = ""};
-	int			pages = 0;
-
-	if (!tree_is_prefetched(&census->ahead, &census->passed))
-		pages += tree_prefetch(tree, TREE_MAIN, &census->passed, &end,
-							   &census->ahead);
-	end.space = archived.space + 1;
-	if (!tree_is_prefetched(&census->archive_ahead, &archived))
-		pages += tree_prefetch(tree, TREE_MAIN, &archived, &end,
-							   &census->archive_ahead);
-	return pages;
-}
-
+/* WalkVisit */
 static void
-count_version(Census *census, VersionScan *scan, const TreeItem *item)
+count_version(VersionScan *scan, const TreeItem *item, void *arg)
 {
+	Census	   *census = arg;
+	const TreeKey *before = &census->walk.passed;
 	ProtobufCBinaryData name = bytes_of(item->key.data, item->key.len);
-	bool		is_newest = !bytes_same(name, bytes_of(census->passed.data,
-													   census->passed.len));
+	bool		is_newest = !bytes_same(name, bytes_of(before->data, before->len));
 	KeyVersion	version;
 	uint32		bytes = census_measure(scan, item, &version);
 
 	ledger_add(census->partial, name, is_newest && !version.tombstone, bytes);
-	census->passed = item->key;
-	census->passed.data = memcpy(census->passed_data, name.data, name.len);
 }
 
 static void
@@ -244,31 +219,16 @@ end_count(Census *census)
 StoreCompaction
 census_step(Census *census, Relation tree, int versions)
 {
-	KeySet		set = census->store->meta->key_set;
-	VersionScan *scan;
-	TreeItem	item;
+	StoreCompaction state;
 
 	Assert(census->store->view.tree == NULL);
 	if (census->partial == NULL)
 		return COMPACTION_DONE;
-	census->passed.space = space_in_set(SPACE_KEY, set);
-	if (prefetch(census, tree) > 0)
-		return COMPACTION_READS;
-
-	scan = versions_begin(tree, set, VERSIONS_ALL, NULL);
-	versions_seek(scan, &census->passed);
-	while (versions > 0 && versions_next(scan, &item))
-	{
-		if (has_passed(census, &item.key))
-			continue;
-		count_version(census, scan, &item);
-		versions--;
-	}
-	versions_end(scan);
-	if (versions == 0)
-		return COMPACTION_GOES_ON;
-	end_count(census);
-	return COMPACTION_DONE;
+	state = walk_step(&census->walk, tree, census->store->meta->key_set, versions,
+					  count_version, census);
+	if (state == COMPACTION_DONE)
+		end_count(census);
+	return state;
 }
 
 /* ---------- the figures ---------- */

@@ -60,6 +60,7 @@ extern Holding census_holding(const Census *census, const CensusRole *role);
 
 /* For the other files of the writer */
 extern Census *census_create(Store *store);
+extern void census_begin_count(Census *census);
 extern void census_forget(Census *census);
 extern void census_add(Census *census, const KeyVersion *version);
 extern void census_remove(Census *census, const TreeKey *key, uint32 bytes);

@@ -69,6 +69,8 @@
 #include "utils/memutils.h"
 
 #include "store/copy/import.h"
+#include "store/provenance/sweep.h"
+#include "store/stage.h"
 #include "store/upkeep/census.h"
 #include "store/upkeep/index.h"
 #include "store/upkeep/key_queue.h"
@@ -690,7 +692,7 @@ compact_versions(Store *store, Relation tree, int max_revisions)
  * store_compact_slice
  *		Do a part of the physical compaction: as much as takes the time to
  *		look up max_revisions keys, or to remove as many items.  Also remove
- *		some of what leases and imports have left behind.
+ *		some of what leases, imports and stages have left behind, and sweep.
  *
  * Must be called outside a batch.  If there is nothing to do, it writes
  * nothing and returns COMPACTION_DONE.  COMPACTION_READS means that pages
@@ -701,6 +703,7 @@ StoreCompaction
 store_compact_slice(Store *store, Relation tree, int max_revisions)
 {
 	StoreCompaction result;
+	StoreCompaction swept;
 
 	Assert(store->view.tree == NULL);
 	max_revisions = Max(max_revisions, 1);
@@ -716,7 +719,10 @@ store_compact_slice(Store *store, Relation tree, int max_revisions)
 							   max_revisions * NEIGHBOURS_PER_STEP) &&
 		result == COMPACTION_DONE)
 		result = COMPACTION_GOES_ON;
-	return result;
+	if (stage_collect_garbage(store, tree) && result == COMPACTION_DONE)
+		result = COMPACTION_GOES_ON;
+	swept = sweep_step(store, tree, max_revisions * NEIGHBOURS_PER_STEP);
+	return result == COMPACTION_DONE || swept == COMPACTION_READS ? swept : result;
 }
 
 /*

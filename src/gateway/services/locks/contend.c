@@ -47,6 +47,7 @@ typedef struct Driver
 	const Contest *contest;
 	Contender	place;
 	char	   *user;			/* as whom it has entered; NULL: not yet */
+	char	   *author;
 	MemberCall *pending;
 	HubWatch   *own;			/* these two report the deletion of a key */
 	HubWatch   *ahead;
@@ -113,6 +114,8 @@ leave(Timer *timer)
 	command = contender_command(&driver->place, &space);
 	if (!command->internal)
 		command->user = driver->user;
+	if (driver->author != NULL)
+		command->author = driver->author;
 	(void) member_call_execute(gateway_requests, NULL, command, -1, left,
 							   driver);
 }
@@ -197,6 +200,8 @@ execute(Driver *driver)
 	if (!contend_name_command(driver->call, command))
 		return;
 	driver->user = MemoryContextStrdup(driver->context, command->user);
+	driver->author = command->author[0] == '\0' ? driver->user :
+		MemoryContextStrdup(driver->context, command->author);
 	driver->pending = member_call_execute(gateway_requests,
 										  REQUEST_CLIENT(driver->call),
 										  command, -1, answered, driver);

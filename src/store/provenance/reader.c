@@ -1,0 +1,244 @@
+/*-------------------------------------------------------------------------
+ *
+ * reader.c
+ *	  The times and authors of revisions, for readers.
+ *
+ * A full block is stored under its end, which is the first revision of the next
+ * block.  So one descent of the tree finds the block of a revision.  Times never
+ * go back within the history, so a search among the revisions finds that of a
+ * time, and no second index is needed.
+ *
+ * Copyright (c) 2026, pg_quorum developers
+ *
+ * IDENTIFICATION
+ *	  src/store/provenance/reader.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "storage/damage.h"
+#include "store/mvcc/encoding.h"
+#include "store/provenance/reader.h"
+#include "store/read/meta.h"
+
+#define NO_END					PG_INT64_MAX
+
+/* A time that is so far ahead of this member's clock is wrong */
+#define CLOCK_TOLERANCE			USECS_PER_MINUTE
+
+struct ProvenanceReader
+{
+	MemoryContext scratch;
+	int64		revision;		/* of the meta */
+	int64		compacted;
+	ProvenanceBlock open;
+
+	/* the full block that was read last has what there is from "from" on */
+	ProvenanceBlock full;
+	int64		from;
+	int64		end;
+};
+
+static void
+load(ProvenanceBlock *block, ProtobufCBinaryData bytes)
+{
+	if (!block_load(block, bytes))
+		ereport(ERROR,
+				(errdamage(NULL),
+				 errmsg("damaged times of revisions in the key-value store"),
+				 errhint("Run quorum.check() to look for damaged pages.")));
+}
+
+static void
+take_meta(ProvenanceReader *reader, const Quorum__StoreMeta *meta)
+{
+	reader->revision = meta->revision;
+	reader->compacted = meta->compacted_revision;
+	load(&reader->open, meta->provenance);
+}
+
+ProvenanceReader *
+provenance_begin(const Quorum__StoreMeta *meta)
+{
+	ProvenanceReader *reader = palloc(sizeof(ProvenanceReader));
+
+	reader->scratch = AllocSetContextCreate(CurrentMemoryContext,
+											"quorum provenance",
+											ALLOCSET_DEFAULT_SIZES);
+	reader->from = reader->end = 0;
+	take_meta(reader, meta);
+	return reader;
+}
+
+/* Blocks that end after the open one begins are newer than the reader */
+static bool
+read_full_block(ProvenanceReader *reader, Relation tree, int64 revision)
+{
+	MemoryContext old = MemoryContextSwitchTo(reader->scratch);
+	TreeKey		key;
+	TreeItem	item;
+	bool		found;
+
+	number_tree_key(&key, SPACE_PROVENANCE, revision + 1, 0);
+	found = tree_lookup(tree, TREE_MAIN, &key, true, &item) &&
+		item.key.space == SPACE_PROVENANCE &&
+		item.key.major <= (uint64) reader->open.records[0].revision;
+	if (found)
+	{
+		load(&reader->full, bytes_of(item.value, item.value_len));
+		reader->from = revision;
+		reader->end = (int64) item.key.major;
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(reader->scratch);
+	return found;
+}
+
+/* The first block that ends after a revision, and its end */
+static const ProvenanceBlock *
+block_of(ProvenanceReader *reader, Relation tree, int64 revision, int64 *end)
+{
+	*end = NO_END;
+	if (reader->open.nrecords == 0 || revision >= reader->open.records[0].revision)
+		return &reader->open;
+	if ((revision < reader->from || revision >= reader->end) &&
+		!read_full_block(reader, tree, revision))
+		return &reader->open;
+	*end = reader->end;
+	return &reader->full;
+}
+
+const Provenance *
+provenance_find(ProvenanceReader *reader, Relation tree, int64 revision,
+				ProvenanceOf of)
+{
+	const ProvenanceBlock *block;
+	const Provenance *found = NULL;
+	int64		end;
+
+	if (revision > reader->revision)
+	{
+		MemoryContext old = MemoryContextSwitchTo(reader->scratch);
+
+		take_meta(reader, store_read_meta(tree));
+		MemoryContextSwitchTo(old);
+		MemoryContextReset(reader->scratch);
+	}
+	block = block_of(reader, tree, revision, &end);
+	for (int i = 0; i < block->nrecords; i++)
+	{
+		if (block->records[i].revision == revision &&
+			(found == NULL || of == PROVENANCE_OF_CHANGE))
+			found = &block->records[i];
+	}
+	return found != NULL && found->author.len > 0 ? found : NULL;
+}
+
+/* ---------- the revision for a time ---------- */
+
+typedef struct Search
+{
+	TimestampTz time;
+	Provenance	earlier;		/* the last record known not to be later */
+	Provenance	later;			/* the first record known to be later */
+	int64		from;			/* the revisions that are left to look at */
+	int64		to;
+} Search;
+
+/*
+ * The state of the compacted revision is as old as the last record up to there.
+ * The records before that one may be of another history, with other times.
+ */
+static int
+first_in_history(const ProvenanceBlock *block, int64 compacted)
+{
+	int			first = 0;
+
+	while (first + 1 < block->nrecords &&
+		   block->records[first + 1].revision <= compacted)
+		first++;
+	return first;
+}
+
+static void
+examine(Search *search, ProvenanceReader *reader, Relation tree, int64 revision)
+{
+	int64		end;
+	const ProvenanceBlock *block = block_of(reader, tree, revision, &end);
+	int			first = first_in_history(block, reader->compacted);
+	int			next = block->nrecords;
+
+	while (next > first && block->records[next - 1].time > search->time)
+		next--;
+	if (next > first)
+	{
+		search->earlier = block->records[next - 1];
+		search->from = end;
+	}
+	if (next < block->nrecords)
+	{
+		search->later = block->records[next];
+		search->to = Min(search->later.revision, revision);
+	}
+}
+
+/* Writes come at a steady rate often, but not always; so take turns */
+static int64
+next_guess(const Search *search, int step)
+{
+	double		part = 0.5;
+
+	if (step % 3 != 2 && search->earlier.revision != 0 && search->later.revision != 0)
+		part = (double) (search->time - search->earlier.time) /
+			(double) (search->later.time - search->earlier.time);
+	return Min(search->from + (int64) (part * (double) (search->to - search->from)),
+			   search->to - 1);
+}
+
+RevisionAt
+provenance_revision_at(ProvenanceReader *reader, Relation tree, TimestampTz time)
+{
+	int64		oldest = Max(reader->compacted, 1);
+	Search		search = {.time = time, .later.time = DT_NOEND,
+	.from = oldest, .to = reader->revision + 1};
+
+	if (reader->open.nrecords > 0)
+		examine(&search, reader, tree, Max(reader->open.records[0].revision, oldest));
+	else
+		search.to = search.from;
+	for (int step = -1; search.from < search.to; step++)
+		examine(&search, reader, tree, step < 0 ? oldest : next_guess(&search, step));
+	return (RevisionAt) {
+		.revision = search.earlier.revision == 0 ? 0 :
+		Max(search.earlier.revision, oldest),
+		.next_time = search.later.time,
+		.is_doubtful = search.later.revision != 0 &&
+		search.later.time > GetCurrentTimestamp() + CLOCK_TOLERANCE
+	};
+}
+
+/* ---------- scans ---------- */
+
+/* After a merge of blocks, records before *from may be in two of them */
+bool
+provenance_next_block(ProvenanceReader *reader, Relation tree, int64 *from,
+					  ProvenanceBlock *block)
+{
+	int64		first = *from;
+	const ProvenanceBlock *stored;
+
+	if (first == NO_END)
+		return false;
+	stored = block_of(reader, tree, first, from);
+	block_reset(block);
+	for (int i = 0; i < stored->nrecords; i++)
+	{
+		if (stored->records[i].revision >= first)
+			(void) block_add(block, &stored->records[i]);
+	}
+	return true;
+}
