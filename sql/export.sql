@@ -117,7 +117,7 @@ SELECT quorum.import($$SELECT 'no copy'::bytea$$, 'bump', true);
 SELECT quorum.import('SELECT NULL::bytea', 'bump', true);
 -- one bit of a value
 SELECT quorum.import($$
-	SELECT CASE WHEN n = 3 THEN set_byte(chunk, position('vvvv' IN chunk) + 1, ascii('w')) ELSE chunk END
+	SELECT CASE WHEN n = 4 THEN set_byte(chunk, position('vvvv' IN chunk) + 1, ascii('w')) ELSE chunk END
 	FROM copy ORDER BY n$$, 'bump', true);
 SELECT count(*) FROM quorum.keys;
 SELECT quorum.discard_import();

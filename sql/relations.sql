@@ -14,7 +14,7 @@ SELECT * FROM quorum.mvcc ORDER BY key, mod_revision, sub;
 SELECT quorum.as_text(key) AS key, quorum.as_jsonb(value) AS json FROM quorum.mvcc WHERE NOT deleted ORDER BY key, mod_revision;
 
 -- the log: what was asked for, in order
-SELECT type, size > 0 AS has_request, request - 'origin' - 'request' AS request
+SELECT type, size > 0 AS has_request, request - 'origin' - 'request' - 'author' AS request
 FROM quorum.raft_log WHERE type = 'normal' ORDER BY index;
 SELECT bool_and(index = first + n - 1) AS consecutive, bool_and(term > 0) AS terms,
 	bool_or(type = 'empty' AND request IS NULL AND size = 0) AS has_empty

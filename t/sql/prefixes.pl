@@ -76,6 +76,11 @@ SELECT key FROM quorum.keys WHERE key IN ('', 'a', 'z');
 SELECT k.value FROM unnest('{a,b,z}'::text[]) AS u LEFT JOIN quorum.keys AS k ON k.key = u ORDER BY u;
 SELECT count(*) FROM quorum.keys WHERE key < repeat('c', 5000) AND key > repeat('a', 5000);
 SELECT type, key FROM quorum.history('a', 'c');
+SELECT type, key FROM quorum.audit('a', 'c');
+SELECT key, author IS NOT NULL FROM quorum.blame('a', 'c');
+SELECT quorum.put('undone', 'v') AS u \gset
+SELECT type, key FROM quorum.diff('', :u - 1);
+SELECT quorum.revert('', :u - 1) AS undo \gset
 SELECT type, key FROM quorum.changes(0, 'a', prefix => true);
 SELECT type, key FROM quorum.wait('b', since => 1);
 SELECT succeeded, jsonb_path_query_array(responses, 'strict $.**.key') FROM quorum.txn(
@@ -132,7 +137,7 @@ my $keyless = join(
 	  alarm_disarm as_jsonb as_text assess auth_\w+ check compact compacted_revision compare_\w+ defragment diagnose discard_import export
 	  get_(?:alarms|applications|members|roles|stat\w*|users) hash_kv import\w* \w+_handler join_cluster leave member_\w+ move_leader new_cluster
 	  op_(?:in|out|recv|send) peer_hash pull raft_stream read_barrier recode rejoin role_\w+ skip_replicated_row stat_reset user_\w+
-	  apply_logins login_\w+ logins retention set_retention restore_dump_row assert_inserted_token
+	  apply_logins login_\w+ logins retention revision_at set_retention restore_dump_row assert_inserted_token
 	  alarms applications members mvcc pg_stat_\w+ raft_log roles status users named_watch proxy));
 
 # Behind a view or a table, or tested further down
