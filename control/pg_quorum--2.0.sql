@@ -1080,18 +1080,24 @@ IS 'keys, and when and by whom each was last changed';
 GRANT EXECUTE ON FUNCTION quorum.blame(text, text, boolean, bigint, bigint, boolean)
 TO quorum_reader, quorum_writer, quorum_admin;
 
+CREATE TYPE quorum.difference AS (
+	type text,
+	key text,
+	value text,
+	prev_value text
+);
+COMMENT ON TYPE quorum.difference IS 'a change that is yet to be made, as text';
+REVOKE ALL ON TYPE quorum.difference FROM PUBLIC;
+GRANT USAGE ON TYPE quorum.difference
+TO quorum_reader, quorum_writer, quorum_admin;
+
 CREATE FUNCTION quorum.diff(
 	prefix text,
 	revision bigint DEFAULT NULL,
 	source refcursor DEFAULT NULL,
 	as_of bigint DEFAULT 0
 )
-RETURNS TABLE (
-	type text,
-	key text,
-	value text,
-	prev_value text
-)
+RETURNS SETOF quorum.difference
 AS 'MODULE_PATHNAME', 'quorum_diff_text'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
 COMMENT ON FUNCTION quorum.diff(text, bigint, refcursor, bigint)
@@ -1178,18 +1184,24 @@ IS 'keys, and when and by whom each was last changed';
 GRANT EXECUTE ON FUNCTION quorum.blame(bytea, bytea, boolean, bigint, bigint, boolean)
 TO quorum_reader, quorum_writer, quorum_admin;
 
+CREATE TYPE quorum.difference_bytes AS (
+	type text,
+	key bytea,
+	value bytea,
+	prev_value bytea
+);
+COMMENT ON TYPE quorum.difference_bytes IS 'a change that is yet to be made, as bytea';
+REVOKE ALL ON TYPE quorum.difference_bytes FROM PUBLIC;
+GRANT USAGE ON TYPE quorum.difference_bytes
+TO quorum_reader, quorum_writer, quorum_admin;
+
 CREATE FUNCTION quorum.diff(
 	prefix bytea,
 	revision bigint DEFAULT NULL,
 	source refcursor DEFAULT NULL,
 	as_of bigint DEFAULT 0
 )
-RETURNS TABLE (
-	type text,
-	key bytea,
-	value bytea,
-	prev_value bytea
-)
+RETURNS SETOF quorum.difference_bytes
 AS 'MODULE_PATHNAME', 'quorum_diff_bytea'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
 COMMENT ON FUNCTION quorum.diff(bytea, bigint, refcursor, bigint)

@@ -92,7 +92,7 @@
 static const Method *const services[] = {
 	kv_methods, watch_methods, lease_methods, cluster_methods,
 	maintenance_methods, auth_methods, lock_methods, election_methods,
-	health_methods, diagnose_methods, NULL
+	health_methods, diagnose_methods, history_methods, NULL
 };
 
 static WaitEventSet *wait_set;

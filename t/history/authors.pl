@@ -1,7 +1,7 @@
 # Each revision has a time and an author, from whichever interface it came, and for as long as a key
 # has its value.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -14,6 +14,9 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use Etcd 'etcdctl';
+use HTTP::Tiny;
+use JSON::XS;
+use MIME::Base64;
 use QuorumCluster;
 use Test::More;
 
@@ -109,7 +112,8 @@ subtest 'the ends of leases' => sub {
 };
 
 subtest 'times' => sub {
-	my @times = map { sql("SELECT quorum.put('timed', '$_') \\gset\nSELECT clock_timestamp()") } 1 .. 3;
+	my @times =
+	  map { sql("SELECT quorum.put('timed', '$_') \\gset\nSELECT clock_timestamp()") } 1 .. 3;
 	is(sql("SELECT quorum.get('timed', revision => quorum.revision_at('$times[$_ - 1]'))"),
 		$_, "a read as of time $_")
 	  for 1 .. 3;
@@ -160,8 +164,47 @@ subtest 'a compaction' => sub {
 		't', 'and the time that the error names is not');
 };
 
-subtest "etcd's API" => sub {
+sub post
+{
+	my ($path, $request, $token) = @_;
+	my $response = HTTP::Tiny->new(timeout => 300)->post(
+		'http://' . $cluster->endpoint($member) . "/v3/$path",
+		{
+			content => encode_json($request),
+			headers => { $token ? (authorization => $token) : () }
+		});
+	return decode_json($response->{content});
+}
+
+sub changes
+{
+	my ($key, $token, %request) = @_;
+	my $answer = post('pg_quorum/changes', { key => encode_base64($key, ''), %request }, $token);
+	return $answer->{message} // join(', ',
+		(map { "$_->{version} " . decode_base64($_->{author}) } @{ $answer->{changes} }),
+		grep { $answer->{$_} } qw(more compacted));
+}
+
+subtest 'what the console asks' => sub {
 	$cluster->await_gateways;
+	as('shop', "SELECT quorum.delete('timed'); SELECT quorum.put('timed', '4')");
+	is( changes('timed'),
+		"1 shop, 0 shop, 3 $superuser, compacted",
+		'the changes of a key, across a deletion');
+	is(changes('timed', undef, limit => 1), '1 shop, more', 'a page of them');
+	is(changes('sql'), 'compacted', 'no deletion that was compacted');
+	my ($last) = @{ post('pg_quorum/changes', { key => encode_base64('timed', '') })->{changes} };
+	is( sql("SELECT (extract(epoch FROM changed_at) * 1000000)::bigint FROM quorum.blame('timed')"),
+		$last->{time}, 'their times');
+	is_deeply(
+		post('pg_quorum/revision_at', { time => $last->{time} }),
+		{ revision => $last->{revision} },
+		'the revision for a time');
+	is_deeply([ keys %{ post('pg_quorum/revision_at', { time => -5 }) } ],
+		['earliest'], 'or the earliest time');
+};
+
+subtest "etcd's API" => sub {
 	ctl(qw(put api 1));
 	ctl(split)
 	  for 'user add root:secret', 'user grant-role root root', 'user add reader:secret',
@@ -169,6 +212,14 @@ subtest "etcd's API" => sub {
 	  'role grant-permission reader readwrite api', 'user grant-role reader reader', 'auth enable';
 	ctl(qw(--user reader:secret put api 2));
 	is(authors('api'), 'PUT 127.0.0.1, PUT reader', 'the address of a client, or its user');
+
+	my $token = post('auth/authenticate', { name => 'reader', password => 'secret' })->{token};
+	is( changes('api', $token),
+		'2 reader, 1 127.0.0.1, compacted',
+		'a user sees the changes of its keys');
+	like(changes('timed', $token), qr/permission denied/, 'and no others');
+	like(changes('api'), qr/user name is empty/, 'a stranger sees none');
+	like(post('pg_quorum/revision_at', {})->{message}, qr/user name is empty/, 'and no times');
 
 	sql("SELECT quorum.user_map('shop', 'reader')");
 	as('shop', "SELECT quorum.put('api', '3')");

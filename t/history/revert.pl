@@ -1,6 +1,6 @@
 # quorum.revert() refuses what it cannot do, and a large one is atomic whatever happens between its parts.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
@@ -58,7 +58,7 @@ subtest 'refusals' => sub {
 		[ "DO \$\$ BEGIN PERFORM quorum.revert('a/', $good); END \$\$", qr/25001: .* by itself/ ],
 		[ "SET default_transaction_read_only = on; SELECT quorum.revert('a/', $good)", qr/25006/ ],
 		[ "SET ROLE quorum_reader; SELECT quorum.revert('a/', $good)", qr/42501/ ],
-		[ "SELECT quorum.revert('a/', source => 'c')", qr/34000: cursor "c" does not exist/ ],
+		[ "SELECT quorum.revert('a/', source => 'c')", qr/22023: cursor "c" does not exist/ ],
 		[ $cursor->("VALUES ('a/x')"), qr/two columns/ ],
 		[ $cursor->("SELECT 'a/x', 1 WHERE false"), qr/two columns/ ],
 		[ $cursor->("VALUES (NULL, 'v')"), qr/A key is null/ ],

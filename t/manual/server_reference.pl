@@ -163,7 +163,7 @@ SQL
 sub described_columns
 {
 	my ($description) = @_;
-	return map { /^(?:kv|event)$/ ? @{ $columns{"quorum.$_"} } : $_ }
+	return map { /^(?:(?:audited_)?(?:kv|event)|difference)$/ ? @{ $columns{"quorum.$_"} } : $_ }
 	  grep { /^[a-z]/ && $_ ne 'bytea' } quoted($description =~ s/\(.*?\)//gr);
 }
 

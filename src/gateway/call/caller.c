@@ -163,10 +163,16 @@ caller_name_command(const Call *call, Quorum__Command *command)
 	{
 		command->user = unconstify(char *, caller.user);
 		command->auth_revision = caller.auth_revision;
-		if (!enabled && call_peer_name(call) != NULL)
-			command->author = unconstify(char *, call_peer_name(call));
 	}
 	return error;
+}
+
+void
+caller_sign_command(const Call *call, Quorum__Command *command)
+{
+	if ((command->user[0] == '\0' || strcmp(command->user, STORE_ANONYMOUS) == 0) &&
+		call_peer_name(call) != NULL)
+		command->author = unconstify(char *, call_peer_name(call));
 }
 
 StoreError

@@ -64,6 +64,9 @@ extern Application caller_application(const Call *call);
 extern StoreError caller_name_command(const Call *call,
 									  Quorum__Command *command);
 
+/* After that, and the check of its size: give a command without a user an author */
+extern void caller_sign_command(const Call *call, Quorum__Command *command);
+
 /*
  * Checks for operations that do not depend on permissions on keys.  They
  * return STORE_OK if authentication is off, or if the caller is any user, or

@@ -135,8 +135,9 @@ console_may_request(const char *path)
 		"/v3/auth/authenticate", "/v3/auth/role/get", "/v3/auth/role/list",
 		"/v3/auth/status", "/v3/auth/user/get", "/v3/auth/user/list",
 		"/v3/cluster/member/list", "/v3/kv/range", "/v3/lease/leases",
-		"/v3/lease/timetolive", "/v3/pg_quorum/diagnose",
-		"/v3/pg_quorum/logins", "/v3/pg_quorum/logout", "/v3/watch"
+		"/v3/lease/timetolive", "/v3/pg_quorum/changes", "/v3/pg_quorum/diagnose",
+		"/v3/pg_quorum/logins", "/v3/pg_quorum/logout",
+		"/v3/pg_quorum/revision_at", "/v3/watch"
 	};
 
 	if (setting_console == CONSOLE_OFF)

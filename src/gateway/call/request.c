@@ -168,6 +168,7 @@ propose(Call *call, Quorum__Command *command, ReplyToResult reply)
 		(void) request_new(call, sizeof(Request));
 	Assert(request_of(call)->pending == NULL);
 	request_of(call)->reply = reply;
+	caller_sign_command(call, command);
 	/* the packed command is in memory until it is answered */
 	request_of(call)->held = quorum__command__get_packed_size(command);
 	call_hold(call, (ssize_t) request_of(call)->held);

@@ -26,5 +26,6 @@ extern const Method lock_methods[];
 extern const Method election_methods[];
 extern const Method health_methods[];
 extern const Method diagnose_methods[];
+extern const Method history_methods[];
 
 #endif							/* PGQ_GATEWAY_SERVICES_H */

@@ -332,6 +332,7 @@ SQL_FUNCTION(quorum_revert)
 	if (sql_call_mode(fcinfo) != WRITE_LONE)
 		ereport(ERROR,
 				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				 errreason("in_transaction"),
 				 errmsg("quorum.revert() must be a transaction by itself"),
 				 errdetail("No rollback could undo it."),
 				 errhint("Call it outside of a transaction block, as all that its statement does.")));

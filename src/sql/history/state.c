@@ -206,7 +206,7 @@ find_cursor(const char *name)
 
 	if (!PortalIsValid(portal) || name[0] == '\0')
 		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_CURSOR),
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("cursor \"%s\" does not exist", name),
 				 errhint("Declare it WITH HOLD, in a session on a member.")));
 	return portal;

@@ -199,6 +199,7 @@ execute(Driver *driver)
 
 	if (!contend_name_command(driver->call, command))
 		return;
+	caller_sign_command(driver->call, command);
 	driver->user = MemoryContextStrdup(driver->context, command->user);
 	driver->author = command->author[0] == '\0' ? driver->user :
 		MemoryContextStrdup(driver->context, command->author);
