@@ -587,10 +587,8 @@ add_provenance(Load *load, const BoltItem *item, Quorum__CopyChunk *chunk)
 static bool
 has_provenance(Load *load, int64 revision)
 {
-	Label		label;
-
-	(void) load_label(load, &label);
-	return label.revision == revision && load_count_requests(load) == 0;
+	return load_number(load, BUCKET_META, BUCKET_PROVENANCE) == (uint64) revision &&
+		load_count_requests(load) == 0;
 }
 
 /*

@@ -924,6 +924,7 @@ save_begin(Relation tree, bool with_logins, SaveOutput output, void *arg)
 			add_member(save, lfirst(cell));
 	add_meta(save);
 	add_label(save);
+	add_number(save, IN_META, BUCKET_PROVENANCE, save->meta->revision);
 	add_retention(save);
 	add_watches(save, tree);
 	if (with_logins)

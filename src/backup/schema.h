@@ -47,7 +47,8 @@
 
 /*
  * etcd ignores this one.  It has the blocks of src/store/provenance, each under
- * the number of its first revision.
+ * the number of its first revision.  If a file has it, "meta" has a key of the
+ * same name, with the revision at which it was written.
  */
 #define BUCKET_PROVENANCE		"pg_quorum.provenance"
 

@@ -219,6 +219,7 @@ $cluster->wait_until("the cluster version on n$_",
 	sub { $cluster->node($_)->log_contains('cluster version raised') })
   for $cluster->members;
 make_leader($cluster, 3);
+$cluster->sql(1, "SELECT quorum.put('authored/before', 'v')");
 my $holders = q{SELECT name, token FROM quorum.locks WHERE name ^@ 'library' ORDER BY name};
 
 # The short TTL frees the lock of a session that has ended with its member.
@@ -242,6 +243,11 @@ $cluster->under_load(
 	},
 	rate => 10,
 	duration => 1500);
+
+$cluster->sql(1, "SELECT quorum.put('authored/since', 'v')");
+is( $cluster->sql(1, "SELECT key, author IS NULL, changed_at IS NULL FROM quorum.blame('authored/', prefix => true)"),
+	"authored/before|t|t\nauthored/since|f|f",
+	'only revisions since the upgrade have a time and an author');
 
 for my $node (@proxies, map { $cluster->node($_) } $cluster->members)
 {
