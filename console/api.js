@@ -6,7 +6,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @typedef {import('./bytes.js').Bytes} Bytes
  * @typedef {import('./bytes.js').Range} Range
  * @typedef {{key: Bytes, value: Bytes, created: bigint, modified: bigint, version: bigint, lease: bigint}} Pair
- * @typedef {{deleted: boolean, pair: Pair, seen: Date, isPast: boolean}} Change `isPast`: it is older than its watch
+ * @typedef {{deleted: boolean, pair: Pair}} Change
  * @typedef {{range: Range, read: boolean, write: boolean}} Permission
  * @typedef {{revision?: string}} Header
  * @typedef {Partial<Record<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease', string>>} WirePair
@@ -67,6 +67,7 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @property {string | null} member
  * @property {string | null} leader
  * @property {number | string | null} revision
+ * @property {number | string | null} keys
  * @property {string[]} alarms
  * @property {{id: string, severity: string, text: string, command: string | null, run_on: string | null}[]} findings
  * @property {Member[]} members
@@ -77,6 +78,12 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
 // Longer than the gateway usually waits for a leader, so that its own error arrives first
 const TIMEOUT_MS = 30000;
 const LOGOUT_MS = 10000;
+// A browser has six connections to a member for all its tabs.  Reads that wait for a dead leader give theirs
+// up before the diagnosis, which is queued behind them, takes the member for dead.
+const DIAGNOSIS_MS = 10000;
+const LEADER_MS = DIAGNOSIS_MS / 2;
+// A watch may have to go through the whole history.
+const WATCH_MS = 300000;
 
 /** @type {[RegExp, string, string][]} */
 const REFUSALS = [
@@ -86,16 +93,21 @@ const REFUSALS = [
     'You are not logged in.',
   ],
   [/authentication failed/, 'password', 'The user or the password is wrong.'],
+  [/authentication is not enabled/, 'open', 'Authentication is off.'],
   [/permission denied/, 'denied', 'Your user has no permission for this.'],
   [/has been compacted/, 'compacted', 'This revision has been compacted.'],
   [/future revision/, 'future', 'This member does not have this revision yet.'],
 ];
 
+export const ONLY_READS = 'The console of this member only reads.';
+
 export class ApiError extends Error {
-  /** @param {string} kind one of REFUSALS, "unreachable" or "other" @param {string} message */
-  constructor(kind, message) {
+  /** @param {string} kind one of REFUSALS, "unreachable" or "other" @param {string} message @param {number} status of HTTP */
+  constructor(kind, message, status = 0) {
     super(message);
     this.kind = kind;
+    /** Whether it is certain that the request had no effect.  With 408 and 499 it was cancelled on its way. */
+    this.isRefusal = status >= 400 && status < 499 && status !== 408;
   }
 }
 
@@ -103,56 +115,87 @@ export class ApiError extends Error {
 export const isError = (error, kind) => error instanceof ApiError && error.kind === kind;
 
 /** @param {string} text what the gateway has said */
-function refusal(text) {
+function refusal(text, status = 0) {
   const known = REFUSALS.find(([pattern]) => pattern.test(text));
   return known
-    ? new ApiError(known[1], known[2])
-    : new ApiError('other', `The member says: ${text.replace(/^etcdserver: /, '')}`);
+    ? new ApiError(known[1], known[2], status)
+    : new ApiError('other', `The member says: ${text.replace(/^etcdserver: /, '')}`, status);
 }
 
 /** @returns {never} */
 function unreachable() {
-  throw new ApiError('unreachable', 'The member does not answer.');
+  throw new ApiError(
+    'unreachable',
+    // Being offline need not be the reason: the member may be on this machine.
+    `The member does not answer${navigator.onLine ? '' : ', and this browser is offline'}.`,
+  );
+}
+
+/** A page that needs no login, whatever its status. @param {string} path */
+async function page(path) {
+  const signal = AbortSignal.timeout(DIAGNOSIS_MS);
+  const response = await fetch(path, { signal }).catch(unreachable);
+  return { status: response.status, text: await response.text().catch(unreachable) };
+}
+
+/** Whether pg_quorum.console is "edit".  Fails if it is "off". */
+export async function mayWrite() {
+  const { status, text } = await page('mode');
+  if (status === 404)
+    throw new ApiError('other', 'The console of this member has been switched off.', status);
+  return status === 200 ? text === 'edit' : unreachable();
+}
+
+export async function metrics() {
+  const { status, text } = await page('../metrics');
+  return status === 200 ? text : unreachable();
 }
 
 // The token is in no cookie, so no other page can have the browser send it.  It ends with the tab.
 export const userName = () => sessionStorage.getItem('user');
 export const forgetLogin = () => sessionStorage.clear();
 
-/** @param {string} path @param {object} request @param {AbortSignal} signal */
-async function post(path, request, signal) {
+/** @param {string} path @param {object[]} requests several for a stream @param {AbortSignal} signal */
+async function post(path, requests, signal) {
   const token = sessionStorage.getItem('token');
   const response = await fetch(`../v3/${path}`, {
     method: 'POST',
     headers: { 'pg-quorum-console': '1', ...(token === null ? {} : { authorization: token }) },
-    body: JSON.stringify(request, (_, value) =>
-      typeof value === 'bigint' ? String(value) : value,
-    ),
+    body: requests
+      .map(request =>
+        JSON.stringify(request, (_, value) => (typeof value === 'bigint' ? String(value) : value)),
+      )
+      .join(''),
     signal,
   }).catch(unreachable);
   if (response.ok) return response;
+  const { status } = response;
   const text = await response.text().catch(unreachable);
-  if (response.headers.get('content-type') !== 'application/json') throw refusal(text);
-  /** @type {{message?: string, error: {message: string}}} */
-  const answer = JSON.parse(text);
-  throw refusal(answer.message ?? answer.error.message);
+  if (response.headers.get('content-type') === 'application/json') {
+    /** @type {{message?: string, error: {message: string}}} */
+    const answer = JSON.parse(text);
+    throw refusal(answer.message ?? answer.error.message, status);
+  }
+  // A proxy in front has not reached the member.
+  if (status >= 500) unreachable();
+  // The gateway refuses what the mode does not allow as it refuses a foreign site.
+  if (status === 403 && !(await mayWrite()) && path === 'kv/txn')
+    throw new ApiError('other', ONLY_READS, status);
+  throw refusal(text, status);
 }
 
 /** @template T @param {string} path @param {object} request @returns {Promise<T>} */
 async function call(path, request = {}, timeout = TIMEOUT_MS) {
-  const response = await post(path, request, AbortSignal.timeout(timeout));
+  const response = await post(path, [request], AbortSignal.timeout(timeout));
   return JSON.parse(await response.text().catch(unreachable));
 }
 
-/** The text of a page that needs no login, whatever its status. @param {string} path */
-export const page = path =>
-  fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) })
-    .then(response => response.text())
-    .catch(unreachable);
+/** A read that waits for the leader. @template T @param {string} path @param {object} request @returns {Promise<T>} */
+const askLeader = (path, request = {}) => call(path, request, LEADER_MS);
 
-/** @param {number} timeout @returns {Promise<Diagnosis>} */
-export async function diagnose(timeout) {
-  const response = await post('pg_quorum/diagnose', {}, AbortSignal.timeout(timeout));
+/** @returns {Promise<Diagnosis>} */
+export async function diagnose() {
+  const response = await post('pg_quorum/diagnose', [{}], AbortSignal.timeout(DIAGNOSIS_MS));
   const text = await response.text().catch(unreachable);
   // A double would round numbers with so many digits, so they become strings.
   return JSON.parse(
@@ -165,7 +208,7 @@ export async function diagnose(timeout) {
 /** What the member says of itself to anybody; empty if it is well. */
 export async function whyUnhealthy() {
   /** @type {{reason: string}} */
-  const { reason } = JSON.parse(await page('../health'));
+  const { reason } = JSON.parse((await page('../health')).text);
   return reason;
 }
 
@@ -197,17 +240,22 @@ const toWire = ({ start, end }) => ({
 });
 
 /**
- * Reads from this member's own copy, which needs no quorum.  Revision 0 is the latest.
+ * Reads from this member's own copy, which needs no quorum.  Revision 0 is the latest, and `latest`
+ * says which that is.
  * @param {Range} keys @param {{limit: number, revision?: bigint, keys_only?: boolean}} options
  */
 export async function range(keys, options) {
-  /** @type {{kvs?: WirePair[], more?: boolean}} */
-  const { kvs = [], more = false } = await call('kv/range', {
+  /** @type {{header: Header, kvs?: WirePair[], more?: boolean}} */
+  const {
+    header,
+    kvs = [],
+    more = false,
+  } = await call('kv/range', {
     ...toWire(keys),
     ...options,
     serializable: true,
   });
-  return { pairs: kvs.map(toPair), more };
+  return { pairs: kvs.map(toPair), more, latest: BigInt(header.revision ?? 0) };
 }
 
 /** @param {Bytes} key @param {bigint} revision */
@@ -216,20 +264,22 @@ export const get = async (key, revision, keys_only = false) =>
 
 /**
  * Writes a key, or with the value null deletes it, if it is still as it was read.  It keeps its lease.
+ * If it is not, `now` is what it has become.
  * @param {Bytes} key @param {Pair | undefined} old @param {Bytes | null} value
  */
 export async function swap(key, old, value) {
   const named = { key: btoa(key) };
-  /** @type {{succeeded?: boolean}} */
-  const { succeeded = false } = await call('kv/txn', {
+  /** @type {{succeeded?: boolean, responses: {response_range?: {kvs?: WirePair[]}}[]}} */
+  const { succeeded = false, responses } = await call('kv/txn', {
     compare: [{ ...named, target: 'MOD', result: 'EQUAL', mod_revision: old?.modified ?? 0n }],
     success: [
       value === null
         ? { request_delete_range: named }
         : { request_put: { ...named, value: btoa(value), ignore_lease: old !== undefined } },
     ],
+    failure: [{ request_range: named }],
   });
-  return succeeded;
+  return { succeeded, now: responses[0]?.response_range?.kvs?.map(toPair)[0] };
 }
 
 /** Deletes the key of a lock, if it still has this token. @param {Bytes} key @param {bigint} token */
@@ -241,6 +291,8 @@ export async function release(key, token) {
   });
   return succeeded;
 }
+
+const PROGRESS_ID = '-1';
 
 /** @param {Response} response */
 async function* lines(response) {
@@ -256,49 +308,49 @@ async function* lines(response) {
 }
 
 /**
- * Yields the changes of whole revisions from `start` on, or with 0 from now on, until it fails.  `next` is where
- * another watch would continue.  If a compaction has removed `start`, it ends with `lost`.
- * @param {Range} keys @param {bigint} start @param {AbortSignal} signal
+ * Yields the changes of whole revisions from `start` to the present, and then ends: a watch that stayed open
+ * would keep one of the browser's six connections.  `next` is where another call would continue.  If a
+ * compaction has removed `start`, it ends with `lost`.
+ * @param {Range} keys @param {bigint} start @param {AbortSignal} signal @param {'NOPUT'[]} filters
  * @returns {AsyncGenerator<{changes: Change[], next: bigint, lost?: boolean}>}
  */
-export async function* watch(keys, start, signal) {
-  const response = await post(
-    'watch',
-    { create_request: { ...toWire(keys), start_revision: start } },
-    signal,
-  );
-  /** @type {Change[]} */
-  let changes = [];
-  let began = 0n;
-  for await (const line of lines(response)) {
-    /**
-     * @type {{error?: {message: string}, result: {header: Header, canceled?: boolean, cancel_reason?: string,
-     *   compact_revision?: string, fragment?: boolean, events?: {type?: string, kv: WirePair}[]}}}
-     */
-    const { error, result } = JSON.parse(line);
-    if (error) throw new ApiError('unreachable', error.message);
-    if (BigInt(result.compact_revision ?? 0) > 0n) {
-      yield { changes: [], next: BigInt(result.compact_revision ?? 0), lost: true };
-      return;
+export async function* changesSince(keys, start, signal, filters = []) {
+  const finished = new AbortController();
+  try {
+    const response = await post(
+      'watch',
+      [
+        { create_request: { ...toWire(keys), start_revision: start, filters } },
+        // It is answered when all events up to the present have been sent.
+        { progress_request: {} },
+      ],
+      AbortSignal.any([signal, finished.signal, AbortSignal.timeout(WATCH_MS)]),
+    );
+    /** @type {Change[]} */
+    let changes = [];
+    for await (const line of lines(response)) {
+      /**
+       * @type {{error?: {message: string}, result: {header: Header, watch_id?: string, created?: boolean,
+       *   canceled?: boolean, cancel_reason?: string, compact_revision?: string, fragment?: boolean,
+       *   events?: {type?: string, kv: WirePair}[]}}}
+       */
+      const { error, result } = JSON.parse(line);
+      if (error) throw refusal(error.message);
+      const compacted = BigInt(result.compact_revision ?? 0);
+      if (compacted > 0n) return yield { changes: [], next: compacted, lost: true };
+      if (result.canceled) throw refusal(result.cancel_reason ?? 'the watch has ended');
+      const reached = BigInt(result.header.revision ?? 0);
+      if (result.created && reached < start) return;
+      if (result.watch_id === PROGRESS_ID) return yield { changes: [], next: reached + 1n };
+      for (const { type, kv } of result.events ?? [])
+        changes.push({ deleted: type === 'DELETE', pair: toPair(kv) });
+      const last = changes.at(-1);
+      if (result.fragment || last === undefined) continue;
+      yield { changes, next: last.pair.modified + 1n };
+      changes = [];
     }
-    if (result.canceled) throw refusal(result.cancel_reason ?? 'the watch has ended');
-    began ||= BigInt(result.header.revision ?? 0);
-    for (const { type, kv } of result.events ?? []) {
-      const pair = toPair(kv);
-      changes.push({
-        deleted: type === 'DELETE',
-        pair,
-        seen: new Date(),
-        isPast: pair.modified <= began,
-      });
-    }
-    if (result.fragment) continue;
-    const last = changes.at(-1);
-    yield {
-      changes,
-      next: last ? last.pair.modified + 1n : start || BigInt(result.header.revision ?? 0) + 1n,
-    };
-    changes = [];
+  } finally {
+    finished.abort();
   }
 }
 
@@ -307,7 +359,7 @@ export async function* watch(keys, start, signal) {
 /** Those that end first come first. */
 export async function leases() {
   /** @type {{leases?: {ID: string}[]}} */
-  const answer = await call('lease/leases');
+  const answer = await askLeader('lease/leases');
   return (answer.leases ?? []).map(({ ID }) => BigInt(ID));
 }
 
@@ -318,7 +370,7 @@ export async function timeToLive(id, withKeys) {
     TTL = '0',
     grantedTTL = '0',
     keys = [],
-  } = await call('lease/timetolive', { ID: id, keys: withKeys });
+  } = await askLeader('lease/timetolive', { ID: id, keys: withKeys });
   return { left: Number(TTL), granted: Number(grantedTTL), keys: keys.map(key => atob(key)) };
 }
 
@@ -340,16 +392,17 @@ export async function logOut() {
   return ended;
 }
 
-export async function authIsOn() {
-  /** @type {{enabled?: boolean}} */
-  const { enabled = false } = await call('auth/status');
-  return enabled;
+/** The revision grows with each change of a user or a role. */
+export async function authStatus() {
+  /** @type {{enabled?: boolean, authRevision?: string}} */
+  const { enabled = false, authRevision = '0' } = await askLeader('auth/status');
+  return { enabled, revision: authRevision };
 }
 
 /** @param {string} path @param {'users' | 'roles'} list */
 async function names(path, list, request = {}) {
   /** @type {{users?: string[], roles?: string[]}} */
-  const answer = await call(path, request);
+  const answer = await askLeader(path, request);
   return answer[list] ?? [];
 }
 
@@ -371,7 +424,7 @@ export async function permissionsOf(role) {
   // The role root may do everything, and need not exist.
   if (role === 'root') return [{ range: prefixRange(''), read: true, write: true }];
   /** @type {{perm?: {permType?: string, key?: string, range_end?: string}[]}} */
-  const { perm = [] } = await call('auth/role/get', { role });
+  const { perm = [] } = await askLeader('auth/role/get', { role });
   return perm.map(({ permType = 'READ', key = '', range_end = '' }) => {
     const [start, end] = [atob(key), atob(range_end)];
     return {

@@ -74,8 +74,15 @@ function visible(bytes, kept) {
 /** A value as text, with \xNN for each byte that cannot be seen. @param {Bytes} bytes */
 export const showValue = bytes => visible(bytes, '\n\t');
 
-/** A key as one line of text, from which parseKey() gets the same bytes. @param {Bytes} bytes */
-export const showKey = bytes => visible(bytes.replaceAll('\\', '\\\\'), '');
+// Blanks that look like a space, and a space that begins or ends a part of a path
+const BLANK = /(?! )\p{Zs}|(?<![^/]) | (?![^/])/gu;
+
+/** A name as one line of text, which looks unlike that of a name with other blanks. @param {Bytes} bytes */
+export const showName = bytes =>
+  visible(bytes, '').replace(BLANK, blank => toHex(fromText(blank), '\\x'));
+
+/** Like showName(), but parseKey() gets the same bytes from it. @param {Bytes} bytes */
+export const showKey = bytes => showName(bytes.replaceAll('\\', '\\\\'));
 
 /** @param {string} text @returns {Bytes} */
 export function parseKey(text) {

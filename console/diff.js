@@ -83,7 +83,10 @@ export function differences(before, after) {
     h(
       'pre',
       { class: `value diff ${form.toLowerCase()}`, tabindex: 0 },
-      ...shown.slice(0, MAX_LINES).map(({ tag, text }) => h(tag, {}, text)),
+      ...shown.slice(0, MAX_LINES).map(({ tag, text }) =>
+        // Two lines that differ in a last space would look the same.
+        h(tag, {}, tag === 'span' || form === 'Hex' ? text : text.replace(/ $/, '\\x20')),
+      ),
     ),
     shown.length > MAX_LINES &&
       note(`Not shown: ${plural(shown.length - MAX_LINES, 'further line')}.`),

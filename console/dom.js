@@ -7,6 +7,8 @@ import { showKey } from './bytes.js';
  * @typedef {Record<string, string | number | boolean | ((event: Event) => void)>} Attributes
  */
 
+const REVISION = '[1-9][0-9]{0,18}';
+
 /** @param {Child[]} children */
 const present = children => children.filter(child => child !== null && child !== false);
 
@@ -77,6 +79,14 @@ export const field = (label, input) => h('label', {}, h('span', {}, label), inpu
 export const input = attributes =>
   h('input', { spellcheck: 'false', autocapitalize: 'none', autocomplete: 'off', ...attributes });
 
+/** @param {string} value @param {string} placeholder */
+export const revisionInput = (value, placeholder) =>
+  input({ value, placeholder, inputmode: 'numeric', pattern: REVISION, size: 12 });
+
+/** A parameter of the address; empty unless it is a revision. @param {URLSearchParams} parameters @param {string} name */
+export const revisionIn = (parameters, name) =>
+  new RegExp(`^${REVISION}$`).exec(parameters.get(name) ?? '')?.[0] ?? '';
+
 /** @param {string} kind its class @param {() => void} submit @param {Child[]} children */
 export const form = (kind, submit, ...children) =>
   h(
@@ -122,6 +132,12 @@ export function address(view, parameters) {
     Object.entries(parameters).filter(([, value]) => value !== ''),
   ).toString();
   return `#${view}${query === '' ? '' : '?'}${query}`;
+}
+
+/** Shows the view with this address, anew if it is the present one. @param {string} wanted */
+export function go(wanted) {
+  if (wanted === location.hash) dispatchEvent(new Event('hashchange'));
+  else location.hash = wanted;
 }
 
 /** @param {import('./bytes.js').Bytes} key */

@@ -1,19 +1,22 @@
 // The frame of the page: asks the member for news, and shows the login or the view that the address names.
 
 import * as api from './api.js';
-import { badge, button, failure, fill, h, patch } from './dom.js';
+import { showKey } from './bytes.js';
+import { address, badge, button, failure, fill, h, keyName, patch } from './dom.js';
+import { NEW_KEY, discard, ownDrafts } from './drafts.js';
 import { takeSample } from './plots.js';
+import { ask } from './question.js';
 import { readRights, repeat, state, updates } from './state.js';
 import { name } from './value.js';
 import { accessView } from './views/access.js';
 import { clusterView } from './views/cluster.js';
 import { keysView } from './views/keys.js';
+import { noteLeader } from './views/leaders.js';
 import { liveView } from './views/live.js';
 import { locksView } from './views/locks.js';
 import { loginView } from './views/login.js';
 
 const POLL_MS = 2000;
-const SILENCE_MS = 10000;
 
 const HOME = { id: 'cluster', title: 'Cluster', show: clusterView };
 const VIEWS = [
@@ -27,9 +30,10 @@ const VIEWS = [
 /** @param {string} selector */
 const part = selector => /** @type {HTMLElement} */ (document.querySelector(selector));
 
-/** @type {'starting' | 'login' | 'views'} */
-let phase = 'starting';
-const isLoggedOut = () => phase === 'login';
+/** The polls of one login */
+let session = new AbortController();
+/** The mode and the rights for which the view was built; null while none is shown. @type {string | null} */
+let builtFor = null;
 let shown = new AbortController();
 /** @type {Awaited<ReturnType<typeof api.clientUrls>>} */
 let consoles = [];
@@ -44,8 +48,10 @@ function clear(title) {
   return root;
 }
 
+const rights = () => JSON.stringify([state.edit, state.readable, state.writable]);
+
 function showView() {
-  if (phase !== 'views') return;
+  builtFor = rights();
   const [, id, query] = /^#([^?]*)(.*)/.exec(location.hash) ?? [];
   const view = VIEWS.find(candidate => candidate.id === id) ?? HOME;
   patch(
@@ -57,12 +63,13 @@ function showView() {
   const root = clear(view.title);
   view.show(root, new URLSearchParams(query), shown.signal);
   if (document.activeElement === document.body) part('main').focus({ preventScroll: true });
-  showBanner();
 }
 
 /** Stops the views and the polls, and returns an empty root. @param {string} title */
 function leaveViews(title) {
-  phase = 'login';
+  session.abort();
+  builtFor = null;
+  showDrafts();
   for (const selector of ['nav', '#who', '#banner']) fill(part(selector));
   return clear(title);
 }
@@ -70,10 +77,14 @@ function leaveViews(title) {
 /** @param {string} remark */
 function showLogin(remark) {
   api.forgetLogin();
-  loginView(leaveViews('Log in'), remark, () => location.reload());
+  loginView(leaveViews('Log in'), remark, start);
 }
 
 async function logOut() {
+  const drafts = ownDrafts();
+  const question = { title: 'Discard what you have not saved?', verb: 'Discard and log out' };
+  if (drafts.length > 0 && !(await ask(question, shown.signal))) return;
+  drafts.forEach(discard);
   leaveViews('Log out');
   const stays = 'You are logged out here, but your token stays valid until it expires';
   showLogin(
@@ -133,45 +144,77 @@ function showWho() {
   );
 }
 
-/** Fetches the diagnosis and tells the views.  The first success shows a view. */
-async function poll() {
-  if (isLoggedOut()) return;
+/** Lists the drafts below every view, so that none is forgotten. */
+function showDrafts() {
+  const drafts = builtFor === null ? [] : ownDrafts();
+  part('#drafts').hidden = drafts.length === 0;
+  patch(
+    part('#drafts'),
+    h('strong', {}, 'Not saved:'),
+    ...drafts.map(({ key }) =>
+      key === NEW_KEY
+        ? h('a', { href: address('keys', { new: '1' }) }, 'a new key')
+        : h('a', { href: address('keys', { key: showKey(key) }) }, keyName(key)),
+    ),
+  );
+}
+
+/** Fetches the diagnosis, the mode and the rights, and builds the view if it lacks them. @param {AbortSignal} ended */
+async function refresh(ended) {
+  const [diagnosis, edit] = await Promise.all([api.diagnose(), api.mayWrite()]);
+  ended.throwIfAborted();
+  Object.assign(state, { diagnosis, edit, trouble: null });
+  noteLeader(diagnosis);
+  showBanner();
+  await readRights().catch(error => {
+    // A learner tells nobody's rights, and the page then tries everything.  Otherwise the last ones will do.
+    if (builtFor === null && !api.isError(error, 'other')) throw error;
+  });
+  ended.throwIfAborted();
+  if (builtFor !== rights()) {
+    showWho();
+    showView();
+    showDrafts();
+  }
+  consoles = await api.clientUrls().catch(() => consoles);
+}
+
+/** @param {AbortSignal} ended */
+async function poll(ended) {
   try {
-    const [diagnosis, mode] = await Promise.all([api.diagnose(SILENCE_MS), api.page('mode')]);
-    Object.assign(state, { diagnosis, edit: mode === 'edit', trouble: null });
-    if (phase === 'starting') {
-      // A learner tells nobody's rights.  The page then tries everything.
-      await readRights().catch(error => {
-        if (!api.isError(error, 'other')) throw error;
-      });
-      phase = 'views';
-      showWho();
-      showView();
-    }
-    await takeSample();
-    consoles = await api.clientUrls().catch(() => consoles);
+    await refresh(ended);
   } catch (error) {
-    if (isLoggedOut()) return;
+    if (ended.aborted) return;
     if (api.isError(error, 'login')) {
+      const kept = ownDrafts().length > 0 ? ' What you have not saved is kept.' : '';
       showLogin(
-        api.userName() === null
+        (api.userName() === null
           ? 'Use the same name and password as with psql or etcdctl.'
-          : 'Your login has expired.',
+          : 'Your login has expired.') + kept,
       );
       return;
     }
     state.trouble = error instanceof Error ? error.message : String(error);
-    if (phase === 'starting') {
+    if (builtFor === null) {
       fill(part('main'), failure(error), h('p', {}, await api.whyUnhealthy().catch(() => '')));
       return;
     }
   }
-  if (isLoggedOut()) return;
+  if (ended.aborted) return;
   showWho();
   showBanner();
+  await takeSample();
   updates.dispatchEvent(new Event('news'));
 }
 
-fill(part('main'));
-addEventListener('hashchange', showView);
-void repeat(POLL_MS, new AbortController().signal, poll);
+/** Begins without loading the page again, which would lose the drafts. */
+function start() {
+  session = new AbortController();
+  const { signal } = session;
+  fill(part('main'));
+  void repeat(POLL_MS, signal, () => poll(signal));
+}
+
+addEventListener('hashchange', () => builtFor !== null && showView());
+updates.addEventListener('drafts', showDrafts);
+start();

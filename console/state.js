@@ -1,7 +1,7 @@
 // What all views share: the user's rights, and the latest news of the member.
 
 import * as api from './api.js';
-import { intersect, keyRange, prefixRange, union } from './bytes.js';
+import { NO_END, intersect, keyRange, prefixRange, union } from './bytes.js';
 
 /**
  * A view fills `root`, and stops its work at `signal`.
@@ -18,9 +18,11 @@ export const state = {
   /** The gateway checks every request.  These only keep the page from asking for what it would refuse. */
   readable: [prefixRange('')],
   writable: [prefixRange('')],
+  /** Changes whenever a user or a role does */
+  authVersion: '',
 };
 
-/** Has the event "news" whenever the member was asked. */
+/** Has the events "news", whenever the member was asked, and "drafts" and "written" of drafts.js and writes.js. */
 export const updates = new EventTarget();
 
 export const hasQuorum = () => state.trouble === null && state.diagnosis?.leader != null;
@@ -28,13 +30,43 @@ export const hasQuorum = () => state.trouble === null && state.diagnosis?.leader
 /** @param {api.Bytes} key */
 export const mayEdit = key => state.edit && intersect(state.writable, keyRange(key)).length > 0;
 
-/** Sets state.readable and state.writable from the roles of the user. */
+export const mayReadAll = () =>
+  state.readable.some(({ start, end }) => start === '' && end === NO_END);
+
+/** Brings state.readable and state.writable up to date with the roles of the user. */
 export async function readRights() {
   const user = api.userName();
-  const roles = user === null ? ['root'] : await api.rolesOf(user);
-  const permissions = (await Promise.all(roles.map(api.permissionsOf))).flat();
+  const { enabled, revision } = await api.authStatus();
+  const authVersion = JSON.stringify([user, enabled, revision]);
+  if (authVersion === state.authVersion) return;
+  const roles = user === null || !enabled ? ['root'] : await api.rolesOf(user);
+  const permissions = (await fewAtATime(roles, api.permissionsOf)).flat();
   state.readable = union(permissions.filter(p => p.read).map(p => p.range));
   state.writable = union(permissions.filter(p => p.write).map(p => p.range));
+  state.authVersion = authVersion;
+}
+
+// Half of the connections that a browser has to a member
+const AT_A_TIME = 3;
+
+/**
+ * Maps a list by requests, which leave connections to the rest of the page.  It ends at the first failure.
+ * @template T, R @param {T[]} items @param {(item: T) => Promise<R>} work @param {AbortSignal} [signal]
+ */
+export async function fewAtATime(items, work, signal) {
+  /** @type {R[]} */
+  const results = [];
+  const waiting = items.entries();
+  let ended = false;
+  async function takeTurns() {
+    for (const [i, item] of waiting) {
+      if (ended) return;
+      signal?.throwIfAborted();
+      results[i] = await work(item);
+    }
+  }
+  await Promise.all(Array.from({ length: AT_A_TIME }, takeTurns)).finally(() => (ended = true));
+  return results;
 }
 
 /** Does the work again and again, with a pause after each time. @param {number} ms @param {AbortSignal} signal @param {() => Promise<void>} work */

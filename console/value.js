@@ -1,6 +1,6 @@
 // Shows a value as text, JSON or hex.
 
-import { fromText, showValue, toArray, toHex, toText } from './bytes.js';
+import { fromText, showName, showValue, toArray, toHex, toText } from './bytes.js';
 import { button, fill, h, note } from './dom.js';
 import { size } from './format.js';
 
@@ -84,7 +84,7 @@ export function beginning(value, length) {
 }
 
 /** A name or other text from the cluster, with nothing hidden in it. @param {string} text */
-export const name = text => h('bdi', {}, showValue(fromText(text)));
+export const name = text => h('bdi', {}, showName(fromText(text)));
 
 /** @param {Bytes} value */
 function download(value) {

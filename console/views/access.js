@@ -2,8 +2,11 @@
 
 import * as api from '../api.js';
 import { NO_END, keyRange, prefixRange } from '../bytes.js';
-import { badge, card, h, keyName, load, note, table } from '../dom.js';
+import { badge, card, failure, h, keyName, note, patch, table } from '../dom.js';
+import { fewAtATime, repeat, state } from '../state.js';
 import { name } from '../value.js';
+
+const LOOK_MS = 1000;
 
 /** @param {api.Range} range */
 function describe({ start, end }) {
@@ -31,21 +34,24 @@ const line = ({ range, read, write }) =>
 const badges = list =>
   list.length === 0 ? 'none' : h('span', {}, ...list.map(item => badge(name(item))));
 
-async function read() {
+/** @param {AbortSignal} signal */
+async function read(signal) {
   const self = api.userName();
-  const [enabled, everybody] = await Promise.all([
-    api.authIsOn(),
-    api.users().catch(error => {
-      if (api.isError(error, 'denied')) return null;
-      throw error;
-    }),
-  ]);
-  const users = await Promise.all(
-    (everybody ?? [self ?? '']).map(async user => ({ user, roles: await api.rolesOf(user) })),
+  const { enabled } = await api.authStatus();
+  const everybody = await api.users().catch(error => {
+    if (api.isError(error, 'denied')) return null;
+    throw error;
+  });
+  const users = await fewAtATime(
+    everybody ?? [self ?? ''],
+    async user => ({ user, roles: await api.rolesOf(user) }),
+    signal,
   );
   const roleNames = everybody === null ? users.flatMap(({ roles }) => roles) : await api.roles();
-  const roles = await Promise.all(
-    roleNames.map(async role => ({ role, permissions: await api.permissionsOf(role) })),
+  const roles = await fewAtATime(
+    roleNames,
+    async role => ({ role, permissions: await api.permissionsOf(role) }),
+    signal,
   );
   const logins = everybody === null ? null : await api.logins();
 
@@ -104,7 +110,20 @@ async function read() {
 }
 
 /** @type {import('../state.js').View} */
-export function accessView(root) {
+export function accessView(root, _, signal) {
+  /** @type {string | undefined} */
+  let shownVersion;
   root.className = 'stack';
-  void load(root, read);
+  root.ariaBusy = 'true';
+  void repeat(LOOK_MS, signal, async () => {
+    const { authVersion } = state;
+    if (authVersion === shownVersion) return;
+    try {
+      patch(root, ...(await read(signal)));
+      shownVersion = authVersion;
+    } catch (error) {
+      patch(root, failure(error));
+    }
+    root.ariaBusy = null;
+  });
 }

@@ -37,8 +37,8 @@ const row = application => [
   application.busiest_member === null ? '–' : name(application.busiest_member),
 ];
 
-/** @param {Application[]} applications */
-export function applicationsCard(applications) {
+/** @param {import('../api.js').Diagnosis} diagnosis */
+export function applicationsCard({ applications, members }) {
   /** @param {'recent_refusals' | 'recent_work_time' | 'bytes'} field */
   const most = field =>
     applications
@@ -55,7 +55,10 @@ export function applicationsCard(applications) {
     'Applications',
     table(HEADINGS, [...listed].map(row)),
     note(
-      'The size includes the history. Calls, work and refusals are those of the last minute, on all members.',
+      'The size includes the history. Calls, work and refusals are those of the last minute, ',
+      members.some(({ reachable }) => reachable === false)
+        ? 'on the members that this one reaches.'
+        : 'on all members.',
       more > 0 && ` The view quorum.applications has ${count(more)} more.`,
     ),
   );

@@ -1,18 +1,17 @@
 // The view "Cluster": the diagnosis, the members, the applications, plots, and the changes of leader.
 
-import { badge, card, facts, h, note, patch, svg, table } from '../dom.js';
-import { amount, clock, count, duration, size } from '../format.js';
+import { badge, card, facts, h, patch, svg, table } from '../dom.js';
+import { amount, count, duration, size } from '../format.js';
 import { plots } from '../plots.js';
 import { state, updates } from '../state.js';
 import { name } from '../value.js';
 import { applicationsCard } from './applications.js';
+import { leadersCard } from './leaders.js';
 
 /**
  * @typedef {import('../api.js').Diagnosis} Diagnosis
  * @typedef {import('../api.js').Member} Member
  */
-
-const LISTED_CHANGES = 5;
 
 /** @param {Member} member */
 const nameOf = member => member.name || member.id;
@@ -192,69 +191,6 @@ function membersCard(members) {
   );
 }
 
-/** One lane for each member, with a bar for each time that it has led. @param {Diagnosis} diagnosis */
-function leadersCard({ leader_changes, members, leader: present }) {
-  const changes = leader_changes
-    .map(change => ({ ...change, at: Date.parse(change.time) }))
-    .sort((a, b) => a.at - b.at);
-  const [first, last] = [changes[0], changes.at(-1)];
-  if (first === undefined || last === undefined)
-    return card('Changes of leader', note('This member has seen no leader since it started.'));
-  // The browser's clock may be behind the member's.
-  const now = Math.max(Date.now(), last.at + 1000);
-  // The member does not record when it lost its last leader.
-  const terms = changes.map((change, i) => ({
-    ...change,
-    until: changes[i + 1]?.at ?? now,
-    known: change !== last || present !== null,
-  }));
-  /** @param {number} ms */
-  const share = ms => `${((100 * ms) / (now - first.at)).toFixed(2)}%`;
-  const lanes = new Set([...members.map(nameOf), ...changes.flatMap(({ leader }) => leader ?? [])]);
-
-  return card(
-    'Changes of leader',
-    h(
-      'div',
-      { class: 'leaders' },
-      h(
-        'div',
-        { class: 'lanes', 'aria-hidden': 'true' },
-        ...[...lanes].flatMap(lane => [
-          name(lane),
-          svg(
-            'svg',
-            {},
-            ...terms
-              .filter(({ leader }) => leader === lane)
-              .map(({ at, until, known }) =>
-                svg('rect', {
-                  opacity: known ? 1 : 0.25,
-                  x: share(at - first.at),
-                  width: share(until - at),
-                  height: '100%',
-                }),
-              ),
-          ),
-        ]),
-        h('small', {}, h('span', {}, clock(new Date(first.at))), h('span', {}, 'now')),
-      ),
-      table(
-        ['Since', 'Leader', 'Term', 'For'],
-        terms
-          .slice(-LISTED_CHANGES)
-          .reverse()
-          .map(({ at, until, known, leader, term }) => [
-            clock(new Date(at)),
-            name(leader ?? 'none'),
-            String(term),
-            duration(known ? (until - at) / 1000 : null),
-          ]),
-      ),
-    ),
-  );
-}
-
 /** @type {import('../state.js').View} */
 export function clusterView(root, _, signal) {
   function draw() {
@@ -265,9 +201,9 @@ export function clusterView(root, _, signal) {
       root,
       verdict(diagnosis),
       membersCard(diagnosis.members),
-      applicationsCard(diagnosis.applications),
+      applicationsCard(diagnosis),
       h('div', { class: 'plots' }, ...plots()),
-      leadersCard(diagnosis),
+      leadersCard(diagnosis, diagnosis.members.map(nameOf)),
     );
   }
   draw();

@@ -1,103 +1,73 @@
-// One key: its value and its history.
+// One key: its value or its draft, and its history.
 
 import * as api from '../api.js';
-import { showKey } from '../bytes.js';
-import { differences } from '../diff.js';
-import { address, button, facts, failure, fill, h, keyName, load, note } from '../dom.js';
+import { keyRange } from '../bytes.js';
+import { button, facts, fill, h, keyName, load, note } from '../dom.js';
+import { draftOf, newDraft } from '../drafts.js';
 import { lease, size } from '../format.js';
+import { ask } from '../question.js';
 import { mayEdit } from '../state.js';
 import { viewer } from '../value.js';
-import { editor, remover } from './editor.js';
+import { announce, remove } from '../writes.js';
+import { editor } from './editor.js';
+import { historyOf } from './history.js';
 
-const VERSIONS = 10;
-
-/** The version before this one; undefined if there is none, or no longer. @param {api.Pair} pair @param {boolean} keyOnly */
-async function previous(pair, keyOnly) {
-  if (pair.version === 1n) return undefined;
-  return api.get(pair.key, pair.modified - 1n, keyOnly).catch(error => {
-    if (api.isError(error, 'compacted')) return undefined;
-    throw error;
-  });
-}
-
-/** Values can have megabytes, so they are read when their version is opened. @param {api.Pair} pair @param {bigint} at a revision that has it */
-function version(pair, at) {
-  const body = h('div');
-  const details = h(
-    'details',
-    {},
-    h(
-      'summary',
-      {},
-      h('strong', {}, `Version ${pair.version}`),
-      h('span', { class: 'note' }, ` revision ${pair.modified}`),
-    ),
-    body,
+/** @param {api.Pair} pair @param {AbortSignal} signal */
+async function askToDelete(pair, signal) {
+  let tried = false;
+  const act = () => {
+    tried = true;
+    return remove(pair);
+  };
+  await ask(
+    { title: h('span', {}, 'Delete ', keyName(pair.key), '?'), verb: 'Delete', act },
+    signal,
   );
-  details.addEventListener(
-    'toggle',
-    () =>
-      load(body, async () => {
-        const [now, before] = await Promise.all([
-          pair.value === '' ? api.get(pair.key, at) : pair,
-          previous(pair, false),
-        ]);
-        return [
-          before === undefined &&
-            note(
-              pair.version === 1n
-                ? 'The key was created.'
-                : 'The version before has been compacted.',
-            ),
-          differences(before?.value ?? '', now?.value ?? ''),
-          h(
-            'a',
-            { href: address('keys', { key: showKey(pair.key), revision: String(pair.modified) }) },
-            `The store as of revision ${pair.modified}`,
-          ),
-        ];
-      }),
-    { once: true },
-  );
-  return details;
+  // Also after a failure, the key may not be as it is shown.
+  if (tried) announce({ key: pair.key, isNew: false, treeChanged: true });
 }
 
-/** Goes back from a version to the creation of the key. @param {api.Pair} newest */
-function historyOf(newest) {
-  const list = h('div', { class: 'history' }, version(newest, newest.modified));
-  let oldest = newest;
-
-  async function addVersions() {
-    for (let n = 0; n < VERSIONS; n++) {
-      const pair = await previous(oldest, true);
-      if (pair === undefined) {
-        if (oldest.version > 1n) list.append(note('Earlier versions have been compacted.'));
-        return;
-      }
-      list.append(version(pair, oldest.modified - 1n));
-      oldest = pair;
-    }
-    const more = button('Show earlier versions', () => {
-      more.remove();
-      add();
-    });
-    if (oldest.version > 1n) list.append(more);
-  }
-  const add = () => void addVersions().catch(error => list.append(failure(error)));
-
-  if (newest.version > 1n) list.querySelector('details')?.setAttribute('open', '');
-  add();
-  return list;
-}
+/** @param {api.Pair} pair */
+const factsOf = pair =>
+  facts([
+    ['Size', size(pair.value.length)],
+    ['Version', String(pair.version)],
+    ['Created at revision', String(pair.created)],
+    ['Changed at revision', String(pair.modified)],
+    ['Lease', pair.lease === 0n ? 'none' : h('code', {}, lease(pair.lease))],
+  ]);
 
 /**
- * @param {api.Bytes} key @param {bigint} revision
- * @param {(key: api.Bytes, treeChanged: boolean) => void} written called after the key was changed
+ * @param {api.Bytes} key @param {bigint} revision @param {() => void} cancelled called when the editor is left
+ * @param {AbortSignal} signal ends when something else is shown
  */
-export function showDetails(key, revision, written) {
-  const body = h('div');
-  void load(body, async () => {
-    const pair = await api.get(key, revision);
+export function showDetails(key, revision, cancelled, signal) {
+  const [about, value, past] = [h('div'), h('div'), h('div')];
+  // A draft does not wait for the read, which may fail.
+  const draft = revision === 0n ? draftOf(key) : undefined;
+  if (draft !== undefined) fill(value, editor(draft, cancelled, signal));
+
+  /** @param {api.Pair} pair */
+  function showValue(pair) {
+    const editable = revision === 0n && mayEdit(key);
+    const edit = () => {
+      fill(value, editor(newDraft(pair), cancelled, signal));
+      value.querySelector('textarea')?.focus();
+    };
+    fill(
+      value,
+      viewer(
+        pair.value,
+        editable && button('Edit', edit),
+        editable && button('Delete', () => void askToDelete(pair, signal)),
+      ),
+    );
+  }
+
+  void load(about, async () => {
+    const { pairs, latest } = await api.range(keyRange(key), { limit: 1, revision });
+    const [pair] = pairs;
+    fill(past, h('h3', {}, 'History'), historyOf(key, revision || latest, latest, signal));
     if (pair === undefined)
       return [
         note(
@@ -106,35 +76,8 @@ export function showDetails(key, revision, written) {
             : `This key did not exist at revision ${revision}.`,
         ),
       ];
-    const value = h('div');
-    const cancel = () => written(key, false);
-    /** @param {HTMLElement} dialog */
-    const open = dialog => {
-      fill(value, dialog);
-      /** @type {HTMLElement | null} */ (
-        dialog.querySelector('textarea, button[type=button]')
-      )?.focus();
-    };
-    const editable = revision === 0n && mayEdit(key);
-    value.append(
-      viewer(
-        pair.value,
-        editable && button('Edit', () => open(editor(key, pair, cancel, cancel))),
-        editable && button('Delete', () => open(remover(pair, () => written(key, true), cancel))),
-      ),
-    );
-    return [
-      facts([
-        ['Size', size(pair.value.length)],
-        ['Version', String(pair.version)],
-        ['Created at revision', String(pair.created)],
-        ['Changed at revision', String(pair.modified)],
-        ['Lease', pair.lease === 0n ? 'none' : h('code', {}, lease(pair.lease))],
-      ]),
-      value,
-      h('h3', {}, 'History'),
-      historyOf(pair),
-    ];
+    if (draft === undefined) showValue(pair);
+    return [factsOf(pair)];
   });
-  return h('div', {}, h('h2', {}, keyName(key)), body);
+  return h('div', {}, h('h2', {}, keyName(key)), about, value, past);
 }

@@ -2,10 +2,24 @@
 //
 // The store has no folders: the tree divides the keys at their slashes.  Revision 0n stands for the latest.
 
-import { parseKey, prefixRange, showKey } from '../bytes.js';
-import { address, button, failure, field, fill, form, h, input, keyName, note } from '../dom.js';
-import { state } from '../state.js';
+import { intersect, parseKey, prefixRange, showKey } from '../bytes.js';
+import {
+  address,
+  button,
+  failure,
+  field,
+  fill,
+  form,
+  go,
+  h,
+  input,
+  keyName,
+  note,
+} from '../dom.js';
+import { NEW_KEY, draftOf, newDraft } from '../drafts.js';
+import { mayReadAll, state, updates } from '../state.js';
 import { entries } from '../tree.js';
+import { asOf } from './as-of.js';
 import { editor } from './editor.js';
 import { showDetails } from './key.js';
 import { matches } from './search.js';
@@ -27,6 +41,23 @@ function folder(tree, path, cut) {
   return details;
 }
 
+/** Why a prefix has no entries. @param {Bytes} prefix */
+function noKeys(prefix) {
+  const which = prefix === '' ? '' : ' that begin with this';
+  if (intersect(state.readable, prefixRange(prefix)).length === 0)
+    return `Your user may read no keys${which}.`;
+  if (!mayReadAll()) return `There are no keys${which} among those that your user may read.`;
+  return prefix === '' ? 'No keys.' : 'No keys begin with this.';
+}
+
+/** Scrolls the tree to an entry, and leaves the page where it is. @param {Element} entry */
+function reveal(entry) {
+  const pane = entry.closest('.tree');
+  if (pane === null) return;
+  const below = entry.getBoundingClientRect().bottom - pane.getBoundingClientRect().bottom;
+  if (below > 0) pane.scrollTop += below + pane.clientHeight / 2;
+}
+
 /**
  * A list of the keys and folders below a prefix, which fills itself a page at a time.
  * @param {Tree} tree @param {Bytes} prefix @param {number} cut how many bytes of each name the folders above show
@@ -36,6 +67,31 @@ function listing(tree, prefix, cut) {
   const source = entries(prefix, tree.revision);
   /** The entry after a full page. @type {Awaited<ReturnType<typeof source.next>> | undefined} */
   let ahead;
+  /** The entry of the chosen key, which stands below "Show more" until the pages reach it. @type {{path: Bytes, item: Element} | undefined} */
+  let pinned;
+
+  /** @param {Element} item */
+  const add = item => list.insertBefore(item, pinned?.item ?? null);
+
+  /** @param {{path: Bytes, isFolder: boolean}} entry */
+  function addEntry({ path, isFolder }) {
+    const entry = isFolder ? folder(tree, path, cut) : tree.link(path);
+    // A key that ends with a slash is within the folder of that name, and has no name left to show.
+    if (!isFolder)
+      entry.append(path.length > cut ? keyName(path.slice(cut)) : h('em', {}, 'this key'));
+    const item = add(h('li', {}, entry));
+    if (path === tree.chosen) reveal(entry);
+    return item;
+  }
+
+  /** @param {Bytes} unlisted the first entry that the list lacks */
+  async function pinChosen(unlisted) {
+    const { chosen } = tree;
+    if (pinned !== undefined || !chosen.startsWith(prefix) || chosen < unlisted) return;
+    const { value: entry } = await entries(prefix, tree.revision, chosen).next();
+    if (entry && (entry.isFolder ? chosen.startsWith(entry.path) : chosen === entry.path))
+      pinned = { path: entry.path, item: addEntry(entry) };
+  }
 
   async function addPage() {
     list.setAttribute('aria-busy', 'true');
@@ -46,14 +102,12 @@ function listing(tree, prefix, cut) {
         !next.done && n < PAGE && !tree.signal.aborted;
         n++, next = await source.next()
       ) {
-        const { path, isFolder } = next.value;
-        const entry = isFolder ? folder(tree, path, cut) : tree.link(path);
-        // A key that ends with a slash is within the folder of that name, and has no name left to show.
-        if (!isFolder)
-          entry.append(path.length > cut ? keyName(path.slice(cut)) : h('em', {}, 'this key'));
-        list.append(h('li', {}, entry));
+        const reached = pinned !== undefined && pinned.path <= next.value.path ? pinned : undefined;
+        if (reached) pinned = undefined;
+        const item = reached?.path === next.value.path ? reached.item : addEntry(next.value);
         // "Show more" is gone, so the first new entry takes its focus.
-        if (n === 0 && ahead) (entry.querySelector('summary') ?? entry).focus();
+        if (n === 0 && ahead)
+          /** @type {HTMLElement | null} */ (item.querySelector('summary, a'))?.focus();
       }
       ahead = next;
       const more = h(
@@ -64,13 +118,14 @@ function listing(tree, prefix, cut) {
           void addPage();
         }),
       );
-      if (!next.done) list.append(more);
-      else if (list.childElementCount === 0)
-        list.append(h('li', {}, note(prefix === '' ? 'No keys.' : 'No keys begin with this.')));
+      if (!next.done) {
+        await pinChosen(next.value.path);
+        add(more);
+      } else if (list.childElementCount === 0) add(h('li', {}, note(noKeys(prefix))));
       else if (list.childElementCount === 1)
         list.querySelector('details')?.setAttribute('open', '');
     } catch (error) {
-      list.append(h('li', {}, failure(error)));
+      add(h('li', {}, failure(error)));
     }
     list.removeAttribute('aria-busy');
   }
@@ -102,27 +157,24 @@ function moveInTree({ key, target, currentTarget }) {
 
 /** @type {import('../state.js').View} */
 export function keysView(root, parameters, signal) {
-  const asked = {
-    prefix: parameters.get('prefix') ?? '',
-    revision: /^[1-9]\d{0,18}$/.exec(parameters.get('revision') ?? '')?.[0] ?? '',
-  };
-  const prefix = input({ value: asked.prefix, placeholder: 'all keys' });
-  const revision = input({
-    value: asked.revision,
-    placeholder: 'latest',
-    inputmode: 'numeric',
-    pattern: '[1-9][0-9]{0,18}',
-    size: 12,
-  });
+  const asked = parameters.get('prefix') ?? '';
+  const prefix = input({ value: asked, placeholder: 'all keys' });
+  const past = asOf(parameters);
+  const notices = h('div', { class: 'notices' });
   const left = h('section', { class: 'card tree', 'aria-label': 'Tree' });
   const right = h('section', { class: 'card details', 'aria-label': 'Key', tabindex: -1 });
+  const mayCreate = state.edit && state.writable.length > 0 && past.revision === 0n;
+  let isCreating = parameters.has('new') && (mayCreate || draftOf(NEW_KEY) !== undefined);
+  /** Ends what was begun for the key that is shown. */
+  let shown = new AbortController();
 
   /** @param {Bytes} key */
-  const addressOf = key => address('keys', { ...asked, key: showKey(key) });
+  const addressOf = (key, isNew = false) =>
+    address('keys', { prefix: asked, ...past.shown, key: showKey(key), new: isNew ? '1' : '' });
 
   /** @type {Tree} */
   const tree = {
-    revision: BigInt(asked.revision),
+    revision: past.revision,
     chosen: parseKey(parameters.get('key') ?? ''),
     signal,
     link: key =>
@@ -141,66 +193,61 @@ export function keysView(root, parameters, signal) {
   };
 
   function showTree() {
-    const [first] = state.readable;
-    const mayReadAll = first?.start === '' && first.end === prefixRange('').end;
     fill(
       left,
-      !mayReadAll && note('Only the keys that your user may read.'),
-      listing(tree, parseKey(asked.prefix), 0),
-      asked.prefix !== '' && matches(tree, parseKey(asked.prefix)),
+      !mayReadAll() && note('Only the keys that your user may read.'),
+      listing(tree, parseKey(asked), 0),
+      asked !== '' && matches(tree, parseKey(asked)),
     );
   }
 
-  /** @param {Bytes} key */
-  function choose(key) {
-    tree.chosen = key;
+  /** Shows a key, or the form for a new one beside it. @param {Bytes} key */
+  function choose(key, isNew = false) {
+    [tree.chosen, isCreating] = [key, isNew];
     // This keeps the folders open, which a change of location.hash would not.
-    if (location.hash !== addressOf(key)) history.pushState(null, '', addressOf(key));
+    if (location.hash !== addressOf(key, isNew)) history.pushState(null, '', addressOf(key, isNew));
     for (const link of left.querySelectorAll('a'))
       link.ariaCurrent = link.hash === addressOf(key) ? 'true' : null;
     showChosen();
   }
 
+  /** Builds all that depends on the chosen key: anything that was built elsewhere would stay with the former one. */
   function showChosen() {
-    fill(
-      right,
-      tree.chosen === ''
-        ? note('Choose a key to see its value and its history.')
-        : showDetails(tree.chosen, tree.revision, written),
-    );
+    const { chosen } = tree;
+    shown.abort();
+    shown = new AbortController();
+    const ended = AbortSignal.any([signal, shown.signal]);
+    const cancelled = () => {
+      choose(chosen);
+      right.focus();
+    };
+    fill(notices, past.notice(address('keys', { prefix: asked, key: showKey(chosen) })));
+    if (isCreating) {
+      const folderOfChosen = chosen.slice(0, chosen.lastIndexOf('/') + 1);
+      const draft = draftOf(NEW_KEY) ?? newDraft(undefined, folderOfChosen);
+      fill(right, h('h2', {}, 'New key'), editor(draft, cancelled, ended));
+    } else if (chosen === '') fill(right, note('Choose a key to see its value and its history.'));
+    else fill(right, showDetails(chosen, tree.revision, cancelled, ended));
   }
 
-  /** Called after the user has changed a key. @param {Bytes} key @param {boolean} treeChanged */
-  function written(key, treeChanged) {
-    choose(key);
-    if (treeChanged) showTree();
-    right.focus();
-  }
-
-  /** Submits the toolbar.  A new address makes main.js build the view again. */
-  function apply() {
-    const wanted = address('keys', {
-      prefix: prefix.value,
-      revision: revision.value,
-      key: showKey(tree.chosen),
-    });
-    if (wanted !== location.hash) location.hash = wanted;
-    else {
-      showTree();
-      showChosen();
+  /** A write may end long after the user has gone on to another key. @param {Event} event */
+  function written(event) {
+    const { key, isNew, treeChanged } = /** @type {CustomEvent<import('../writes.js').Written>} */ (
+      event
+    ).detail;
+    if (isCreating ? isNew : key === tree.chosen) {
+      choose(key);
+      right.focus();
     }
+    if (treeChanged) showTree();
   }
 
   function create() {
-    const folderOfChosen = tree.chosen.slice(0, tree.chosen.lastIndexOf('/') + 1);
-    fill(
-      right,
-      h('h2', {}, 'New key'),
-      editor(folderOfChosen, undefined, key => written(key, true), showChosen),
-    );
+    choose(tree.chosen, true);
     right.querySelector('input')?.focus();
   }
 
+  updates.addEventListener('written', written, { signal });
   left.addEventListener('keydown', event => {
     if (!event.altKey && moveInTree(event)) event.preventDefault();
   });
@@ -209,26 +256,14 @@ export function keysView(root, parameters, signal) {
     root,
     form(
       'toolbar',
-      apply,
+      () =>
+        go(address('keys', { prefix: prefix.value, ...past.typed(), key: showKey(tree.chosen) })),
       field('Prefix, or part of a name', prefix),
-      field('As of revision', revision),
+      past.field,
       h('button', {}, 'Show'),
-      state.edit &&
-        state.writable.length > 0 &&
-        tree.revision === 0n &&
-        button('New key', create, 'primary'),
+      mayCreate && button('New key', create, 'primary'),
     ),
-    tree.revision > 0n &&
-      h(
-        'p',
-        { class: 'notice' },
-        `This is the store as of revision ${tree.revision}. `,
-        h(
-          'a',
-          { href: address('keys', { prefix: asked.prefix, key: showKey(tree.chosen) }) },
-          'Show the latest',
-        ),
-      ),
+    notices,
     h('div', { class: 'panes' }, left, right),
   );
   showTree();

@@ -1,10 +1,10 @@
 // The view "Live": the changes below a prefix.
 //
-// A pause ends the watch, and the next one begins at the revision where it ended.  So the store keeps what happens
-// meanwhile, and not the page.
+// The page asks for the changes since the revision that it has reached.  So during a pause, or while another view
+// is shown, the store keeps what happens, and not the page.
 
 import * as api from '../api.js';
-import { parseKey, prefixRange, showKey, showValue } from '../bytes.js';
+import { keyRange, parseKey, prefixRange, showKey, showValue } from '../bytes.js';
 import {
   address,
   badge,
@@ -13,27 +13,63 @@ import {
   field,
   fill,
   form,
+  go,
   h,
   input,
   keyLink,
+  patch,
+  revisionIn,
+  revisionInput,
   row,
   tableOf,
 } from '../dom.js';
 import { clock, count, plural, size } from '../format.js';
-import { repeat, state } from '../state.js';
+import { repeat, state, updates } from '../state.js';
 import { beginning } from '../value.js';
 
 const HEADINGS = ['Time', 'Revision', 'Event', 'Key', 'Value'];
 const MAX_ROWS = 500;
 const VALUE_BYTES = 160;
-const RETRY_MS = 1000;
-const DRAW_MS = 100;
+const POLL_MS = 500;
+// If the page has not asked for so long, as in a hidden tab, it does not know when a change was made.
+const LATE_MS = 20000;
+const KEPT_FEEDS = 5;
 
-/** @param {api.Change} change */
-function rowOf({ deleted, seen, isPast, pair: { key, value, modified } }) {
+/** @typedef {{next: bigint, seen: number, rows: HTMLTableSectionElement, isPaused: boolean}} Feed */
+
+/** The events of the last addresses, for a user who comes back. @type {Map<string, Feed>} */
+const feeds = new Map();
+
+/** @param {string} prefix @param {string} from */
+const feedId = (prefix, from) => JSON.stringify([api.userName(), prefix, from]);
+
+/** @param {string} prefix @param {string} from */
+function feedOf(prefix, from) {
+  const id = feedId(prefix, from);
+  const feed = feeds.get(id) ?? { next: BigInt(from), seen: 0, rows: h('tbody'), isPaused: false };
+  feeds.delete(id);
+  feeds.set(id, feed);
+  for (const old of [...feeds.keys()].slice(0, -KEPT_FEEDS)) feeds.delete(old);
+  return feed;
+}
+
+/** A row among the events, so that it stays as long as they do. @param {bigint} first @param {bigint} last */
+const gapOf = (first, last) =>
+  h(
+    'tr',
+    { class: 'gap' },
+    h(
+      'td',
+      { colspan: HEADINGS.length },
+      failure(`Revisions ${first} to ${last} have been compacted. Their events are missing.`),
+    ),
+  );
+
+/** @param {api.Change} change @param {boolean} isPast */
+function rowOf({ deleted, pair: { key, value, modified } }, isPast) {
   return row(HEADINGS, [
     // The store keeps no times.
-    h('span', { class: isPast && 'note' }, isPast && 'before ', clock(seen)),
+    h('span', { class: isPast && 'note' }, isPast && 'before ', clock(new Date())),
     String(modified),
     badge(deleted ? 'delete' : 'put', deleted ? 'critical' : 'good'),
     keyLink(key, String(deleted ? modified - 1n : modified)),
@@ -53,39 +89,33 @@ const firstPrefix = () =>
 /** @type {import('../state.js').View} */
 export function liveView(root, parameters, signal) {
   const prefix = parameters.get('prefix') ?? showKey(firstPrefix());
-  const from = /^[1-9]\d{0,18}$/.exec(parameters.get('from') ?? '')?.[0] ?? '';
+  const from = revisionIn(parameters, 'from');
+  const keys = prefixRange(parseKey(prefix));
+  const feed = feedOf(prefix, from);
   const prefixInput = input({ value: prefix, placeholder: 'all keys' });
-  const fromInput = input({
-    value: from,
-    placeholder: 'now',
-    inputmode: 'numeric',
-    pattern: '[1-9][0-9]{0,18}',
-    size: 12,
-  });
+  const fromInput = revisionInput(from, 'now');
   const status = h('span', { role: 'status' });
   const total = h('span', { class: 'note' });
   const problems = h('div');
-  const rows = h('tbody');
-  const toggle = button(
-    'Pause',
-    () => {
-      if (watching.signal.aborted) resume();
-      else pause();
-    },
-    'primary',
-  );
+  const toggle = button('Pause', () => setPaused(!feed.isPaused), 'primary');
 
   let watching = new AbortController();
-  let next = BigInt(from);
-  let seen = 0;
+  /** When the page last had all changes; 0 after an interruption */
+  let levelAt = 0;
   /** Not drawn yet: a busy store has more changes than a page can lay out one by one. @type {api.Change[]} */
   let fresh = [];
+  let drawnAt = 0;
+
+  /** @param {string} text */
+  const say = (text, tone = '') => patch(status, badge(text, tone));
 
   function draw() {
-    rows.prepend(...fresh.reverse().map(rowOf));
+    const { rows, seen } = feed;
+    drawnAt = Date.now();
+    rows.prepend(...fresh.reverse().map(change => rowOf(change, drawnAt - levelAt > LATE_MS)));
     fresh = [];
     while (rows.childElementCount > MAX_ROWS) rows.lastChild?.remove();
-    fill(
+    patch(
       total,
       plural(seen, 'event'),
       seen > MAX_ROWS && `, of which the newest ${count(MAX_ROWS)} are shown`,
@@ -93,57 +123,84 @@ export function liveView(root, parameters, signal) {
   }
 
   /** @param {AbortSignal} ended */
-  async function follow(ended) {
-    try {
-      for await (const batch of api.watch(prefixRange(parseKey(prefix)), next, ended)) {
-        if (ended.aborted) return;
-        if (batch.lost)
-          fill(
-            problems,
-            failure(
-              `Revisions ${next} to ${batch.next - 1n} have been compacted. Their events are missing.`,
-            ),
-          );
-        if (fresh.length === 0) setTimeout(draw, DRAW_MS);
-        next = batch.next;
-        seen += batch.changes.length;
-        fresh = fresh.concat(batch.changes).slice(-MAX_ROWS);
-        if (status.textContent !== 'Watching') fill(status, badge('Watching', 'good'));
+  async function catchUp(ended) {
+    // Each watch costs a new connection, so a read looks first whether the store has changed.
+    const { latest } = await api.range(keyRange(keys.start), { limit: 1, keys_only: true });
+    ended.throwIfAborted();
+    feed.next ||= latest + 1n;
+    const isFuture = feed.next > latest + 1n;
+    // The first watch also tells whether the user may read the whole prefix.
+    if (feed.next <= latest || levelAt === 0) {
+      for await (const { changes, next, lost } of api.changesSince(keys, feed.next, ended)) {
+        ended.throwIfAborted();
+        fresh = fresh.concat(changes).slice(-MAX_ROWS);
+        feed.seen += changes.length;
+        if (lost || Date.now() - drawnAt > POLL_MS) draw();
+        if (lost) feed.rows.prepend(gapOf(feed.next, next - 1n));
+        feed.next = next;
+        if (lost) return;
       }
+    }
+    ended.throwIfAborted();
+    draw();
+    levelAt = Date.now();
+    if (isFuture) say(`Waiting for revision ${feed.next}: the store is at ${latest}`, 'warning');
+    else say('Watching', 'good');
+  }
+
+  /** Goes on after any failure, because rights and members come back. @param {AbortSignal} ended */
+  async function poll(ended) {
+    try {
+      await catchUp(ended);
+      patch(problems);
     } catch (error) {
       if (ended.aborted) return;
-      if (api.isError(error, 'unreachable')) fill(status, badge('Reconnecting', 'warning'));
-      else {
-        pause();
-        fill(problems, failure(error));
-      }
+      draw();
+      levelAt = 0;
+      const isSilent = api.isError(error, 'unreachable');
+      say(isSilent ? 'Reconnecting' : 'Not watching', 'warning');
+      patch(problems, !isSilent && failure(error));
     }
   }
 
-  function pause() {
+  function stop() {
     watching.abort();
-    fill(toggle, 'Resume');
-    fill(status, badge(next === 0n ? 'Paused' : `Paused before revision ${next}`));
+    draw();
+    levelAt = 0;
   }
 
-  function resume() {
+  /** @param {boolean} isPaused */
+  function setPaused(isPaused) {
+    stop();
+    feed.isPaused = isPaused;
+    fill(toggle, isPaused ? 'Resume' : 'Pause');
+    if (isPaused) {
+      say(feed.next === 0n ? 'Paused' : `Paused before revision ${feed.next}`);
+      return;
+    }
+    say('Connecting');
     watching = new AbortController();
     const ended = watching.signal;
-    fill(toggle, 'Pause');
-    fill(status, badge('Connecting'));
-    fill(problems);
-    void repeat(RETRY_MS, ended, () => follow(ended));
+    void repeat(POLL_MS, ended, () => poll(ended));
   }
 
-  signal.addEventListener('abort', () => watching.abort());
+  function watchAnew() {
+    feeds.delete(feedId(prefixInput.value, fromInput.value));
+    go(address('live', { prefix: prefixInput.value, from: fromInput.value }));
+  }
+
+  signal.addEventListener('abort', stop);
+  updates.addEventListener(
+    'news',
+    () => state.trouble !== null && !feed.isPaused && say('Reconnecting', 'warning'),
+    { signal },
+  );
   root.className = 'stack';
   fill(
     root,
     form(
       'toolbar',
-      () => {
-        location.hash = address('live', { prefix: prefixInput.value, from: fromInput.value });
-      },
+      watchAnew,
       field('Prefix', prefixInput),
       field('From revision', fromInput),
       h('button', {}, 'Watch'),
@@ -154,8 +211,8 @@ export function liveView(root, parameters, signal) {
       { class: 'card events', 'aria-label': 'Events' },
       h('div', { class: 'status' }, status, total),
       problems,
-      tableOf(HEADINGS, rows),
+      tableOf(HEADINGS, feed.rows),
     ),
   );
-  resume();
+  setPaused(feed.isPaused);
 }

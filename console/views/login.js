@@ -10,8 +10,11 @@ export function loginView(root, remark, done) {
   const outcome = h('div');
   const health = h('div');
   const submit = () =>
+    outcome.ariaBusy === 'true' ||
     load(outcome, async () => {
-      await api.logIn(user.value, password.value);
+      await api.logIn(user.value, password.value).catch(error => {
+        if (!api.isError(error, 'open')) throw error;
+      });
       done();
       return [];
     });

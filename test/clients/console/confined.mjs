@@ -8,6 +8,8 @@
 import assert from 'node:assert/strict';
 import { until } from './setup.mjs';
 import {
+  answer,
+  buttons,
   clients,
   finish,
   logIn,
@@ -33,7 +35,6 @@ page.on('response', response => {
 });
 
 const token = () => page.evaluate(() => sessionStorage.getItem('token'));
-const buttons = name => page.getByRole('button', { name }).count();
 
 async function post(member, path, request, authorization) {
   const response = await fetch(`${clients[member].url}/v3/${path}`, {
@@ -55,7 +56,7 @@ async function visitAllViews() {
     await open(view);
     if (view === 'live') await see('Watching');
     await until(async () => (await page.locator('[aria-busy]').count()) === 0);
-    assert.deepEqual(await page.locator('.failure').allInnerTexts(), [], view);
+    await settles(() => page.locator('.failure').allInnerTexts(), []);
     assert.doesNotMatch(await page.locator('body').innerText(), /rival|is off|no permission/, view);
   }
 }
@@ -78,6 +79,8 @@ await test('a writer edits them, and makes none elsewhere', async () => {
   await page.getByLabel('Value').fill('x');
   await press('Save');
   await see('no permission');
+  await press('Cancel');
+  await answer('Discard');
 });
 
 await test('it has its events, locks, leases and rights', async () => {

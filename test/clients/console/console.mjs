@@ -9,6 +9,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { base64, until } from './setup.mjs';
 import {
+  answer,
   ask,
   browser,
   clients,
@@ -19,6 +20,7 @@ import {
   openKey,
   page,
   press,
+  question,
   region,
   see,
   settles,
@@ -233,10 +235,10 @@ await test('of a megabyte the beginning is shown, its last line is compared, and
 });
 
 /** A write may meet an election, and is then repeated. */
-async function submit(name, outcome) {
+async function submit(name, outcome, click = press) {
   await until(async () => {
-    await press(name);
-    await until(async () => (await page.locator('.editor [aria-busy]').count()) === 0);
+    await click(name);
+    await until(async () => (await page.locator(':is(.editor, dialog) [aria-busy]').count()) === 0);
     return (await page.getByText(/try again|without a quorum\.$/).count()) === 0;
   });
   await outcome();
@@ -251,7 +253,16 @@ await test('an edit keeps the lease, and does not replace a change that it has n
   await client.put(key, 'theirs', lease);
   await submit('Save', () => see('theirs', '.editor ins'));
   assert.equal(String((await client.get(key)).value), 'theirs');
-  await submit('Save', () => settles(async () => String((await client.get(key)).value), 'mine ✓'));
+  await submit(
+    'Replace it',
+    () => settles(() => client.value(key), 'mine ✓'),
+    // After an election, Save asks again.
+    async name => {
+      if ((await question().count()) === 0) await press('Save');
+      await until(async () => (await page.locator('.editor [aria-busy]').count()) === 0);
+      if ((await question().count()) > 0) await answer(name);
+    },
+  );
   assert.equal((await client.get(key)).lease, lease);
 });
 
@@ -283,12 +294,14 @@ await test('a key is created in hex, not twice, and deleted', async () => {
   );
   await create('00');
   await submit('Save', () => see('exists already'));
+  await press('Cancel');
+  await answer('Discard');
   await openKey('made/here');
   await press('Edit');
   assert.equal(await page.getByLabel('Value').inputValue(), '0d 0a');
   await press('Cancel');
   await press('Delete');
-  await submit('Delete', () => settles(() => client.get('made/here'), undefined));
+  await submit('Delete', () => settles(() => client.get('made/here'), undefined), answer);
 });
 
 await test('a member that only reads offers no editing', async () => {
@@ -342,7 +355,7 @@ await test('what a compaction has removed is said to be missing', async () => {
   await see(`to ${revision - 1} have been compacted`);
   await see('live/4', '.events');
   await openKey('config/shop/checkout');
-  await see('Earlier versions have been compacted');
+  await see('The earlier history has been compacted');
   await see('The version before has been compacted');
 });
 
@@ -386,6 +399,7 @@ await test('a lock is released, but not taken from the next holder', async () =>
   await client.call('kv/deleterange', { key: base64('locks/stuck/1') });
   await settles(holder, 'job-2');
   await submit('Release the lock', () => see('Not released'));
+  await answer('Cancel');
   assert.ok(await client.get('locks/stuck/2'));
   await choose();
   await submit('Release the lock', () => settles(holder, 'job-3'));
@@ -479,7 +493,7 @@ await test('the member of the page dies, and Live goes on where it was', async (
   );
   // The page before, which may be another member's, asks for the list too.
   await Promise.all([
-    open('live?prefix=live/'),
+    open('live?prefix=live/m'),
     page.waitForResponse(`${client.url}/v3/cluster/member/list`),
   ]);
   await see('Watching');
@@ -563,6 +577,8 @@ await test('without a quorum one can log in, and every view works and says so', 
   await press('Edit');
   await press('Save');
   await see('without a quorum', '.editor');
+  await press('Cancel');
+  await answer('Discard');
   await open('locks');
   await settles(() => lockRow('from-sql'), ['worker <b>7</b>', sqlToken, 'none', '–']);
   await open('access');

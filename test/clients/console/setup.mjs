@@ -40,7 +40,7 @@ export const base64 = bytes => Buffer.from(bytes).toString('base64');
 
 export class Client {
   constructor(endpoint) {
-    this.url = `http://${endpoint}`;
+    this.url = endpoint.includes('://') ? endpoint : `http://${endpoint}`;
     this.headers = {};
   }
 
@@ -66,6 +66,10 @@ export class Client {
       .revision;
   }
 
+  async remove(key) {
+    return (await this.call('kv/deleterange', { key: base64(key) })).header.revision;
+  }
+
   /** In transactions of a hundred */
   async putAll(keys) {
     for (let i = 0; i < keys.length; i += 100) {
@@ -81,6 +85,17 @@ export class Client {
   async get(key) {
     const [kv] = (await this.call('kv/range', { key: base64(key) })).kvs ?? [];
     return kv && { ...kv, value: Buffer.from(kv.value ?? '', 'base64') };
+  }
+
+  /** As text; undefined if there is no such key */
+  async value(key) {
+    return (await this.get(key))?.value.toString();
+  }
+
+  /** Leases without keys, for an hour, with the ids from `first` on */
+  async grantLeases(first, count) {
+    for (let ID = first; ID < first + count; ID++)
+      await this.call('lease/grant', { ID, TTL: 3600 });
   }
 
   /** Takes a place in the queue of a lock, and returns the token. */
