@@ -3,7 +3,7 @@
  * inspect.c
  *	  The program pg_quorum_inspect, which reads a backup for the command.
  *
- * Its argument is an action, and its standard input is the backup.  README.md
+ * Its first argument is an action, and its standard input is the backup.  README.md
  * describes the actions and their output.
  *
  * Copyright (c) 2026, pg_quorum developers
@@ -22,6 +22,7 @@
 
 #include "backup/load.h"
 #include "backup/schema.h"
+#include "inspect/changes.h"
 #include "inspect/rows.h"
 #include "inspect/runtime.h"
 #include "inspect/summary.h"
@@ -36,13 +37,18 @@
 
 static uint64 file_size;
 
+/* The second argument, which only the action "changes" has */
+static const char *prefix_argument;
+
 /* Count bytes that have been read.  A check can read some of them twice. */
 static void
 note_progress(size_t len)
 {
 	static uint64 done;
 
-	if (done / PROGRESS_BYTES != (done + len) / PROGRESS_BYTES)
+	/* the rows of "changes" go to COPY, which takes no other lines */
+	if (prefix_argument == NULL &&
+		done / PROGRESS_BYTES != (done + len) / PROGRESS_BYTES)
 	{
 		printf("progress\t%llu\n", (unsigned long long) done + len);
 		fflush(stdout);
@@ -94,8 +100,8 @@ require_snapshot(void)
 			 "is not a snapshot of etcd, nor a copy of quorum.export()");
 }
 
-static void
-describe_snapshot(void)
+static Load *
+open_snapshot(void)
 {
 	const char *wrong;
 	Load	   *load;
@@ -103,11 +109,17 @@ describe_snapshot(void)
 	require_snapshot();
 	load = load_open_snapshot(file_size, read_input, NULL, &wrong);
 	quit_if_damaged(wrong);
-	summarize_snapshot(load);
+	return load;
 }
 
 static void
-check_snapshot(void)
+describe_snapshot(void)
+{
+	summarize_snapshot(open_snapshot(), true);
+}
+
+static void
+check_snapshot(bool counts_keys)
 {
 	const char *wrong;
 
@@ -118,7 +130,7 @@ check_snapshot(void)
 			 (unsigned long long) file_size);
 	quit_if_damaged(wrong);
 	printf("has_digest\t%d\n", file_size % SNAPSHOT_BLOCK_BYTES != 0);
-	describe_snapshot();
+	summarize_snapshot(open_snapshot(), counts_keys);
 }
 
 /* Check and print the next row of a copy */
@@ -172,7 +184,27 @@ check_backup(void)
 	if (begins_like(rows_recognize))
 		check_copy();
 	else
-		check_snapshot();
+		check_snapshot(true);
+}
+
+static void
+verify_backup(void)
+{
+	if (begins_like(rows_recognize))
+		check_copy();
+	else
+		check_snapshot(false);
+}
+
+static void
+print_changes(void)
+{
+	ProtobufCBinaryData prefix = bytes_of_string(prefix_argument);
+
+	if (begins_like(rows_recognize))
+		changes_of_copy(prefix);
+	else
+		changes_of_snapshot(open_snapshot(), prefix);
 }
 
 /* A store is described whatever an import would think of its contents. */
@@ -223,17 +255,11 @@ write_bytes(void)
 static void
 write_text(void)
 {
-	static const char digits[] = "0123456789abcdef";
 	ProtobufCBinaryData row;
 
 	while (rows_next(&row))
 	{
-		fputs("\\\\x", stdout);
-		for (size_t i = 0; i < row.len; i++)
-		{
-			putchar_unlocked(digits[row.data[i] >> 4]);
-			putchar_unlocked(digits[row.data[i] & 0x0F]);
-		}
+		rows_print_bytea(row);
 		putchar('\n');
 	}
 }
@@ -242,14 +268,17 @@ static const struct
 {
 	const char *name;
 	void		(*run) (void);
+	bool		takes_prefix;
 }			actions[] = {
-	{"kind", print_kind},
-	{"check", check_backup},
-	{"describe", describe_snapshot},
-	{"first-rows", describe_first_rows},
-	{"position", print_position},
-	{"bytes", write_bytes},
-	{"text", write_text}
+	{"kind", print_kind, false},
+	{"check", check_backup, false},
+	{"verify", verify_backup, false},
+	{"changes", print_changes, true},
+	{"describe", describe_snapshot, false},
+	{"first-rows", describe_first_rows, false},
+	{"position", print_position, false},
+	{"bytes", write_bytes, false},
+	{"text", write_text, false}
 };
 
 /*
@@ -288,10 +317,12 @@ main(int argc, char **argv)
 		quit_unreadable();
 	file_size = S_ISREG(st.st_mode) ? st.st_size : 0;
 
-	for (size_t i = 0; argc == 2 && i < lengthof(actions); i++)
+	for (size_t i = 0; i < lengthof(actions); i++)
 	{
-		if (strcmp(argv[1], actions[i].name) != 0)
+		if (argc != 2 + actions[i].takes_prefix ||
+			strcmp(argv[1], actions[i].name) != 0)
 			continue;
+		prefix_argument = argv[2];
 		actions[i].run();
 		if (fflush(stdout) != 0 || ferror(stdout))
 			quit(EXIT_TROUBLE, "could not write: %s", strerror(errno));

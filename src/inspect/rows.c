@@ -213,3 +213,16 @@ rows_next(ProtobufCBinaryData *row)
 		is_binary = ungetc(getc(stdin), stdin) == signature[0];
 	return is_binary ? next_binary_row(row) : next_text_row(row);
 }
+
+void
+rows_print_bytea(ProtobufCBinaryData bytes)
+{
+	static const char digits[] = "0123456789abcdef";
+
+	fputs("\\\\x", stdout);
+	for (size_t i = 0; i < bytes.len; i++)
+	{
+		putchar_unlocked(digits[bytes.data[i] >> 4]);
+		putchar_unlocked(digits[bytes.data[i] & 0x0F]);
+	}
+}

@@ -32,4 +32,7 @@ extern bool rows_may_be_cut(void);
 /* End the program, because the file ends too early */
 extern void rows_quit_incomplete(void) __attribute__((noreturn));
 
+/* Print a column of type bytea in COPY's text format */
+extern void rows_print_bytea(ProtobufCBinaryData bytes);
+
 #endif							/* PGQ_INSPECT_ROWS_H */

@@ -201,7 +201,7 @@ print_members(BoltReader *reader)
 }
 
 static void
-summarize_database(Load *load)
+summarize_database(Load *load, bool counts_keys)
 {
 	Label		label;
 	int64		revision;
@@ -215,6 +215,8 @@ summarize_database(Load *load)
 		print_number("keys", label.keys);
 		summarize_chunks(load, NULL);
 	}
+	else if (!counts_keys)
+		summarize_chunks(load, NULL);
 	else
 	{
 		LiveKeys	live = {0};
@@ -226,10 +228,10 @@ summarize_database(Load *load)
 }
 
 void
-summarize_snapshot(Load *load)
+summarize_snapshot(Load *load, bool counts_keys)
 {
 	if (load_reader(load) != NULL)
-		summarize_database(load);
+		summarize_database(load, counts_keys);
 	else
 		summarize_chunks(load, NULL);
 }

@@ -23,7 +23,10 @@
  */
 extern bool summarize_chunk(const Quorum__CopyChunk *chunk);
 
-/* Print all about a snapshot file that has just been opened */
-extern void summarize_snapshot(Load *load);
+/*
+ * Print all about a snapshot file that has just been opened.  If it does not say
+ * how many keys it has, only counts_keys finds that out, with memory for them all.
+ */
+extern void summarize_snapshot(Load *load, bool counts_keys);
 
 #endif							/* PGQ_INSPECT_SUMMARY_H */
