@@ -33,7 +33,7 @@
 %global make_options PG_CONFIG=%{pginstdir}/bin/pg_config WEBSOCKETS=%{?with_websockets:yes}%{!?with_websockets:no}
 
 # What the command uses.  These systems split Perl's library into many packages.
-%global command_modules perl(constant) perl(lib) perl(overload) perl(parent) perl(Carp) perl(Cwd) perl(Digest::SHA) perl(Errno) perl(Exporter) perl(Fcntl) perl(File::Basename) perl(File::Path) perl(File::Spec) perl(File::Temp) perl(FindBin) perl(Getopt::Long) perl(HTTP::Tiny) perl(IO::File) perl(IO::Handle) perl(IO::Select) perl(IO::Socket::IP) perl(JSON::PP) perl(List::Util) perl(MIME::Base64) perl(POSIX) perl(Socket) perl(Text::Wrap) perl(Time::HiRes) perl(URI::Escape) perl(URI::Split) perl(File::Find)
+%global command_modules perl(constant) perl(lib) perl(overload) perl(parent) perl(Carp) perl(Cwd) perl(Digest::SHA) perl(Errno) perl(Exporter) perl(Fcntl) perl(File::Basename) perl(File::Path) perl(File::Spec) perl(File::Temp) perl(FindBin) perl(Getopt::Long) perl(HTTP::Tiny) perl(IO::File) perl(IO::Handle) perl(IO::Select) perl(IO::Socket::IP) perl(JSON::PP) perl(List::Util) perl(MIME::Base64) perl(POSIX) perl(Socket) perl(Text::Wrap) perl(Time::HiRes) perl(Time::Local) perl(URI::Escape) perl(URI::Split) perl(File::Find)
 
 Name:           pg_quorum_%{pgmajorversion}
 Version:        2.0.0

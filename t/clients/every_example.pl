@@ -395,7 +395,8 @@ chdir($top) or die "could not change to the top of the source: $!\n";
 my @printed = grep { -d } glob('examples/*');
 
 # The watches take no lock, and need a session; t/clients/watch_recipe.pl runs them.
-for my $page (grep { !m{/watch\.md$} } glob('docs/use/recipes/*.md clients/*/README.md'))
+# Nor do the statements that undo a change, which t/recipes/recipes.pl runs.
+for my $page (grep { !m{/(?:watch|undo)\.md$} } glob('docs/use/recipes/*.md clients/*/README.md'))
 {
 	my %count;
 	push @printed, map { "$page $_ " . ++$count{$_} } text_of($page) =~ /^```(\w+)$/mg;

@@ -205,25 +205,6 @@ sub comparable
 	is(type($delete), 1, 'the role deletes only its own key');
 }
 {
-	my ($one_key, $prefix) =
-	  indented(section(open_page('docs/operate/recovery.md'), 'Undo a wrong write'));
-	my ($history, $undo) = split(/\n/, $one_key);
-	type("SELECT quorum.put('app/color', 'right'); SELECT quorum.delete('app/color');");
-	my ($mistake) = type($history) =~ /^DELETE\|\|(\d+)\z/m;
-	type($undo =~ s/4710/$mistake - 1/er);
-	is(type("SELECT quorum.get('app/color');"), 'right', 'a deleted key comes back');
-
-	type("SELECT quorum.put('app/leased', '', lease => quorum.lease_grant('1h'));");
-	my $before = type("SELECT quorum.put('app/binary', '\\xff'::bytea);");
-	type("SELECT quorum.delete('app/', prefix => true);");
-	type("SELECT quorum.put('app/color', 'newer');");
-	my $deletion = $before + 1;
-	like(type($prefix =~ s/4710/$before/r), qr/^$deletion$/m, 'the history names the deletion');
-	is(type("SELECT quorum.get('app/color');"), 'newer', 'a later write stays');
-	is(type('SELECT key FROM quorum.keys ORDER BY key;'),
-		"app/binary\napp/color", 'a prefix comes back, without its leased key');
-}
-{
 	my ($measure) = grep { /^SELECT/ } indented(open_page('docs/operate/production.md'));
 	like(
 		type($measure),

@@ -92,6 +92,19 @@ ok($cluster->wait_until('free places', sub { poll($places) eq '0' }), 'all place
 is(python('limited-jobs'), "exporting orders\nexporting customers\n", 'a limited job in Python');
 
 # ---------------------------------------------------------------------------
+# Undoing a change.  t/history/revert_command.pl runs the commands of that page.
+# ---------------------------------------------------------------------------
+
+my ($who_changed, $difference, $revert) = code('undo', 'sql');
+psql("SELECT quorum.put('config/pool', $_)") for "'50'", "'5'";
+my ($mistake) = psql($who_changed) =~ /\A(\d+)\|\d{4}-[^|]+\|app\b[^|]*\|PUT\|config\/pool\|50\|5$/m;
+ok($mistake, 'the newest change has its time and author');
+s/4710/$mistake - 1/e for $difference, $revert;
+is(psql($difference), 'PUT|config/pool|5|50', 'the difference is shown');
+cmp_ok(psql($revert), '>', $mistake, 'and undone in a new revision');
+is(psql("SELECT quorum.get('config/pool')"), 50, 'which has the earlier value');
+
+# ---------------------------------------------------------------------------
 # Feature flags
 # ---------------------------------------------------------------------------
 

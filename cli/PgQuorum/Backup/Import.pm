@@ -39,10 +39,6 @@ my @SIGNALS = qw(INT TERM HUP);
 
 use constant { SUCCESSFUL_COMPLETION => '00000', CONNECTION_FAILURE => '08006' };
 
-# These SQLSTATEs can come after the last chunk was proposed: a lost connection (class 08), and a
-# cancel or a shutdown (class 57), except cannot_connect_now.
-my $UNCERTAIN_SQLSTATE = qr/^(?:08|57(?!P03))/;
-
 # By the reason of the error.  The server's own hints name the arguments of quorum.import(), not
 # the options of a command.
 my %HINT_FOR = (
@@ -201,7 +197,7 @@ sub report_outcome
 			'"pg_quorum role" lists them.');
 	}
 	my $may_have_sent_all = $import->{has_begun} && !$import->{has_failed_early};
-	if ($may_have_sent_all && $import->{sqlstate} =~ $UNCERTAIN_SQLSTATE)
+	if ($may_have_sent_all && PgQuorum::Base::Error::is_uncertain($import->{sqlstate}))
 	{
 		fail('it is not known whether the store was restored', 'Look at its revision and keys.');
 	}

@@ -61,15 +61,15 @@ sub program
 		'Install or upgrade the package postgresql-NN-quorum. In the source, run "make".');
 }
 
-# Carry out an action on a $file, or on the string in its field "text".  %how says where the output
-# goes, as for Child.pm.  Returns nothing, or the rest of a sentence that says how the file is
-# damaged.  Any other failure ends the command.
+# Carry out an action on a $file, or on the string in its field "text".  An action with an argument
+# is an array of both.  %how says where the output goes, as for Child.pm.  Returns nothing, or the
+# rest of a sentence that says how the file is damaged.  Any other failure ends the command.
 sub try_action
 {
 	my ($action, $file, %how) = @_;
 	my $errors = '';
 	my $child = PgQuorum::Base::Child->start(
-		[ program(), $action ], %how,
+		[ program(), ref $action ? @$action : $action ], %how,
 		input => $file->{in},
 		errors => \$errors);
 	$child->feed($file->{text}) if defined $file->{text};

@@ -151,14 +151,14 @@ sub read_output
 }
 
 # Wait until the child has written something or has room for more input, and read what it has
-# written.  Returns false after an error.
+# written.  With "output_only" in %how, room does not end the wait.  Returns false after an error.
 sub wait_for_pipes
 {
-	my ($self) = @_;
+	my ($self, %how) = @_;
 	$WHILE_WAITING->($self->{pid}) if $WHILE_WAITING;
 	my $timeout = $WHILE_WAITING ? 1 : undef;
 	my $writers = IO::Select->new;
-	$writers->add($self->{input}) if $self->{input};
+	$writers->add($self->{input}) if $self->{input} && !$how{output_only};
 
 	# Only $! tells a timeout from an error.
 	local $! = 0;
@@ -169,6 +169,18 @@ sub wait_for_pipes
 		$self->read_output($reader);
 	}
 	return !$self->{error};
+}
+
+# Read the child's output until a function returns true.  Returns false if the output ends first.
+sub read_until
+{
+	my ($self, $is_enough) = @_;
+	until ($is_enough->())
+	{
+		return 0 if !$self->{readers}->count;
+		$self->wait_for_pipes(output_only => 1);
+	}
+	return 1;
 }
 
 # Read what the child has written, without waiting.  Returns whether more can come.

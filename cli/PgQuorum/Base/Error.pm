@@ -42,11 +42,11 @@ my %OF_SQLSTATE = (
 # The beginning of a line with a message.  In a script, psql names the place first.
 my $MESSAGE_START = qr/^(?:psql:\S+ )?/m;
 
-# Returns an error with this text.  The reason may be undef.
+# Returns an error with this text.  The reason and the SQLSTATE may be undef.
 sub new
 {
-	my ($class, $text, $reason) = @_;
-	return bless { text => $text, reason => $reason }, $class;
+	my ($class, $text, $reason, $sqlstate) = @_;
+	return bless { text => $text, reason => $reason, sqlstate => $sqlstate }, $class;
 }
 
 sub text
@@ -85,10 +85,20 @@ sub parse
 {
 	my ($class, $output) = @_;
 	my $reason = reason_in_output($output);
+	my ($sqlstate) = $output =~ /$MESSAGE_START(?:ERROR|FATAL|PANIC):  ([0-9A-Z]{5}): /;
 	my $text = $output;
 	$text =~ s/${MESSAGE_START}[A-Z]+:  \K[0-9A-Z]{5}: //g;
 	$text =~ s/^(?:[A-Z]+ NAME|LOCATION):  .*\n?//mg;
-	return $class->new($text, $reason);
+	return $class->new($text, $reason, $sqlstate);
+}
+
+# Can a write have taken effect although it has failed with this SQLSTATE?  That is so for a lost
+# connection (class 08, or no SQLSTATE at all), and for a cancel or a shutdown (class 57), except
+# cannot_connect_now.
+sub is_uncertain
+{
+	my ($sqlstate) = @_;
+	return !defined $sqlstate || $sqlstate =~ /\A(?:08|57(?!P03))/;
 }
 
 # Run SQL as a user of the machine, with a command that ends with psql's options.  Returns the exit

@@ -81,6 +81,11 @@ our %OPTIONS = (
 	replace =>
 	  { help => 'replace the keys of the store, except those with a lease, such as locks' },
 	everything => { help => 'also return to the users, roles, locks and leases of the backup' },
+	to => {
+		value => 'TIME',
+		help => 'go back to this time, such as "2027-01-08 14:00" or "10 minutes ago"'
+	},
+	from => { value => 'FILE', help => 'go back to the state in this backup' },
 
 	anonymous =>
 	  { help => "open etcd's API to all who reach it, without a certificate or password" },
@@ -151,10 +156,22 @@ sub only_shows_console
 	return !$option->{mode};
 }
 
-sub only_checks_backup
+sub only_checks
 {
 	my ($option) = @_;
 	return $option->{check};
+}
+
+sub has_time
+{
+	my ($option) = @_;
+	return defined $option->{to};
+}
+
+sub has_backup
+{
+	my ($option) = @_;
+	return defined $option->{from};
 }
 
 sub only_lists_revocations
@@ -385,10 +402,31 @@ our @COMMANDS = (
 		  . 'also compressed or in a tar archive; '
 		  . '"-" is the standard input.',
 		options => [qw(replace everything bump revision check yes)],
-		refuses => [ [ \&only_checks_backup, 'with --check', qw(replace bump revision yes) ] ],
+		refuses => [ [ \&only_checks, 'with --check', qw(replace bump revision yes) ] ],
 		member => 'to change',
-		looks => \&only_checks_backup,
+		looks => \&only_checks,
 		run => 'Command::Restore::restore',
+	},
+	{
+		name => 'revert',
+		summary => 'take the keys of a prefix back to a time, a revision or a backup',
+		arguments => ['PREFIX'],
+		about => 'Give one of --to, --revision and --from. The command shows what would change, '
+		  . 'and asks. All keys then change in one revision, and it prints how to undo that. '
+		  . 'Keys with a lease, such as locks, stay as they are.',
+		options => [qw(to revision from check yes force)],
+		refuses => [
+			[ \&has_time, 'with --to', qw(revision from) ],
+			[ \&has_backup, 'with --from', 'revision' ],
+			[ \&only_checks, 'with --check', 'yes' ]
+		],
+		help => {
+			revision => 'go back to this revision',
+			check => 'only show what would change',
+			force => 'go on even if PREFIX ends within a name, or the backup has no key below it'
+		},
+		looks => \&only_checks,
+		run => 'Command::Revert::command',
 	},
 	{
 		name => 'history',
