@@ -9,11 +9,12 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/lib";
-use Bench::Common qw(capture file_content spawn wait_until VALUE);
+use Bench::Common qw(capture VALUE);
+use Bench::Puts 'beside_puts';
 use Bench::Quorum;
 use Getopt::Long;
 use IO::Handle;
-use Time::HiRes qw(time sleep);
+use Time::HiRes 'sleep';
 
 my %option = (
 	keys => '30000,300000',
@@ -32,12 +33,7 @@ die "--keys must be numbers in ascending order\n"
 my $cluster = Bench::Quorum->new(%option{qw(dir port bin members)});
 my $file = "$option{dir}/store.snapshot";
 
-sub command
-{
-	my (@arguments) = @_;
-	local $ENV{PG_QUORUM_HOME} = "$option{dir}/home";
-	return capture("$FindBin::RealBin/../cli/pg_quorum", @arguments, '--name', 'm1');
-}
+sub command { my (@words) = @_; return capture($cluster->command(1, @words)) }
 
 my %formats = (
 	etcd => {
@@ -63,27 +59,6 @@ my @formats = split(/,/, $option{formats});
 die "--formats must be \"etcd\", \"copy\" or both\n"
   if !@formats || grep { !$formats{$_} } @formats;
 
-# Puts, one after another with a pause, until the key "stop" exists
-my $PUTS = <<'SQL';
-SET pg_quorum.request_timeout = '10min';
-SET pg_quorum.commit_mode = immediate;
-DO $$
-DECLARE
-	began timestamptz;
-	longest interval := '0';
-BEGIN
-	RAISE NOTICE 'begun';
-	WHILE quorum.get('stop', serializable => true) IS NULL LOOP
-		began := clock_timestamp();
-		PERFORM quorum.put('steady', 'x');
-		longest := greatest(longest, clock_timestamp() - began);
-		PERFORM pg_sleep(0.01);
-	END LOOP;
-	PERFORM quorum.delete('stop');
-	RAISE NOTICE 'longest %', extract(epoch FROM longest);
-END $$
-SQL
-
 # Wait until the members have removed what was replaced: they write no more WAL.
 sub settle
 {
@@ -98,24 +73,6 @@ sub settle
 				  1 .. $option{members}));
 	}
 	return;
-}
-
-# Returns the seconds of a restore, and of the longest put beside it.
-sub measure
-{
-	my ($restore) = @_;
-	my $log = "$option{dir}/puts.log";
-	unlink($log);
-	my $pid = spawn($log, $cluster->psql($cluster->leader, $PUTS));
-	wait_until(60, 'the first put', sub { -s $log });
-	my $began = time();
-	$restore->();
-	my $seconds = time() - $began;
-	$cluster->sql(1, q{SELECT quorum.put('stop', '')});
-	waitpid($pid, 0);
-	my ($longest) = file_content($log) =~ /longest ([\d.]+)/
-	  or die 'the puts have failed: ', file_content($log), "\n";
-	return ($seconds, $longest);
 }
 
 STDOUT->autoflush(1);
@@ -133,7 +90,7 @@ for my $keys (@sizes)
 	{
 		$formats{$format}{save}->();
 		settle();
-		my ($seconds, $longest) = measure($formats{$format}{restore});
+		my ($seconds, $longest) = beside_puts($cluster, $formats{$format}{restore});
 		my $count = $cluster->sql(1, q{SELECT quorum.count('0', range_end => ':')});
 		die "$count of $keys keys were restored\n" if $count != $keys;
 		printf(

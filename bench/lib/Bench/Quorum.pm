@@ -96,6 +96,13 @@ sub make_member
 	return $output;
 }
 
+# The command line of pg_quorum for a member
+sub command
+{
+	my ($self, $i, @words) = @_;
+	return ('env', "PG_QUORUM_HOME=$self->{dir}/home", "$FindBin::RealBin/../cli/pg_quorum", '--name', "m$i", @words);
+}
+
 sub make_cluster
 {
 	my ($self) = @_;
