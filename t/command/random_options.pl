@@ -114,6 +114,7 @@ sub sql { my ($sql) = @_; return $members->sql('n1', $sql) }
 
 like(command('backup', "$folder/backup"), qr/\A0: /, 'and a backup');
 like(command(qw(console --mode read)), qr/\A0: /, 'its console is on');
+sql("SELECT quorum.put('shop2/a', '')");
 
 # Calls that only look, or that have nothing to do when they are repeated
 my @client = (qw(client shop --prefix /shop/ --out), "$folder/shop");
@@ -125,6 +126,7 @@ my @calls = (
 	['serve'],
 	['revoke'],
 	[ qw(restore --check), "$folder/backup" ],
+	[qw(revert shop --check --revision 1)],
 	[ 'create', $members->options_of('n1'), '--client-url', $url, '--if-needed' ],
 	[ 'serve', $url, '--if-needed' ],
 	[qw(renew --if-needed)],
@@ -143,6 +145,8 @@ my %other_value = (
 	member => 'n9',
 	restore => "$folder/backup",
 	revision => 500,
+	to => '1h ago',
+	from => "$folder/backup",
 	out => "$folder/out",
 	user => 'no-such-user',
 	prefix => '/other/',

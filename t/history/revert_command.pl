@@ -19,10 +19,14 @@ use IPC::Run;
 use LocalMembers;
 use Manual qw(TOP text_of section transcript fits);
 use PostgreSQL::Test::Utils;
+use Programs qw(start output status);
 use Test::More;
+use Timeout 'wait_until';
 
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my $members = LocalMembers->new;
+my $data = $members->home('n1') . '/n1/data';
+local $ENV{PGQ_FAULTS} = 1;
 like($members->create('n1'), qr/\A0: /, 'a member is made');
 local @ENV{qw(PG_QUORUM_HOME PATH SHELL TZ LC_ALL)} =
   ($members->home('n1'), TOP . "/cli:$ENV{PATH}", '/bin/bash', 'CET-1', 'C.UTF-8');
@@ -151,6 +155,21 @@ like(
 	qr/\A1: .*it is not known whether the prefix has gone back/s,
 	'a lost session is not taken for a success');
 
+SKIP:
+{
+	skip('needs a build with FAULT_POINTS=1', 2) if !$ENV{FAULT_POINTS};
+	append_to_file("$folder/fault", 'loop');
+	system_or_bail('mv', "$folder/fault", "$data/fault.revert_last");
+	my $command = start('pg_quorum', 'revert', @back, '--yes');
+	wait_until('the call', sub { !-e "$data/fault.revert_last" });
+	kill('TERM', $command->{pid});
+	like(
+		status($command) . ': ' . output($command),
+		qr/\A1: .*canceling.*it is not known whether/s,
+		'a signal cancels the call');
+	is(keys_below('config/'), "$right config/unseen=1", 'which has changed nothing here');
+}
+
 # ---------------------------------------------------------------------------
 # Slips
 
@@ -163,9 +182,12 @@ refuses([ 'config/', '--to', '2 days ago' ], 'does not reach back.*\+01.*--from'
 refuses([ '', '--revision', 1, '--yes' ], 'argument is empty', 'the prefix is not empty');
 refuses([qw(confg/ --revision 2 --yes)], 'no key begins with "confg/"', 'and has keys');
 
-my @wide = ('config', '--revision', $right_revision, '--yes');
+my @wide = ('config', '--revision', $right_revision, qw(--yes --name n1));
 refuses(\@wide, 'also covers "config2/a"', 'neighbours are not covered by accident');
-like(revert(@wide, '--force'), qr/\A0: .*revert config --revision \d+ --force$/s, 'but by --force');
+like(
+	revert(@wide, '--force'),
+	qr/\A0: .*revert config --revision \d+ --name n1 --force$/s,
+	'but by --force');
 is(keys_below('config'), "$right config2/a=old", 'which takes them back too');
 
 put('later/a' => 1);
@@ -271,6 +293,17 @@ for my $name (sort keys %flaws)
 }
 refuses([ qw(config/ --yes --from), $etcd->data_folder(1) ], 'data folder', "so is etcd's folder");
 
+# The command asks df while it reads a large prefix.
+{
+	my @large = ('--yes', '--from', "$folder/odd.snapshot", '--', $odd);
+	mkdir("$folder/bin") or die "could not create a folder: $!\n";
+	local $ENV{PATH} = "$folder/bin:$ENV{PATH}";
+	chmod(oct(755), file('bin/df', "#!/bin/sh\necho 'disk 100000 97000 3000 97% /'\n"));
+	refuses(\@large, 'volume can spare', "the member's volume is not filled");
+	file('bin/df', "#!/bin/sh\ntouch $folder/odd.snapshot\n");
+	refuses(\@large, 'has changed while it was read', 'a file must stay as it was verified');
+}
+
 # The server refuses the rows, and would quote one of them in its log.
 sql(<<'SQL');
 CREATE FUNCTION public.refuse_rows() RETURNS event_trigger LANGUAGE plpgsql
@@ -286,8 +319,7 @@ refuses(
 sql('SELECT quorum.compact(quorum.revision())');
 refuses([ @back, '--yes' ], 'has been compacted.*--from', 'a compacted revision is refused');
 refuses([ qw(config/ --yes --to), $time ], 'does not reach back', 'and a compacted time');
-unlike(slurp_file($members->home('n1') . '/n1/data/server.log'),
-	qr/secret|736563726574/, "no value is in the server's log");
+unlike(slurp_file("$data/server.log"), qr/secret|736563726574/, "no value is in the server's log");
 
 $etcd->stop;
 done_testing();

@@ -41,8 +41,8 @@ use constant UNCHANGED => 'nothing was changed';
 # queries alone would take more than all the rest.
 my $SETTINGS = <<"SQL";
 SET pg_quorum.request_timeout = '${\PgQuorum::Cluster::Majority::ELECTION_SECONDS}s';
-SET work_mem = '8MB';
-SET temp_buffers = '8MB';
+SET work_mem = '4MB';
+SET temp_buffers = '1MB';
 SET jit = off;
 SQL
 
