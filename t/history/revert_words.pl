@@ -1,6 +1,6 @@
 # What "pg_quorum revert" reads and shows: times, and keys and values of any bytes.
 #
-# Tier: default
+# Tier: ci
 # Needs: nothing
 #
 # Copyright (c) 2026, pg_quorum developers
