@@ -154,6 +154,7 @@ sub revert
 {
 	my ($prefix, $moment) = (rand() < 0.2 ? '' : draw_name(2), pick(@moments));
 	my ($preparation, $target) = draw_target($prefix, $moment);
+	return if !grep { is_below($_, $prefix) } keys %keys, keys %{ $moment->{keys} };
 	my @changes = differences($prefix, $moment->{keys});
 	my $call = '(' . bytea($prefix) . ", $target)";
 	my $expected = join(
@@ -165,7 +166,11 @@ sub revert
 	  "SELECT coalesce(string_agg(encode(key, 'hex') || '=' || coalesce(encode(value, 'hex'), 'none') || ' ', ''), '') || '.' FROM";
 
 	my ($shown, $made) =
-	  split(/\n/, sql("$preparation $listed quorum.diff$call; SELECT quorum.revert$call"));
+	  split(
+		/\n/,
+		sql(
+			"$preparation $listed quorum.diff$call WHERE type <> 'SKIP'; SELECT quorum.revert$call")
+	  );
 	die "diff$call is wrong\n" if $shown ne "$expected.";
 	die "the events of revert$call are wrong\n"
 	  if sql("$listed quorum.changes($revision, ''::bytea, prefix => true)") ne "$expected.";

@@ -50,6 +50,7 @@ subtest 'refusals' => sub {
 	  sub { "DECLARE c CURSOR WITH HOLD FOR $_[0]; SELECT quorum.revert('a/', source => 'c')" };
 	my @refusals = (
 		[ "SELECT quorum.revert('a/')", qr/22023: either a revision or a source/ ],
+		[ "SELECT quorum.revert('typo/', $good)", qr/22023: no key has this prefix/ ],
 		[ "SELECT quorum.revert('a/', 0)", qr/22023: either a revision or a source/ ],
 		[ "SELECT quorum.revert(NULL::text, $good)", qr/prefix must not be null/ ],
 		[ "SELECT quorum.revert('a/', $bad + 1)", qr/22023: requested revision is in the future/ ],

@@ -133,6 +133,12 @@ is(keys_below('config/'), $right, 'takes the prefix from the backup');
 
 my @back = ('config/', '--revision', $right_revision);
 like(revert(@back), qr/\A0: No key .* differs/, 'without a difference there is no question');
+my $unleased = sql("SELECT quorum.put('held/a', 'v')");
+sql("SELECT quorum.put('held/a', 'w', lease => quorum.lease_grant('1h'))");
+like(
+	revert('held/', '--revision', $unleased),
+	qr/\A0: .*skip "held.a".*to skip: 1/s,
+	'nor if a key stays because of its lease, which is said');
 put('config/pool' => 6);
 like(revert(@back, '--check'), qr/\A0: .*"6" -> "50"/s, '--check shows the changes');
 refuses(\@back, 'no terminal', 'without a terminal, the answer is no');
@@ -180,7 +186,7 @@ refuses([qw(config/ --revision keep)], '--revision is a number', 'a revision is 
 refuses([qw(config/ --revision 999999 --yes)], 'in the future', 'that has been');
 refuses([ 'config/', '--to', '2 days ago' ], 'does not reach back.*\+01.*--from', 'so has a time');
 refuses([ '', '--revision', 1, '--yes' ], 'argument is empty', 'the prefix is not empty');
-refuses([qw(confg/ --revision 2 --yes)], 'no key begins with "confg/"', 'and has keys');
+refuses([qw(confg/ --revision 2 --yes)], 'no key has this prefix', 'and has keys');
 
 my @wide = ('config', '--revision', $right_revision, qw(--yes --name n1));
 refuses(\@wide, 'also covers "config2/a"', 'neighbours are not covered by accident');

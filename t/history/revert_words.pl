@@ -46,6 +46,14 @@ is( PgQuorum::Base::Moment->parse('1970-01-02 00:00-03:30')->{microseconds},
 	27.5 * 3600 * 1e6,
 	'an offset counts in the right direction');
 
+{
+	local $ENV{TZ} = 'Europe/Berln';
+	like(
+		read_as('2025-01-08 14:00'),
+		qr/"Europe.Berln" in the variable TZ/,
+		'an unknown zone is not taken for UTC');
+}
+
 my %ages = ('90s ago' => 90, '10 minutes ago' => 600, '2h ago' => 7200, '1 week ago' => 604_800);
 for my $text (sort keys %ages)
 {

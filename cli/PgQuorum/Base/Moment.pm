@@ -16,6 +16,7 @@ package PgQuorum::Base::Moment;
 
 use strict;
 use warnings;
+use File::Spec;
 use List::Util 'uniq';
 use POSIX 'strftime';
 use Time::HiRes ();
@@ -23,7 +24,7 @@ use Time::Local 'timegm_modern';
 use PgQuorum::Base::Common;
 use PgQuorum::Base::Quoting;
 
-use constant { MILLION => 1_000_000, DAY => 86_400 };
+use constant { MILLION => 1_000_000, DAY => 86_400, ZONE_FOLDER => '/usr/share/zoneinfo' };
 
 use constant FORMS =>
   'Write a time such as "2027-01-08 14:00", "2027-01-08T14:00:30+01:00" or "10 minutes ago".';
@@ -66,10 +67,24 @@ sub zone_of_offset
 	return sprintf('%s%02d:%02d', $offset < 0 ? '-' : '+', $minutes / 60, $minutes % 60);
 }
 
+# The C library takes a zone that it does not know for UTC.  A rule such as "CET-1" has digits.
+sub require_local_zone
+{
+	my $zone = ($ENV{TZ} // '') =~ s/\A://r;
+	return
+	  if $zone =~ /\A(?:UTC|GMT|)\z|\d/
+	  || -f File::Spec->rel2abs($zone, $ENV{TZDIR} || ZONE_FOLDER);
+	return refuse(
+		$zone,
+		'in the variable TZ is no time zone',
+		'Correct it, or add an offset to the time.');
+}
+
 # The offset with which the local clocks showed $reading, which is counted as if it were UTC
 sub offset_of_reading
 {
 	my ($text, $reading) = @_;
+	require_local_zone();
 	my @nearby = uniq(map { local_offset($reading + $_) } -DAY, DAY);
 	my @offsets = grep { local_offset($reading - $_) == $_ } @nearby;
 	return $offsets[0] if @offsets == 1;

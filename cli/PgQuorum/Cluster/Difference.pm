@@ -2,7 +2,7 @@
 #
 # An object is the answer to query(), whose size does not grow with the prefix:
 #
-#   created, changed, deleted   the numbers of keys
+#   created, changed, deleted, skipped   the numbers of keys
 #   first       the first changes, each with its key, and the beginning and size of both values
 #   neighbour   a key among all changes that goes on after the prefix without a slash, or undef
 #
@@ -36,10 +36,12 @@ sub query
 SELECT json_build_object(
   'created', count(*) FILTER (WHERE prev_value IS NULL),
   'changed', count(*) FILTER (WHERE prev_value IS NOT NULL AND value IS NOT NULL),
-  'deleted', count(*) FILTER (WHERE value IS NULL),
-  'neighbour', min(encode(key, 'hex')) FILTER (WHERE substr(key, $after_prefix, 1) NOT IN ('', '/')),
+  'deleted', count(*) FILTER (WHERE type = 'DELETE'),
+  'skipped', count(*) FILTER (WHERE type = 'SKIP'),
+  'neighbour', min(encode(key, 'hex'))
+    FILTER (WHERE type <> 'SKIP' AND substr(key, $after_prefix, 1) NOT IN ('', '/')),
   'first', json_agg(json_build_object(
-      'key', encode(key, 'hex'),
+      'type', type, 'key', encode(key, 'hex'),
       'old', encode(substr(prev_value, 1, ${\FETCHED_BYTES}), 'hex'), 'old_size', length(prev_value),
       'new', encode(substr(value, 1, ${\FETCHED_BYTES}), 'hex'), 'new_size', length(value))
     ORDER BY ordinality) FILTER (WHERE ordinality <= ${\LISTED_CHANGES}))
@@ -98,6 +100,7 @@ sub change_in_words
 {
 	my ($change) = @_;
 	my $key = PgQuorum::Base::Quoting::for_terminal($change->{key}, KEY_WIDTH);
+	return "skip $key: it has a lease, or had one then" if $change->{type} eq 'SKIP';
 	return "create $key: " . value_in_words($change, 'new', 0) if !defined $change->{old};
 	return "delete $key: " . value_in_words($change, 'old', 0) if !defined $change->{new};
 	my $start = common_start(@$change{qw(old new)});
@@ -107,12 +110,12 @@ sub change_in_words
 sub lines
 {
 	my ($self) = @_;
-	my $left_out = $self->count - @{ $self->{first} };
+	my $left_out = $self->count + $self->{skipped} - @{ $self->{first} };
 	return (
 		(map { '  ' . change_in_words($_) } @{ $self->{first} }),
 		($left_out ? "  and $left_out more" : ()),
-		"Keys to create: $self->{created}, to change: $self->{changed}, to delete: $self->{deleted}."
-	);
+		"Keys to create: $self->{created}, to change: $self->{changed}, to delete: $self->{deleted}"
+		  . ($self->{skipped} ? ", to skip: $self->{skipped}." : '.'));
 }
 
 1;

@@ -240,20 +240,16 @@ sub command
 
 	progress('comparing');
 	my $seen = answer($revert, 'SELECT quorum.revision();');
-
-	# "Nothing differs" would hide a mistyped prefix.
-	fail(UNCHANGED . ": no key begins with $shown, now or in the earlier state")
-	  if !$revert->{has_keys} && !has_keys_at($revert, $seen);
 	my $arguments =
 	  PgQuorum::Base::Quoting::for_sql($prefix) . ", $revert->{argument}, as_of => $seen";
 	my $difference = PgQuorum::Cluster::Difference->of_answer(
 		answer($revert, PgQuorum::Cluster::Difference::query($prefix, $arguments)));
 	return say_line("No key without a lease below $shown differs from $revert->{words}.")
-	  if !$difference->count;
+	  if !$difference->count && !$difference->{skipped};
 
 	show($revert, $difference);
 	refuse_slips($revert, $difference);
-	return if $option->{check};
+	return if $option->{check} || !$difference->count;
 	confirm($option, otherwise => UNCHANGED);
 
 	my $revision = carry_out($revert, $arguments, $seen);

@@ -5,8 +5,9 @@
  *
  * A key with a lease stands for a client that is at work, like the holder of a
  * lock.  To delete it would give the lock a second holder, and to bring it back
- * would block the lock for ever.  So a key that has a lease in either state is
- * no difference.
+ * would block the lock for ever.  So a key that has a lease in either state
+ * stays.  If it has none in the other, somebody may expect it to go back, and it
+ * is shown as skipped.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -62,9 +63,11 @@ diff_of_arguments(FunctionCallInfo fcinfo)
 static bool
 differ(const StateKey *present, const StateKey *wanted)
 {
-	if ((present != NULL && present->is_leased) || (wanted != NULL && wanted->is_leased))
-		return false;
-	return present == NULL || wanted == NULL || !bytes_same(present->value, wanted->value);
+	if (present == NULL || wanted == NULL)
+		return !(present != NULL ? present : wanted)->is_leased;
+	if (present->is_leased || wanted->is_leased)
+		return diff_is_skipped(present, wanted);
+	return !bytes_same(present->value, wanted->value);
 }
 
 void
@@ -73,6 +76,13 @@ diff_run(const Diff *diff, DiffVisit visit, void *arg)
 	const StateKey *present = state_next(diff->present);
 	const StateKey *wanted = state_next(diff->wanted);
 
+	/* "no differences" would hide a mistyped prefix */
+	if (present == NULL && wanted == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("no key has this prefix, now or in the earlier state"),
+				 prefix_is_set() ?
+				 errhint("Leave out the prefix that \"%s\" adds.", PREFIX_SETTING) : 0));
 	while (present != NULL || wanted != NULL)
 	{
 		int			order = present == NULL ? 1 : wanted == NULL ? -1 :
@@ -96,11 +106,12 @@ add_row(const StateKey *present, const StateKey *wanted, void *arg)
 	ProtobufCBinaryData key = prefix_remove(prefix_current(),
 											(wanted != NULL ? wanted : present)->key);
 	Datum		values[DIFF_COLUMNS] = {0};
-	bool		isnull[DIFF_COLUMNS] = {false, false, wanted == NULL, present == NULL};
+	bool		is_skipped = diff_is_skipped(present, wanted);
+	bool		isnull[DIFF_COLUMNS] = {false, false, wanted == NULL || is_skipped, present == NULL};
 
-	values[0] = CStringGetTextDatum(wanted != NULL ? "PUT" : "DELETE");
+	values[0] = CStringGetTextDatum(is_skipped ? "SKIP" : wanted != NULL ? "PUT" : "DELETE");
 	values[1] = sql_bytes_datum(&key, sink->form);
-	if (wanted != NULL)
+	if (!isnull[2])
 		values[2] = sql_bytes_datum(&wanted->value, sink->form);
 	if (present != NULL)
 		values[3] = sql_bytes_datum(&present->value, sink->form);

@@ -120,6 +120,8 @@ add_change(const StateKey *present, const StateKey *wanted, void *arg)
 	Size		bytes = key.len + (wanted != NULL ? wanted->value.len : 0);
 	Read		read = {.revision = revert->revision};
 
+	if (diff_is_skipped(present, wanted))
+		return;
 	sql_check_request_bytes(bytes);
 	if (revert->nops == PART_CHANGES ||
 		(revert->nops > 0 && revert->bytes + bytes > PART_BYTES))
