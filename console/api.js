@@ -7,6 +7,8 @@ import { NO_END, keyRange, prefixRange } from './bytes.js';
  * @typedef {import('./bytes.js').Range} Range
  * @typedef {{key: Bytes, value: Bytes, created: bigint, modified: bigint, version: bigint, lease: bigint}} Pair
  * @typedef {{deleted: boolean, pair: Pair}} Change
+ * @typedef {{time: Date, author: Bytes}} Made
+ * @typedef {{revision: bigint, version: bigint, made: Made | null}} KeyChange a deletion has version 0
  * @typedef {{range: Range, read: boolean, write: boolean}} Permission
  * @typedef {{revision?: string}} Header
  * @typedef {Partial<Record<'key' | 'value' | 'create_revision' | 'mod_revision' | 'version' | 'lease', string>>} WirePair
@@ -311,16 +313,16 @@ async function* lines(response) {
  * Yields the changes of whole revisions from `start` to the present, and then ends: a watch that stayed open
  * would keep one of the browser's six connections.  `next` is where another call would continue.  If a
  * compaction has removed `start`, it ends with `lost`.
- * @param {Range} keys @param {bigint} start @param {AbortSignal} signal @param {'NOPUT'[]} filters
+ * @param {Range} keys @param {bigint} start @param {AbortSignal} signal
  * @returns {AsyncGenerator<{changes: Change[], next: bigint, lost?: boolean}>}
  */
-export async function* changesSince(keys, start, signal, filters = []) {
+export async function* changesSince(keys, start, signal) {
   const finished = new AbortController();
   try {
     const response = await post(
       'watch',
       [
-        { create_request: { ...toWire(keys), start_revision: start, filters } },
+        { create_request: { ...toWire(keys), start_revision: start } },
         // It is answered when all events up to the present have been sent.
         { progress_request: {} },
       ],
@@ -352,6 +354,44 @@ export async function* changesSince(keys, start, signal, filters = []) {
   } finally {
     finished.abort();
   }
+}
+
+// ---------- history ----------
+
+/** @param {string} microseconds since 1970 */
+const toDate = microseconds => new Date(Number(BigInt(microseconds) / 1000n));
+
+/**
+ * The last changes of a key up to a revision, the newest first.  Those of old revisions lack `made`.
+ * @param {Bytes} key @param {bigint} revision @param {number} limit
+ * @returns {Promise<{changes: KeyChange[], more: boolean, compacted: boolean}>}
+ */
+export async function changesOf(key, revision, limit) {
+  /** @type {{changes: {revision: string, version: string, time?: string, author?: string}[], more: boolean, compacted: boolean}} */
+  const answer = await call('pg_quorum/changes', { key: btoa(key), revision, limit });
+  const changes = answer.changes.map(({ time, author = '', ...change }) => ({
+    revision: BigInt(change.revision),
+    version: BigInt(change.version),
+    made: time === undefined ? null : { time: toDate(time), author: atob(author) },
+  }));
+  return { ...answer, changes };
+}
+
+/**
+ * The revision at the end of a second, so that the time shown for a change includes that change.  Without one,
+ * `earliest` is where the history begins, or `future` the time from a wrong clock.  A store without times has neither.
+ * @param {Date} second
+ */
+export async function revisionAt(second) {
+  /** @type {{revision?: string, earliest?: string, future?: string}} */
+  const { revision, earliest, future } = await call('pg_quorum/revision_at', {
+    time: BigInt(second.getTime()) * 1000n + 999999n,
+  });
+  return {
+    revision: revision === undefined ? undefined : BigInt(revision),
+    earliest: earliest === undefined ? undefined : toDate(earliest),
+    future: future === undefined ? undefined : toDate(future),
+  };
 }
 
 // ---------- leases ----------

@@ -83,9 +83,14 @@ export const input = attributes =>
 export const revisionInput = (value, placeholder) =>
   input({ value, placeholder, inputmode: 'numeric', pattern: REVISION, size: 12 });
 
+/** @param {string} text */
+export const isRevision = text => new RegExp(`^${REVISION}$`).test(text);
+
 /** A parameter of the address; empty unless it is a revision. @param {URLSearchParams} parameters @param {string} name */
-export const revisionIn = (parameters, name) =>
-  new RegExp(`^${REVISION}$`).exec(parameters.get(name) ?? '')?.[0] ?? '';
+export function revisionIn(parameters, name) {
+  const text = parameters.get(name) ?? '';
+  return isRevision(text) ? text : '';
+}
 
 /** @param {string} kind its class @param {() => void} submit @param {Child[]} children */
 export const form = (kind, submit, ...children) =>

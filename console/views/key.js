@@ -67,7 +67,8 @@ export function showDetails(key, revision, cancelled, signal) {
   void load(about, async () => {
     const { pairs, latest } = await api.range(keyRange(key), { limit: 1, revision });
     const [pair] = pairs;
-    fill(past, h('h3', {}, 'History'), historyOf(key, revision || latest, latest, signal));
+    const { head, list } = historyOf(key, revision || latest);
+    fill(past, h('h3', {}, 'History'), list);
     if (pair === undefined)
       return [
         note(
@@ -75,9 +76,10 @@ export function showDetails(key, revision, cancelled, signal) {
             ? 'This key does not exist.'
             : `This key did not exist at revision ${revision}.`,
         ),
+        head,
       ];
     if (draft === undefined) showValue(pair);
-    return [factsOf(pair)];
+    return [factsOf(pair), head];
   });
   return h('div', {}, h('h2', {}, keyName(key)), about, value, past);
 }

@@ -163,10 +163,12 @@ export function keysView(root, parameters, signal) {
   const notices = h('div', { class: 'notices' });
   const left = h('section', { class: 'card tree', 'aria-label': 'Tree' });
   const right = h('section', { class: 'card details', 'aria-label': 'Key', tabindex: -1 });
-  const mayCreate = state.edit && state.writable.length > 0 && past.revision === 0n;
+  const mayCreate = state.edit && state.writable.length > 0 && past.isLatest;
   let isCreating = parameters.has('new') && (mayCreate || draftOf(NEW_KEY) !== undefined);
   /** Ends what was begun for the key that is shown. */
   let shown = new AbortController();
+  /** @type {import('./as-of.js').Found['notice']} */
+  let notice = () => false;
 
   /** @param {Bytes} key */
   const addressOf = (key, isNew = false) =>
@@ -174,7 +176,7 @@ export function keysView(root, parameters, signal) {
 
   /** @type {Tree} */
   const tree = {
-    revision: past.revision,
+    revision: 0n,
     chosen: parseKey(parameters.get('key') ?? ''),
     signal,
     link: key =>
@@ -201,6 +203,13 @@ export function keysView(root, parameters, signal) {
     );
   }
 
+  function showNotice() {
+    fill(
+      notices,
+      notice(other => address('keys', { prefix: asked, ...other, key: showKey(tree.chosen) })),
+    );
+  }
+
   /** Shows a key, or the form for a new one beside it. @param {Bytes} key */
   function choose(key, isNew = false) {
     [tree.chosen, isCreating] = [key, isNew];
@@ -221,7 +230,7 @@ export function keysView(root, parameters, signal) {
       choose(chosen);
       right.focus();
     };
-    fill(notices, past.notice(address('keys', { prefix: asked, key: showKey(chosen) })));
+    showNotice();
     if (isCreating) {
       const folderOfChosen = chosen.slice(0, chosen.lastIndexOf('/') + 1);
       const draft = draftOf(NEW_KEY) ?? newDraft(undefined, folderOfChosen);
@@ -247,7 +256,21 @@ export function keysView(root, parameters, signal) {
     right.querySelector('input')?.focus();
   }
 
-  updates.addEventListener('written', written, { signal });
+  /** Nothing is read before the revision is known: the present would pass for the past. */
+  async function showPanes() {
+    notices.setAttribute('aria-busy', 'true');
+    const found = await past.find();
+    notices.removeAttribute('aria-busy');
+    if (signal.aborted) return;
+    notice = found.notice;
+    if (found.revision === null) return showNotice();
+    tree.revision = found.revision;
+    updates.addEventListener('written', written, { signal });
+    root.append(h('div', { class: 'panes' }, left, right));
+    showTree();
+    showChosen();
+  }
+
   left.addEventListener('keydown', event => {
     if (!event.altKey && moveInTree(event)) event.preventDefault();
   });
@@ -264,8 +287,6 @@ export function keysView(root, parameters, signal) {
       mayCreate && button('New key', create, 'primary'),
     ),
     notices,
-    h('div', { class: 'panes' }, left, right),
   );
-  showTree();
-  showChosen();
+  void showPanes();
 }

@@ -28,6 +28,7 @@ CONF
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my $secure = $cluster->serve_tls(1, $folder);
 local $ENV{NODE_EXTRA_CA_CERTS} = "$folder/cert.pem";
+local $ENV{PGQ_CONNINFO} = $cluster->conninfo(1);
 
 my $endpoints = $cluster->endpoint(1) . ",https://$secure";
 run_program('reading', [ 'node', "$program_folder/clients/console/reading.mjs", $endpoints ]);

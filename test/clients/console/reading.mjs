@@ -3,10 +3,14 @@
 //
 //   node reading.mjs ENDPOINT,https://ENDPOINT
 //
-// Both endpoints are those of one member.
+// Both endpoints are those of one member, which PGQ_CONNINFO names too.
 
 import assert from 'node:assert/strict';
+import { PATIENCE_MS, until } from './setup.mjs';
 import {
+  ZONE,
+  browser,
+  buttons,
   chooseKey,
   clients,
   context,
@@ -20,6 +24,7 @@ import {
   see,
   settles,
   shownValue,
+  sql,
   testAlone,
   text,
 } from './steps.mjs';
@@ -74,7 +79,26 @@ await testAlone('spaces that could be missed are escaped', async () => {
 
 // ---------- history ----------
 
-const history = () => page.locator('.history summary').allInnerTexts();
+const history = () =>
+  page
+    .locator('.history summary')
+    .evaluateAll(rows =>
+      rows.map(({ children }) => children[0].textContent + children[1].textContent),
+    );
+const authors = () => page.locator('.history .author').allTextContents();
+/** The times of a key's changes as SQL has them, the newest first */
+const timesOf = (key, zone = ZONE) =>
+  sql(
+    `SELECT to_char(changed_at AT TIME ZONE '${zone}', 'YYYY-MM-DD HH24:MI:SS') FROM quorum.audit('${key}') ORDER BY changed_at DESC`,
+  ).split('\n');
+async function showAsOf(typed) {
+  await page.getByLabel('As of').fill(typed);
+  await press('Show');
+}
+
+const MARKUP = '<img src=x onerror=alert(1)>';
+sql('CREATE ROLE deploy SUPERUSER', `CREATE ROLE "${MARKUP}\u202e" SUPERUSER`);
+const as = (role, call) => sql(`SET SESSION AUTHORIZATION "${role}"`, `SELECT quorum.${call}`);
 
 for (const [member, { url }] of clients.entries()) {
   const scheme = new URL(url).protocol.slice(0, -1);
@@ -96,6 +120,48 @@ for (const [member, { url }] of clients.entries()) {
     await open(`keys?key=${key}&revision=${rows[2].split(' ').at(-1)}`, member);
     await settles(history, rows.slice(2));
   });
+
+  await testAlone(`${scheme}: each change has its time and its author, as text`, async () => {
+    const key = `who/${scheme}`;
+    await client.put(key, 'a');
+    as('deploy', `delete('${key}')`);
+    await openKey(key, member);
+    await settles(() => text('.last-change'), `Deleted by deploy at ${timesOf(key)[0]} (${ZONE})`);
+    as(`${MARKUP}\u202e`, `put('${key}', 'b')`);
+    await openKey(key, member);
+    const [shown, times] = [`${MARKUP}\\xe2\\x80\\xae`, timesOf(key)];
+    await settles(authors, [shown, 'deploy', '127.0.0.1']);
+    assert.deepEqual(await page.locator('.history time').allTextContents(), times);
+    assert.equal(await text('.last-change'), `Last changed by ${shown} at ${times[0]} (${ZONE})`);
+  });
+
+  await testAlone(`${scheme}: "As of" takes the time of a change, and links to it`, async () => {
+    const key = `when/${scheme}`;
+    const revision = await client.put(key, 'then');
+    const [[time], [utc]] = [timesOf(key), timesOf(key, 'UTC')];
+    await until(async () => Date.now() > Date.parse(`${utc}Z`) + 1000);
+    await client.put(key, 'now');
+    await openKey(key, member);
+    await showAsOf(time);
+    await see(`as of ${time} (${ZONE}), which is revision ${revision}.`, '.notice');
+    await settles(shownValue, 'then');
+    await settles(history, [`Version 1 revision ${revision}`]);
+    assert.equal(await buttons(/Edit|New key/), 0);
+
+    await chooseKey(scheme);
+    const abroad = await browser.newPage({ ignoreHTTPSErrors: true, timezoneId: 'UTC' });
+    try {
+      await abroad.goto(page.url(), { timeout: PATIENCE_MS });
+      await settles(() => abroad.locator('.value:not(.diff)').textContent(), 'then');
+      assert.equal(await abroad.getByLabel('As of').inputValue(), utc);
+    } finally {
+      await abroad.close();
+    }
+    await showAsOf('');
+    await settles(shownValue, 'now');
+    await showAsOf(`${utc} UTC`);
+    await settles(shownValue, 'then');
+  });
 }
 
 await testAlone('a long history has pages', async () => {
@@ -108,21 +174,49 @@ await testAlone('a long history has pages', async () => {
   await settles(async () => (await history()).length, 14);
 });
 
-await testAlone('a history says how far back it has looked for a deletion', async () => {
+await testAlone('a change of an old revision has no time and no author', async () => {
   await client.put('life/old', 'a');
-  const deleted = await client.remove('life/old');
-  // To the page, the store has a million revisions more.
-  await page.route('**/kv/range', async route => {
-    const request = route.request().postDataJSON();
-    if (request.revision > 1e6) request.revision -= 1e6;
-    const json = await client.call('kv/range', request);
-    json.header.revision = String(Number(json.header.revision) + 1e6);
+  await page.route('**/pg_quorum/changes', async route => {
+    const json = await client.call('pg_quorum/changes', route.request().postDataJSON());
+    json.changes = json.changes.map(({ revision, version }) => ({ revision, version }));
     await route.fulfill({ json });
   });
   await openKey('life/old');
-  await see('have not been searched');
-  await press('Search further');
-  await settles(async () => (await history())[0], `Deleted revision ${deleted}`);
+  await see('time and author not recorded', '.history');
+  assert.equal(await text('.last-change'), '');
+});
+
+await testAlone('"As of" refuses what is neither a revision nor a time', async () => {
+  await open('keys');
+  const field = page.getByLabel('As of');
+  for (const [valid, all] of [
+    [false, ['0', 'yesterday', '2027-02-30', '2027-13-01', '2027-01-08 25:00', '14:60']],
+    [true, ['', '7', '14:00', '2028-02-29', ' 2027-01-08T14:00:30+05:30 ']],
+  ]) {
+    for (const typed of all) {
+      await field.fill(typed);
+      assert.equal(await field.evaluate(box => box.validity.valid), valid, typed);
+    }
+  }
+});
+
+await testAlone('a time without a revision shows no keys, and says why', async () => {
+  await open('keys');
+  await showAsOf('2001-02-03');
+  await see(`2001-02-03 00:00:00 (${ZONE}) is before the history, which begins at`, '.notice');
+  assert.equal(await page.locator('.panes').count(), 0);
+  await page.getByRole('link', { name: 'Show the earliest' }).click();
+  await see('which is revision', '.notice');
+
+  for (const [json, words] of [
+    [{}, 'The store has no times yet'],
+    [{ future: '4102444800000000' }, 'the next change is dated 2100-01-01 09:00:00'],
+  ]) {
+    await page.route('**/pg_quorum/revision_at', route => route.fulfill({ json }));
+    await open('keys?time=2027-01-08T14:00:00Z');
+    await see(words, '.notice');
+    assert.equal(await page.locator('.panes').count(), 0);
+  }
 });
 
 // ---------- Live ----------
@@ -186,6 +280,28 @@ await testAlone('what a compaction has removed stays marked as a gap', async () 
 
   await openKey('life/long');
   await see('compacted', '.history');
+});
+
+await testAlone('a value that is older than the history keeps its author', async () => {
+  await client.put('life/kept', 'a');
+  as('deploy', "put('life/kept', 'b')");
+  await client.put('elsewhere', '');
+  await client.call('kv/compaction', { revision: await client.put('elsewhere', '') });
+  await openKey('life/kept');
+  await see('Last changed by deploy');
+  await see('The version before has been compacted');
+  await see('The earlier history has been compacted');
+  assert.deepEqual(await page.locator('.history ins').allTextContents(), ['b']);
+});
+
+await testAlone('a compaction between two pages ends the history', async () => {
+  for (let n = 0; n < 11; n++) await client.put('life/cut', String(n));
+  await openKey('life/cut');
+  await see('Show earlier changes');
+  await client.call('kv/compaction', { revision: await client.put('elsewhere', '') });
+  await press('Show earlier changes');
+  await see('The earlier history has been compacted');
+  assert.equal((await history()).length, 10);
 });
 
 // ---------- searches that see only a part ----------

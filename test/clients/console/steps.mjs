@@ -10,8 +10,10 @@ import { Client, PATIENCE_MS, launch, until } from './setup.mjs';
 
 export const clients = process.argv[2].split(',').map(endpoint => new Client(endpoint));
 const answers = createInterface({ input: process.stdin });
+/** It is far from UTC, so that a time in the wrong zone shows. */
+export const ZONE = 'Asia/Tokyo';
 export const browser = await launch();
-export const context = await browser.newContext({ ignoreHTTPSErrors: true });
+export const context = await browser.newContext({ ignoreHTTPSErrors: true, timezoneId: ZONE });
 context.setDefaultTimeout(PATIENCE_MS);
 export const page = await context.newPage();
 
@@ -118,9 +120,20 @@ export async function twoPolls() {
   for (let n = 0; n < 2; n++) await page.waitForResponse('**/pg_quorum/diagnose');
 }
 
-/** Runs a statement on the member that PGQ_CONNINFO names. */
-export const sql = statement =>
-  execFileSync('psql', ['-X', '-d', process.env.PGQ_CONNINFO, '-c', statement]);
+/** Runs statements in one session, on the member that PGQ_CONNINFO names, and returns their rows. */
+export const sql = (...statements) =>
+  execFileSync(
+    'psql',
+    [
+      '-XqAt',
+      '-v',
+      'ON_ERROR_STOP=1',
+      '-d',
+      process.env.PGQ_CONNINFO,
+      ...statements.flatMap(each => ['-c', each]),
+    ],
+    { encoding: 'utf8' },
+  ).trim();
 
 export async function finish() {
   console.log(`1..${count}`);
