@@ -11,7 +11,6 @@ import { name } from './value.js';
 import { accessView } from './views/access.js';
 import { clusterView } from './views/cluster.js';
 import { keysView } from './views/keys.js';
-import { noteLeader } from './views/leaders.js';
 import { liveView } from './views/live.js';
 import { locksView } from './views/locks.js';
 import { loginView } from './views/login.js';
@@ -164,7 +163,6 @@ async function refresh(ended) {
   const [diagnosis, edit] = await Promise.all([api.diagnose(), api.mayWrite()]);
   ended.throwIfAborted();
   Object.assign(state, { diagnosis, edit, trouble: null });
-  noteLeader(diagnosis);
   showBanner();
   await readRights().catch(error => {
     // A learner tells nobody's rights, and the page then tries everything.  Otherwise the last ones will do.

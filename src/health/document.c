@@ -303,11 +303,30 @@ put_lineage(StringInfo out, const Diagnosis *d)
 	appendStringInfoString(out, "}}");
 }
 
+/* A raft worker that hangs or has exited cannot note that it has lost the leader */
+static int
+add_unnoted_loss(LeaderChange *changes, int n)
+{
+	MemberStatus status;
+	TimestampTz lost;
+
+	member_get_status(&status);
+	if (n == 0 || changes[n - 1].name[0] == '\0' || status.leader_id != 0)
+		return n;
+	lost = TimestampTzPlusMilliseconds(GetCurrentTimestamp(),
+									   -clock_ms_between(status.leader_lost_at, clock_now()));
+	/* a new leader is in the list a moment before it is in the status */
+	if (lost < changes[n - 1].time)
+		return n;
+	changes[n] = (LeaderChange) {.time = lost, .term = status.term};
+	return n + 1;
+}
+
 static void
 put_leader_changes(StringInfo out)
 {
-	LeaderChange *changes = palloc(MEMBER_LEADER_CHANGES * sizeof(*changes));
-	int			n = member_get_leader_changes(changes);
+	LeaderChange *changes = palloc((MEMBER_LEADER_CHANGES + 1) * sizeof(*changes));
+	int			n = add_unnoted_loss(changes, member_get_leader_changes(changes));
 
 	put_raw(out, "leader_changes", "[");
 	for (int i = 0; i < n; i++)

@@ -25,10 +25,11 @@ pg_quorum.console = read
 pg_quorum.election_timeout = '4s'
 pg_quorum.request_timeout = '60s'
 CONF
+my $worker = $cluster->worker_pid(1, 'pg_quorum raft');
 
 run_program(
 	'outage',
-	[ 'node', "$program_folder/clients/console/outage.mjs", $cluster->endpoints ],
+	[ 'node', "$program_folder/clients/console/outage.mjs", $cluster->endpoints, $worker ],
 	stop => sub { $cluster->stop_immediately($_[0]) },
 	start => sub { $cluster->start_member($_[0]); $cluster->await_gateways });
 

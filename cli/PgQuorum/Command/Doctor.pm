@@ -64,7 +64,9 @@ sub print_cluster
 	my ($diagnosis) = @_;
 	print_table([ 'name', 'address', 'role', 'state', 'behind', 'round trip', 'version', 'size', 'disk free' ], map { row_of($_, $diagnosis) } @{ $diagnosis->{members} })
 	  if @{ $diagnosis->{members} };
-	my $change = $diagnosis->{leader} && $diagnosis->{leader_changes}[-1];
+	# A member can lose the leader and find it again, while the term goes on.
+	my @leaders = $diagnosis->{leader} ? grep { defined $_->{leader} } @{ $diagnosis->{leader_changes} } : ();
+	my ($change) = grep { $_->{term} eq $leaders[-1]{term} } @leaders;
 	print_table([ 'cluster', 'revision', 'keys', 'alarms', 'leader since' ],
 		[ @$diagnosis{qw(cluster revision keys)}, join(', ', @{ $diagnosis->{alarms} }), $change ? $change->{time} =~ s/T(.*)\..*/ $1 UTC/r : undef ])
 	  if defined $diagnosis->{revision};

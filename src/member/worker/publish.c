@@ -95,24 +95,34 @@ publish_peers(bool leading)
 	SpinLockRelease(&s->mutex);
 }
 
-/* Note a new leader, or a new term of the same one */
+/*
+ * Note a new leader, or a new term of the same one.  The loss of the leader is
+ * noted without a name, or it would seem to have led until the next one.
+ */
 static void
 note_leader(const MemberStatus *status)
 {
 	MemberShared *s = member_shared;
+	const LeaderChange *last =
+		s->nleader_changes > 0 ? &s->leader_changes[s->nleader_changes - 1] : NULL;
+	bool		had_leader = last != NULL && last->name[0] != '\0';
 	LeaderChange change = {.term = status->term};
-	Peer	   *leader;
 
-	if (status->leader_id == 0 ||
-		(s->nleader_changes > 0 &&
-		 s->leader_changes[s->nleader_changes - 1].term == status->term))
+	if (status->leader_id == 0 ? !had_leader : had_leader && last->term == status->term)
 		return;
-	leader = peers_find(status->leader_id);
-	if (leader == NULL && status->leader_id != status->member_id)
-		return;
+	if (status->leader_id != 0)
+	{
+		Peer	   *leader = peers_find(status->leader_id);
+
+		if (leader == NULL && status->leader_id != status->member_id)
+			return;
+		strlcpy(change.name, leader != NULL ? leader->name : status->name,
+				sizeof(change.name));
+		/* it would count as a loss, and be noted again in every turn */
+		if (change.name[0] == '\0')
+			return;
+	}
 	change.time = GetCurrentTimestamp();
-	strlcpy(change.name, leader != NULL ? leader->name : status->name,
-			sizeof(change.name));
 
 	SpinLockAcquire(&s->mutex);
 	if (s->nleader_changes == MEMBER_LEADER_CHANGES)

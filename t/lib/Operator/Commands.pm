@@ -167,7 +167,7 @@ our %COMMANDS = (
 			some_member(@_[ 1, 2 ], sub { $_->{role} eq 'follower' });
 		},
 		holds => sub {
-			any { $_->{leader} eq $_[1]{argument} } @{ $_->says('leader_changes') || [] };
+			any { ($_->{leader} // '') eq $_[1]{argument} } @{ $_->says('leader_changes') || [] };
 		}
 	},
 	promote => {

@@ -1,13 +1,17 @@
 // The console while the quorum is lost, and afterwards.  t/clients/console_outage.pl runs it, and stops and
 // starts members for it.
 //
-//   node outage.mjs ENDPOINT,ENDPOINT
+//   node outage.mjs ENDPOINT,ENDPOINT PID
+//
+// PID is that of the first member's raft worker.
 
 import assert from 'node:assert/strict';
 import { until } from './setup.mjs';
-import { ask, clients, finish, goTo, open, page, see, settles, testAlone } from './steps.mjs';
+import { ZONE, ask, clients, finish, open, page, see, settles, testAlone } from './steps.mjs';
 
 const [client] = clients;
+const worker = Number(process.argv[3]);
+assert.ok(worker > 0);
 const leaders = () => page.locator('.leaders tbody td:nth-child(2)').allInnerTexts();
 
 await testAlone(
@@ -37,32 +41,51 @@ await testAlone(
   },
 );
 
-await testAlone('a time without a leader is a gap among the leaders', async () => {
-  // The quorum is back, and the page has not seen the outage before.
-  await client.put('leased/0', '');
-  await open('live');
-  await page.reload();
-  await see('Watching');
-  await ask('stop 2');
+await testAlone(
+  'a time without a leader is a gap, also to a page that has not seen it',
+  async () => {
+    const changes = async () => (await client.call('pg_quorum/diagnose')).leader_changes;
+    // The quorum is back.
+    await client.put('leased/0', '');
+    await page.goto('about:blank');
+    await ask('stop 2');
+    let loss;
+    try {
+      loss = await until(async () => {
+        const last = (await changes()).at(-1);
+        return last.leader === null && Date.now() - Date.parse(last.time) > 2000 && last;
+      });
+    } finally {
+      await ask('start 2');
+    }
+    await client.put('leased/0', '');
+    const next = await until(async () => (await changes()).find(({ time }) => time > loss.time));
+    assert.match(next.leader, /^n\d$/);
+    const gap = Date.parse(next.time) - Date.parse(loss.time);
+
+    await open('cluster');
+    const since = new Date(loss.time).toLocaleTimeString('en-GB', { timeZone: ZONE });
+    const row = page.locator('.leaders tr', { hasText: since }).filter({ hasText: 'none' });
+    await row.getByText(gap < 120000 ? `${Math.floor(gap / 1000)} s` : 'min').waitFor();
+    const bars = await page
+      .locator('.lanes rect')
+      .evaluateAll(all => all.map(bar => parseFloat(bar.getAttribute('width'))));
+    const covered = bars.reduce((sum, width) => sum + width);
+    const whole = Date.now() - Date.parse((await changes())[0].time);
+    assert.ok(covered < 100.1 - (100 * gap) / whole, `the bars cover ${covered}%`);
+  },
+);
+
+await testAlone('a member whose worker hangs shows no leader', async () => {
+  await open('cluster');
+  await settles(async () => /^n\d/.test((await leaders())[0]), true);
+  process.kill(worker, 'SIGSTOP');
   try {
-    await see('No quorum', '#banner');
-    await goTo('Cluster');
     await settles(async () => (await leaders())[0], 'none');
   } finally {
-    await ask('start 2');
+    process.kill(worker, 'SIGCONT');
   }
-  await until(async () => /^n\d.*none/.test((await leaders()).join()));
-  const bars = await page
-    .locator('.lanes rect')
-    .evaluateAll(all => all.map(bar => parseFloat(bar.getAttribute('width'))));
-  const covered = bars.reduce((sum, width) => sum + width);
-  assert.ok(covered < 99.9, `the bars cover ${covered}%`);
-});
-
-await testAlone('a page that has not seen a leader end makes up no time for it', async () => {
-  await open('cluster');
-  await page.reload();
-  await see(/at most \d/, '.leaders tbody');
+  await settles(async () => /^n\d/.test((await leaders())[0]), true);
 });
 
 await testAlone('a plot has a gap where the member gave no figures', async () => {
