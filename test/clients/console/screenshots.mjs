@@ -2,7 +2,7 @@
 //
 //   node screenshots.mjs FOLDER ENDPOINT,ENDPOINT,ENDPOINT healthy|degraded
 //
-// PGPASSWORD has the password of the role admin.
+// PGPASSWORD has the password of the roles admin, deploy and oncall.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, PATIENCE_MS, launch, until } from './setup.mjs';
@@ -12,12 +12,19 @@ const clients = endpoints.split(',').map(endpoint => new Client(endpoint));
 const [client] = clients;
 const browser = await launch();
 
-// With the console's header, a login needs no quorum.
-client.headers = { 'pg-quorum-console': '1' };
-const { token } = await client.call('auth/authenticate', {
-  name: 'admin',
-  password: process.env.PGPASSWORD,
-});
+async function logIn(name) {
+  const user = new Client(client.url);
+  // With the console's header, a login needs no quorum.
+  user.headers = { 'pg-quorum-console': '1' };
+  const { token } = await user.call('auth/authenticate', {
+    name,
+    password: process.env.PGPASSWORD,
+  });
+  user.headers = { authorization: token };
+  return { user, token };
+}
+
+const { token } = await logIn('admin');
 for (const each of clients) each.headers = { authorization: token };
 
 async function open(view, { width = 1180, height = 720, colorScheme = 'light' } = {}) {
@@ -66,17 +73,19 @@ if (scene === 'healthy') {
   await client.addSample();
   await client.addUsers();
   const cluster = await open('cluster', { height: 600 });
+  const [{ user: deploy }, { user: oncall }] = [await logIn('deploy'), await logIn('oncall')];
+  const key = 'config/shop/checkout';
+  const checkout = await client.value(key);
   await work(15);
+  await deploy.remove(key);
   await handOver('n3');
   await work(15);
+  await deploy.put(key, checkout);
   await handOver('n2');
   await work(25);
+  await oncall.put(key, checkout.replace('3500', '5000'));
   await shoot(cluster, 'cluster', '.sentence');
-  await shoot(
-    await open('keys?key=config/shop/checkout', { height: 790, colorScheme: 'dark' }),
-    'keys',
-    'ins',
-  );
+  await shoot(await open(`keys?key=${key}`, { height: 790, colorScheme: 'dark' }), 'keys', 'ins');
   await shoot(await open('locks', { height: 600 }), 'locks', '.meter');
   await shoot(await open('access', { height: 400 }), 'access', '.permissions');
 
