@@ -2,7 +2,7 @@
 //
 //   node screenshots.mjs FOLDER ENDPOINT,ENDPOINT,ENDPOINT healthy|degraded
 //
-// PGPASSWORD has the password of the roles admin, deploy and oncall.
+// PGPASSWORD has the password of the roles that the script has made.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, PATIENCE_MS, launch, until } from './setup.mjs';
@@ -21,10 +21,10 @@ async function logIn(name) {
     password: process.env.PGPASSWORD,
   });
   user.headers = { authorization: token };
-  return { user, token };
+  return user;
 }
 
-const { token } = await logIn('admin');
+const token = (await logIn('admin')).headers.authorization;
 for (const each of clients) each.headers = { authorization: token };
 
 async function open(view, { width = 1180, height = 720, colorScheme = 'light' } = {}) {
@@ -47,14 +47,15 @@ async function shoot(page, name, ready) {
 
 /** A load that rises and falls, for the plots */
 async function work(seconds) {
+  const [worker, storefront] = [await logIn('worker'), await logIn('storefront')];
   for (let tick = 0; tick < 10 * seconds; tick++) {
     const calls = Array.from({ length: Math.round(4 + 2 * Math.sin(tick / 40)) }, (_, i) =>
-      client.put(`jobs/${1041 + i}`, `step ${tick}`),
+      worker.put(`jobs/${1041 + i}`, `step ${tick}`),
     );
     await Promise.all([
       sleep(100),
       ...calls,
-      client.get('flags/new-cart'),
+      storefront.get('flags/new-cart'),
       tick % 200 < 80 && client.get('config/shop/banner'),
     ]);
   }
@@ -73,7 +74,7 @@ if (scene === 'healthy') {
   await client.addSample();
   await client.addUsers();
   const cluster = await open('cluster', { height: 600 });
-  const [{ user: deploy }, { user: oncall }] = [await logIn('deploy'), await logIn('oncall')];
+  const [deploy, oncall] = [await logIn('deploy'), await logIn('oncall')];
   const key = 'config/shop/checkout';
   const checkout = await client.value(key);
   await work(15);
