@@ -518,6 +518,68 @@ chunk_is_next(const StoreSnapshotWriter *writer, const char *chunk, uint32 len)
 		get_number(chunk + 8) == writer->sequence;
 }
 
+/*
+ * Is this a version or a value of the staged revision that no received index
+ * item names?  While the stream ran, the sender may have removed the stage, and
+ * another command taken its revision.  Nothing would remove such an item here, so
+ * that command would find its own effects.
+ */
+static bool
+is_stray(const StoreSnapshotWriter *writer, Relation tree, const TreeKey *key)
+{
+	const Quorum__Stage *stage = writer->meta->stage;
+	KeySet		set = writer->meta->key_set;
+	bool		is_value = key->space == space_in_set(SPACE_VALUE, set);
+	KeyVersion	version = {.revision = (int64) key->major,
+	.sub = (int64) (key->minor / VALUE_MAX_PIECES)};
+	KeyVersion	change;
+	TreeKey		index;
+	TreeItem	item;
+
+	if ((!is_value && !decode_version_key(key, set, &version)) ||
+		version.revision != stage->revision)
+		return false;
+	number_tree_key(&index, space_in_set(SPACE_REVISION, set), version.revision,
+					version.sub);
+	if (!tree_lookup(tree, TREE_INCOMING, &index, true, &item) ||
+		tree_key_compare(&item.key, &index) != 0)
+		return true;
+	decode_index(&item, &change);
+	return is_value ? (int) (key->minor % VALUE_MAX_PIECES) >= value_pieces(&change) :
+		!bytes_equal(change.key, change.key_len, version.key, version.key_len);
+}
+
+/* With a stage, the index is written first, so that is_stray() can look at it */
+static void
+install_items(const StoreSnapshotWriter *writer, Relation tree, TreeChange *changes,
+			  int n)
+{
+	uint8		index_space = space_in_set(SPACE_REVISION, writer->meta->key_set);
+	MemoryContext old;
+	int			first = 0;
+	int			kept = 0;
+
+	while (first < n &&
+		   (writer->meta->stage == NULL || changes[first].key.space <= index_space))
+		first++;
+	if (first > 0)
+		tree_apply(tree, TREE_INCOMING, changes, first, NULL, 0);
+	if (first == n)
+		return;
+
+	old = MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext,
+													  "quorum install",
+													  ALLOCSET_DEFAULT_SIZES));
+	for (int i = first; i < n; i++)
+	{
+		if (!is_stray(writer, tree, &changes[i].key))
+			changes[kept++] = changes[i];
+	}
+	MemoryContextDelete(MemoryContextSwitchTo(old));
+	if (kept > 0)
+		tree_apply(tree, TREE_INCOMING, changes, kept, NULL, 0);
+}
+
 bool
 store_install_chunk(StoreSnapshotWriter *writer, Relation tree,
 					const char *chunk, uint32 len)
@@ -549,7 +611,7 @@ store_install_chunk(StoreSnapshotWriter *writer, Relation tree,
 		if (++n == INSTALL_SLICE || bytes >= INSTALL_SLICE_BYTES)
 		{
 			CHECK_FOR_INTERRUPTS();
-			tree_apply(tree, TREE_INCOMING, changes, n, NULL, 0);
+			install_items(writer, tree, changes, n);
 			n = 0;
 			bytes = 0;
 		}
@@ -559,8 +621,7 @@ store_install_chunk(StoreSnapshotWriter *writer, Relation tree,
 		pfree(changes);
 		return false;
 	}
-	if (n > 0)
-		tree_apply(tree, TREE_INCOMING, changes, n, NULL, 0);
+	install_items(writer, tree, changes, n);
 	pfree(changes);
 
 	writer->sequence++;
