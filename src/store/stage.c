@@ -237,5 +237,7 @@ apply_txn_part(Store *store, const Quorum__Command *command, Quorum__Result *res
 	write_versions(store, versions, txn->n_success);
 	if (part->last && store->meta->stage->changes > 0)
 		commit_stage(store);
+	else if (part->last)
+		forget_stage(store);
 	return STORE_OK;
 }
