@@ -24,8 +24,8 @@
 
 #include "store/provenance/block.h"
 
-/* No import can raise a revision beyond the range of int64 */
-#define MAX_REVISION			(PG_INT64_MAX / 2)
+/* Readers compute the next revision, and take the highest number for "no end" */
+#define MAX_REVISION			(PG_INT64_MAX - 2)
 
 static const Provenance before_first = {0};
 

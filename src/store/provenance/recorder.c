@@ -201,9 +201,11 @@ recorder_import(Store *store, ProtobufCBinaryData block, int64 shift, int64 unti
 		Provenance	record = recorder->imported.records[i];
 		const Provenance *last = block_last(&recorder->open);
 
-		record.revision += shift;
-		if (record.revision <= recorder->began_at || record.revision > until)
+		/* the sum could overflow, since a copy can contain anything */
+		if (record.revision <= recorder->began_at - shift ||
+			record.revision > until - shift)
 			continue;
+		record.revision += shift;
 		/* this restore takes the place of an earlier one */
 		if (!recorder->ends_history || last == NULL || last->revision < record.revision)
 			add(store, &record);
