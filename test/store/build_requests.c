@@ -204,6 +204,34 @@ txn_command(Etcdserverpb__TxnRequest *txn)
 	return command;
 }
 
+/* A part without operations */
+Quorum__Command *
+part_command(uint64 id, int64 gap, bool last)
+{
+	Quorum__Command *command = txn_command(make_txn());
+
+	command->part = palloc(sizeof(Quorum__TxnPart));
+	quorum__txn_part__init(command->part);
+	command->part->id = id;
+	command->part->gap = gap;
+	command->part->last = last;
+	return command;
+}
+
+Quorum__Command *
+jump_command(int64 to)
+{
+	Quorum__Command *command = palloc(sizeof(Quorum__Command));
+
+	quorum__command__init(command);
+	command->internal = true;
+	command->op_case = QUORUM__COMMAND__OP_REVISION_JUMP;
+	command->revision_jump = palloc(sizeof(Quorum__RevisionJump));
+	quorum__revision_jump__init(command->revision_jump);
+	command->revision_jump->from = command->revision_jump->to = to;
+	return command;
+}
+
 Etcdserverpb__TxnRequest *
 make_txn(void)
 {

@@ -31,6 +31,8 @@ extern Quorum__Command *revoke_command(int64 lease);
 extern Quorum__Command *extend_command(const char *key, int64 lease, int64 ttl);
 extern Quorum__Command *checkpoint_command(int64 lease, int64 remaining);
 extern Quorum__Command *txn_command(Etcdserverpb__TxnRequest *txn);
+extern Quorum__Command *part_command(uint64 id, int64 gap, bool last);
+extern Quorum__Command *jump_command(int64 to);
 
 extern Etcdserverpb__TxnRequest *make_txn(void);
 extern void add_op(Etcdserverpb__TxnRequest *txn, bool success,

@@ -177,7 +177,8 @@ check_accounts(World *world, const List *counted)
 		const Account *account = ledger_find(ledger, entry->key);
 
 		if (account == NULL || !bytes_have_prefix(entry->key, account->prefix))
-			fail(world, "a key has no account");
+			fail(world, "key \"%.*s\" of revision " INT64_FORMAT " has no account",
+				 (int) entry->key.len, entry->key.data, entry->newest.revision);
 		for (; account != NULL; account = account->outer)
 		{
 			Counted    *sum = enter(&sums, &account, sizeof(account));

@@ -90,6 +90,15 @@ extern void test_archive_in_parts(void);
 extern void test_cost_of_the_present(void);
 extern void test_cost_of_pages(void);
 
+/* test_provenance.c */
+extern void test_provenance_blocks(void);
+extern void test_provenance_highest_revision(void);
+
+/* test_stages.c */
+extern void test_stage_refusals(void);
+extern void test_stage_without_changes(void);
+extern void test_stage_replaced_in_snapshot(void);
+
 /* test_deletions.c */
 extern void test_deletions_told(void);
 

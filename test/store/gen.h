@@ -42,6 +42,19 @@ extern Quorum__Member *gen_member(Gen *gen);
 /* gen_batch.c */
 extern Quorum__LeasedBatch *gen_batch(Gen *gen, Model *model);
 
+/* gen_stage.c: a client that sends transactions in parts; begins as all zero */
+typedef struct GenSender
+{
+	uint64		id;				/* of its transaction; 0: it has none */
+	int64		checked;		/* the revision of its guard */
+	List	   *keys;			/* of ProtobufCBinaryData *, that it has sent */
+} GenSender;
+
+extern Quorum__Command *gen_part(Gen *gen, Model *model, GenSender *sender);
+
+/* One transaction of many keys that such clients write too */
+extern Quorum__Command *gen_rival(Gen *gen);
+
 /* gen_auth.c */
 extern char *gen_user(Gen *gen);
 extern char *gen_pg_role(Gen *gen);

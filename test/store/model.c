@@ -987,8 +987,8 @@ check_txn(ModelTxn *txn, const Etcdserverpb__TxnRequest *request)
 	return STORE_OK;
 }
 
-static Etcdserverpb__TxnResponse *
-run_txn(ModelTxn *txn, const Etcdserverpb__TxnRequest *request)
+Etcdserverpb__TxnResponse *
+model_run_txn(ModelTxn *txn, const Etcdserverpb__TxnRequest *request)
 {
 	Etcdserverpb__TxnResponse *response = palloc(sizeof(*response));
 	bool		yes = compare_all(txn->model, request, txn->begin);
@@ -1029,7 +1029,7 @@ run_txn(ModelTxn *txn, const Etcdserverpb__TxnRequest *request)
 			default:
 				op->response_case =
 					ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN;
-				op->response_txn = run_txn(txn, ops[i]->request_txn);
+				op->response_txn = model_run_txn(txn, ops[i]->request_txn);
 				break;
 		}
 	}
@@ -1063,7 +1063,7 @@ model_read_txn(Model *model, const Etcdserverpb__TxnRequest *request)
 	if (result->error == STORE_OK)
 	{
 		result->response_case = QUORUM__RESULT__RESPONSE_TXN;
-		result->txn = run_txn(&txn, request);
+		result->txn = model_run_txn(&txn, request);
 		result->txn->header->revision = model->revision;
 	}
 	result->revision = model->revision;
@@ -1500,6 +1500,7 @@ model_apply(Model *model, const Quorum__Command *command)
 	Quorum__Result *result = palloc(sizeof(*result));
 	ModelTxn	txn = {model, model->revision, 0};
 	int64		before = model->revision;
+	int			nchanges = model->nchanges;
 	StoreError	error = model_auth_permit(model, command);
 	size_t		i;
 
@@ -1507,6 +1508,9 @@ model_apply(Model *model, const Quorum__Command *command)
 	quorum__result__init(result);
 	if (error == STORE_OK)
 		error = check_alarms(model, command);
+	if (error == STORE_OK && command->guard != NULL &&
+		!model_guard_holds(model, command->guard))
+		error = STORE_GUARD_FAILED;
 	switch (error == STORE_OK ? (int) command->op_case : ALARMED)
 	{
 		case QUORUM__COMMAND__OP_PUT:
@@ -1529,6 +1533,12 @@ model_apply(Model *model, const Quorum__Command *command)
 			break;
 		case QUORUM__COMMAND__OP_TXN:
 			error = model_validate_txn(command->txn);
+			if (error == STORE_OK && command->part != NULL &&
+				!(command->part->gap > 0 && command->part->last))
+			{
+				error = model_run_part(&txn, command);
+				break;
+			}
 			if (error == STORE_OK && model->max_txn_keys > 0)
 			{
 				int64		keys = 0;
@@ -1541,7 +1551,7 @@ model_apply(Model *model, const Quorum__Command *command)
 			if (error != STORE_OK)
 				break;
 			result->response_case = QUORUM__RESULT__RESPONSE_TXN;
-			result->txn = run_txn(&txn, command->txn);
+			result->txn = model_run_txn(&txn, command->txn);
 			result->txn->header->revision = now(&txn);
 			break;
 		case QUORUM__COMMAND__OP_COMPACTION:
@@ -1564,6 +1574,16 @@ model_apply(Model *model, const Quorum__Command *command)
 			for (i = 0; error == STORE_OK &&
 				 i < command->member_change->n_record; i++)
 				model_record_member(model, command->member_change->record[i]);
+			break;
+		case QUORUM__COMMAND__OP_CLUSTER_VERSION:
+			model->is_version_3 &= command->cluster_version <= 3;
+			break;
+		case QUORUM__COMMAND__OP_REVISION_JUMP:
+			if (model->compacted > command->revision_jump->from)
+				error = STORE_COMPACTED;
+			else
+				model->compacted = model->revision =
+					Max(command->revision_jump->to, before + 1);
 			break;
 		case QUORUM__COMMAND__OP_INCREMENT:
 			error = run_increment(&txn, command->increment, result);
@@ -1618,6 +1638,9 @@ model_apply(Model *model, const Quorum__Command *command)
 	result->revision = model->revision;
 	result->changed = model->revision != before;
 	result->compacted_revision = model->compacted;
+	if (model->revision >= model->stage.revision)
+		model->stage.id = 0;
+	model_record_command(model, command, result, before, nchanges);
 	return result;
 }
 

@@ -65,6 +65,24 @@ typedef struct ModelImport
 	bool		keys_only;
 } ModelImport;
 
+/* The parts of a transaction that have come so far.  None has any effect yet. */
+typedef struct ModelStage
+{
+	uint64		id;				/* 0: there is none */
+	int64		revision;
+	int64		began_at;		/* the revision before its first part */
+	int64		time;			/* of its last part */
+	List	   *parts;			/* of Etcdserverpb__TxnRequest * */
+} ModelStage;
+
+/* When a revision was made, and by whom.  The model keeps all of them. */
+typedef struct ModelRecord
+{
+	int64		revision;
+	int64		time;
+	const char *author;			/* empty: not known */
+} ModelRecord;
+
 typedef struct Model
 {
 	uint64		index;			/* number of commands so far */
@@ -87,6 +105,9 @@ typedef struct Model
 	ModelLease *leases;			/* every lease ever granted, not sorted */
 	int			nleases;
 	ModelImport import;
+	ModelStage	stage;
+	List	   *records;		/* of ModelRecord *, in order */
+	bool		is_version_3;	/* which keeps no records */
 	struct ModelAuth *auth;		/* model_auth.c */
 } Model;
 
@@ -117,5 +138,12 @@ extern ModelChange **model_lease_keys(Model *model, int64 id, int64 revision,
 									  int *n);
 extern int	model_compare_bytes(const void *a, size_t a_len, const void *b,
 								size_t b_len);
+
+/* model_stage.c: has no key of the stage changed since its first part? */
+extern bool model_stage_is_intact(Model *model);
+extern bool model_guard_holds(Model *model, const Quorum__Guard *guard);
+
+/* model_provenance.c: the first or the last record of a revision, or NULL */
+extern const ModelRecord *model_record(Model *model, int64 revision, bool last);
 
 #endif							/* PGQ_TEST_MODEL_H */

@@ -252,6 +252,7 @@ switch_over(ModelTxn *txn, const Quorum__ImportRequest *request)
 	txn->sub = 1 + (header->history ? last_sub : place);
 	put_held_keys(txn, held, nheld);
 	import->copy = 0;
+	model->stage.id = 0;
 	return STORE_OK;
 }
 

@@ -26,6 +26,8 @@ typedef struct ModelTxn
 extern ModelChange *model_add_change(ModelTxn *txn, ProtobufCBinaryData key);
 extern Etcdserverpb__DeleteRangeResponse *model_run_delete(ModelTxn *txn,
 														   const Etcdserverpb__DeleteRangeRequest *request);
+extern Etcdserverpb__TxnResponse *model_run_txn(ModelTxn *txn,
+												const Etcdserverpb__TxnRequest *request);
 extern StoreError model_run_grant(Model *model,
 								  const Etcdserverpb__LeaseGrantRequest *request,
 								  Quorum__Result *result);
@@ -42,5 +44,13 @@ extern StoreError model_run_batch(Model *model,
 /* model_import.c */
 extern StoreError model_run_import(ModelTxn *txn,
 								   const Quorum__ImportRequest *request);
+
+/* model_stage.c */
+extern StoreError model_run_part(ModelTxn *txn, const Quorum__Command *command);
+
+/* model_provenance.c: after a command, which found so many changes */
+extern void model_record_command(Model *model, const Quorum__Command *command,
+								 const Quorum__Result *result, int64 before,
+								 int nchanges);
 
 #endif							/* PGQ_TEST_MODEL_INT_H */

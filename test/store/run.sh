@@ -94,6 +94,7 @@ done
 for ((seed = 1; seed <= seeds; seed++)); do
 	run_test "model, seed $seed" "SELECT store_test_model($seed, 40)"
 	run_test "index, seed $seed" "SELECT store_test_index($seed, 150)"
+	run_test "history, seed $seed" "SELECT store_test_history($seed, 60)"
 done
 
 # One process writes, three read, at the same time.

@@ -726,6 +726,47 @@ world_batch(World *world, Quorum__Command *const *commands, int n)
 	world_read_deferred(world, n);
 }
 
+typedef struct DrawnBatch
+{
+	World	   *world;
+	List	   *expected;		/* of Quorum__Result *, for the last entries */
+} DrawnBatch;
+
+static void
+apply_drawn(void *arg)
+{
+	const DrawnBatch *batch = arg;
+	World	   *world = batch->world;
+	uint64		index = world->nentries - list_length(batch->expected);
+	int			polls = 0;
+	ListCell   *cell;
+
+	store_begin(world->store, world->tree, count_poll, &polls);
+	foreach(cell, batch->expected)
+		check_result_later(world, apply_entry(world, ++index, true), lfirst(cell));
+	store_commit(world->store);
+}
+
+void
+world_drawn_batch(World *world, Quorum__Command *(*draw) (void), int n)
+{
+	DrawnBatch	batch = {world, NIL};
+
+	for (int i = 0; i < n; i++)
+	{
+		Quorum__Command *command = draw();
+
+		world_add_command(world, command);
+		batch.expected = lappend(batch.expected, model_apply(world->model, command));
+	}
+	if (!attempt(apply_drawn, &batch))
+	{
+		world->crashes++;
+		world_replay(world);
+	}
+	world_read_deferred(world, n);
+}
+
 void
 world_apply_only(World *world, const Quorum__Command *command)
 {

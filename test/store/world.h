@@ -85,6 +85,12 @@ extern void world_apply_pending(World *world);
 extern void world_batch(World *world, Quorum__Command *const *commands, int n);
 
 /*
+ * The same for commands that are drawn one by one.  The crash can also come
+ * within a command that writes to the tree.
+ */
+extern void world_drawn_batch(World *world, Quorum__Command *(*draw) (void), int n);
+
+/*
  * The commands that import a copy of one store into another, in the current
  * memory context
  */
@@ -107,12 +113,29 @@ extern void world_apply_only(World *world, const Quorum__Command *command);
 extern void world_compact(World *world, int slices, int max_revisions);
 extern void world_compact_all(World *world);
 
+/*
+ * transfer.c: stream a snapshot to another tree, and go on in that one.  The
+ * function, which may be NULL, is called between two chunks.
+ */
+extern void world_transfer(World *world, uint32 chunk_bytes,
+						   void (*meanwhile) (World *world));
+
 /* test_index.c */
 extern void draw_index_sizes(uint64 seed);
 extern void world_index(World *world, int steps);
 
 /* check_census.c: count a little or to the end, and compare a complete count */
 extern void world_census(World *world, bool to_end);
+
+/* check_provenance.c: the authors of revisions, and the revisions of some times */
+extern void world_check_provenance(World *world, int times);
+
+/* An export has the records of all its keys */
+extern void world_check_exported(World *world, Quorum__Command *const *commands,
+								 int n);
+
+/* How many records could a sweep remove? */
+extern int	world_count_dead_records(World *world);
 
 extern void world_check_reads(World *world, int n);
 extern void world_check_state(World *world);
