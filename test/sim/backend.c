@@ -111,7 +111,7 @@ usage_of_session(void)
 char *
 session_author(void)
 {
-	return unconstify(char *, sim_process_name());
+	return psprintf("%s at %s", sim_process_name(), sim.server->name);
 }
 
 void

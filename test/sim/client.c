@@ -17,6 +17,7 @@
 #include "backend.h"
 #include "util/bytes.h"
 #include "client.h"
+#include "member/requests/author.h"
 #include "member/shmem/shutdown.h"
 #include "server.h"
 #include "util/pbmem.h"
@@ -143,6 +144,7 @@ gateway_execute(Quorum__Command *command, Quorum__Result **result)
 	Waiter		waiter = {.process = sim.process, .memory = CurrentMemoryContext};
 	MemberClient client = {usage_of_session(), sim.process, 0};
 
+	command->author = session_author();
 	(void) member_call_execute(gateway_calls(), &client, command,
 							   choose_timeout(), call_done, &waiter);
 	if (await(&waiter))

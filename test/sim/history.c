@@ -23,6 +23,7 @@
 #include "util/bytes.h"
 #include "disk.h"
 #include "history.h"
+#include "provenance.h"
 #include "store/read/events.h"
 #include "store/read/meta.h"
 #include "store/read/range.h"
@@ -44,7 +45,7 @@ typedef struct Compared
 
 static HTAB *keys;
 static List *keys_by_letter[256];
-static List *revisions;			/* the first change of each, from revision 2 */
+static List *revisions;			/* history_from() of each, from revision 2 */
 static Change *last_change;
 static Compared compared[SIM_MAX_SERVERS];
 static MemoryContext scratch;
@@ -255,6 +256,8 @@ add_change(const Mvccpb__Event *event, int64 sub)
 	key->last = change;
 	if (sub == 0)
 		revisions = lappend(revisions, change);
+	while (sub == 0 && *name == STAGED_KEYS[0] && history_revision() < change->revision)
+		revisions = lappend(revisions, change);
 	sim_check(change->revision == history_revision(),
 			  "revision " INT64_FORMAT " is missing", history_revision());
 	if (last_change != NULL)
@@ -347,6 +350,8 @@ history_look(void)
 			  "the store has gone back to revision " INT64_FORMAT, revision);
 	if (revision > done->revision)
 		look_at_changes(Max(done->revision + 1, compacted), revision);
+	if (other || revision > done->revision)
+		provenance_look(other ? 0 : done->revision + 1, other);
 	done->revision = revision;
 	if (other)
 		sim_check(history_check_read(0, 0) == revision,

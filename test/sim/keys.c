@@ -19,6 +19,8 @@
 #include "util/bytes.h"
 #include "client.h"
 #include "faults.h"
+#include "member/requests/author.h"
+#include "provenance.h"
 #include "workload.h"
 
 typedef struct Write
@@ -26,6 +28,7 @@ typedef struct Write
 	int64		after;			/* history_revision() when it began */
 	int64		revision;		/* 0: not in the history */
 	bool		refused;
+	const char *author;
 } Write;
 
 static int	nkeys;
@@ -63,6 +66,7 @@ keys_changed(const Change *change)
 			  write->revision);
 	sim_check(!write->refused, "a write that was refused is done");
 	write->revision = change->revision;
+	provenance_expect(change->revision, write->author);
 }
 
 /* ---------- writes ---------- */
@@ -81,6 +85,7 @@ begin_put(Etcdserverpb__PutRequest *put, const char *key)
 	uint64		number = list_length(writes);
 
 	writes = lappend(writes, write);
+	write->author = session_author();
 	MemoryContextSwitchTo(old);
 	write->after = history_revision();
 

@@ -26,6 +26,7 @@
 #include "leases.h"
 #include "member/leases/lease_wire.h"
 #include "member/leases/renewals.h"
+#include "provenance.h"
 #include "store/leases/lease_read.h"
 #include "workload.h"
 
@@ -88,6 +89,8 @@ leases_changed(const Change *change)
 		return;
 	lease->ended = sim.now;
 	check_lasts(lease, lease->promised, sim.now, "has ended");
+	if (!lease->revoked)
+		provenance_expect(change->revision, "(expiry)");
 	sim_count("leases ended");
 }
 

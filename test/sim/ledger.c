@@ -25,6 +25,7 @@
 #include "store/copy/copy.h"
 #include "store/named_watches.h"
 #include "store/policy.h"
+#include "store/provenance/reader.h"
 #include "store/read/count.h"
 #include "store/read/meta.h"
 #include "store/read/read.h"
@@ -473,10 +474,26 @@ check_tallies(void)
 	sim_count("counts by tallies");
 }
 
+/* Members sweep at different times, but none the record of a version that it has */
+static uint64
+digest_record(uint64 digest, ProvenanceReader *reader, int64 revision,
+			  ProvenanceOf of)
+{
+	const Provenance *record = provenance_find(reader, SIM_TREE, revision, of);
+
+	if (record == NULL)
+		return digest;
+	return hash_bytes_extended(record->author.data, (int) record->author.len,
+							   digest + record->time) | 1;
+}
+
 static void
 compare_store(Entry *entry)
 {
-	uint64		digest = digest_meta(store_read_meta(SIM_TREE));
+	const Quorum__StoreMeta *meta = store_read_meta(SIM_TREE);
+	ProvenanceReader *reader = provenance_begin(meta);
+	uint64		digest = digest_record(digest_meta(meta), reader, meta->revision,
+									   PROVENANCE_OF_CHANGE);
 	Model		model = {0};
 	ListCell   *cell;
 
@@ -485,9 +502,12 @@ compare_store(Entry *entry)
 		Quorum__CopyChunk *chunk = lfirst(cell);
 
 		model_read(&model, chunk);
-		chunk->copy = 0;
-		if (chunk->trailer == NULL)
+		chunk->copy = chunk->number = 0;
+		if (chunk->trailer == NULL && chunk->n_provenance == 0)
 			digest = digest_add(digest, chunk);
+		for (size_t i = 0; i < chunk->n_keys; i++)
+			digest = digest_record(digest, reader, chunk->keys[i]->mod_revision,
+								   PROVENANCE_OF_VALUE);
 	}
 	sim_check(memcmp(&model, &entry->model, sizeof(model)) == 0,
 			  "the store differs from the model after entry " UINT64_FORMAT,

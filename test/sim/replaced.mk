@@ -41,7 +41,7 @@ SIM_REPLACED_SYMBOLS = BufferGetBlockNumber GetAccessStrategy LocalBufferBlockPo
 # the WAL (disk.c)
 SIM_REPLACED_SYMBOLS += RecoveryInProgress XLogBeginInsert XLogInsert XLogRegisterBufData \
 	XLogRegisterBuffer XLogCheckBufferNeedsBackup
-# time and chance (world.c)
+# time and chance (clocks.c, world.c)
 SIM_REPLACED_SYMBOLS += GetCurrentTimestamp clock_gettime pg_strong_random
 # shared memory (server.c, world.c)
 SIM_REPLACED_SYMBOLS += ShmemInitStruct dsa_allocate_extended dsa_free dsa_get_address
@@ -50,5 +50,5 @@ SIM_REPLACED_SYMBOLS += ExceptionalCondition MyProc MyProcNumber before_shmem_ex
 
 # Functions of ours that run as they are.  Before a call from another file, the
 # simulator's __wrap_NAME() makes a check or lets time pass.
-SIM_OBSERVED = pagelog_admit_readers pagelog_finish publish_revision raft_persisted store_apply \
-	tree_next
+SIM_OBSERVED = pagelog_admit_readers pagelog_finish publish_revision raft_persisted raft_propose \
+	store_apply tree_next

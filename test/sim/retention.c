@@ -18,6 +18,7 @@
 
 #include "utils/timestamp.h"
 
+#include "clocks.h"
 #include "disk.h"
 #include "server.h"
 #include "settings/settings.h"
@@ -38,7 +39,7 @@ static bool members_forget;
 static void
 set_time_of_day(void *arg)
 {
-	sim.time_of_day_error = sim_between(-100, 100) * USECS_PER_DAY;
+	clocks_set_all(sim_between(-100, 100) * USECS_PER_DAY);
 }
 
 static bool

@@ -14,6 +14,7 @@
 
 #include "utils/memutils.h"
 
+#include "clocks.h"
 #include "disk.h"
 #include "faults.h"
 #include "forks.h"
@@ -32,7 +33,7 @@
 static const Workload *const all_workloads[] = {
 	&key_workload, &bulk_workload, &lease_workload, &lock_workload,
 	&watch_workload, &command_workload, &import_workload, &retention_workload,
-	&poll_workload, &progress_workload
+	&poll_workload, &progress_workload, &stage_workload
 };
 
 static const Workload *workloads[lengthof(all_workloads)];
@@ -224,6 +225,7 @@ sim_run(uint64 seed, bool tracing)
 		network_begin();
 		network_faults_begin();
 		faults_begin();
+		clocks_begin();
 		operator_begin();
 		(void) sim_spawn(NULL, "run", direct_run, &over);
 		while (!over)

@@ -66,7 +66,6 @@ typedef struct Sim
 	uint64		seed;
 	MemoryContext memory;		/* deleted at the end of the run */
 	ClockTime	now;			/* since the run began */
-	ClockTime	time_of_day_error;
 	uint64		steps;			/* events so far */
 	bool		calm;			/* a run with long applies or planned
 								 * restarts, and no other faults */

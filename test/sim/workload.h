@@ -53,6 +53,10 @@ extern const Workload command_workload;
 extern const Workload import_workload;
 extern const Workload retention_workload;
 extern const Workload progress_workload;
+extern const Workload stage_workload;
+
+/* The prefix of its keys, whose revisions follow a gap */
+#define STAGED_KEYS		"s"
 
 /* A client asks for a compaction up to here (retention.c) */
 extern void retention_waive(int64 revision);

@@ -47,12 +47,6 @@ clock_gettime(clockid_t clock, struct timespec *time)
 	return 0;
 }
 
-TimestampTz
-GetCurrentTimestamp(void)
-{
-	return 30 * (SECS_PER_YEAR * SECOND) + sim.now + sim.time_of_day_error;
-}
-
 void
 world_random(void *bytes, size_t len)
 {
