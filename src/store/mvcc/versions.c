@@ -3,8 +3,8 @@
  * versions.c
  *	  The versions of keys, whether they are archived or not.
  *
- * The writer copies a version to the archive, raises the archived revision in
- * the meta, and removes the original.  A reader takes the opposite order: a
+ * The writer raises the archived revision in the meta, copies a version to the
+ * archive, and removes the original.  A reader takes the opposite order: a
  * leaf of SPACE_KEY, then the meta, then the archive if that can matter.  So
  * it finds a version that moves at least once.
  *

@@ -8,8 +8,9 @@
  * each cost the archive a page.  To spare the lookup, only a sample of the
  * puts is looked at.  A key that is written often is soon among them.
  *
- * The order is: the copies, the meta, the removal of the puts, that of the
- * tombstones which hide them.  See versions.c for the readers.
+ * The order is: the meta, the copies, the removal of the puts, that of the
+ * tombstones which hide them.  See versions.c for the readers.  A compaction
+ * would not look for copies that a crash has left before their meta.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -149,7 +150,8 @@ carry_out(Store *store, Relation tree, const Move *move)
 		return;
 	store->meta->archived_revision = Max(store->meta->archived_revision,
 										 move->revision);
-	store_write_upkeep(store, tree, move->copies, move->ncopies);
+	store_write_upkeep(store, tree, NULL, 0);
+	tree_apply(tree, TREE_MAIN, move->copies, move->ncopies, NULL, 0);
 	tree_apply(tree, TREE_MAIN, move->puts, move->nputs, NULL, 0);
 	tree_apply(tree, TREE_MAIN, move->tombstones, move->ntombstones, NULL, 0);
 }
