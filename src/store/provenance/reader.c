@@ -74,25 +74,28 @@ provenance_begin(const Quorum__StoreMeta *meta)
 	return reader;
 }
 
-/* Blocks that end after the open one begins are newer than the reader */
+/*
+ * A block that does not begin before the open one is newer than the reader.  Its
+ * end does not tell, because a sweep may have merged it with later ones.
+ */
 static bool
 read_full_block(ProvenanceReader *reader, Relation tree, int64 revision)
 {
 	MemoryContext old = MemoryContextSwitchTo(reader->scratch);
+	int64		open = reader->open.records[0].revision;
 	TreeKey		key;
 	TreeItem	item;
 	bool		found;
 
+	reader->from = reader->end = revision;
+	block_reset(&reader->full);
 	number_tree_key(&key, SPACE_PROVENANCE, revision + 1, 0);
-	found = tree_lookup(tree, TREE_MAIN, &key, true, &item) &&
-		item.key.space == SPACE_PROVENANCE &&
-		item.key.major <= (uint64) reader->open.records[0].revision;
-	if (found)
-	{
+	if (tree_lookup(tree, TREE_MAIN, &key, true, &item) &&
+		item.key.space == SPACE_PROVENANCE)
 		load(&reader->full, bytes_of(item.value, item.value_len));
-		reader->from = revision;
-		reader->end = (int64) item.key.major;
-	}
+	found = reader->full.nrecords > 0 && reader->full.records[0].revision < open;
+	if (found)
+		reader->end = (int64) Min(item.key.major, (uint64) open);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(reader->scratch);
 	return found;
