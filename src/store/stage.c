@@ -108,8 +108,14 @@ stage_collect_garbage(Store *store, Relation tree)
 {
 	StoreView	view = {.tree = tree, .set = store->meta->key_set};
 
-	return store->meta->stage != NULL && store->meta->stage->id == 0 &&
-		remove_some(store, &view);
+	if (store->meta->stage == NULL || store->meta->stage->id != 0)
+		return false;
+	if (remove_some(store, &view))
+		return true;
+	/* no result tells a stage that was given up from none */
+	forget_stage(store);
+	store_write_upkeep(store, tree, NULL, 0);
+	return false;
 }
 
 /* Make the staged revision that of the current command */
