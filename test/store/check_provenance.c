@@ -96,18 +96,25 @@ oldest_version(Model *model, int key)
 }
 
 void
-world_check_provenance(World *world, int times)
+world_check_authors(World *world, ProvenanceReader *reader)
 {
 	Model	   *model = world->model;
-	ProvenanceReader *reader = provenance_begin(store_read_meta(world->tree));
 
-	for (int64 revision = Max(model->compacted, 1); revision <= model->revision; revision++)
-		check_revision(world, reader, revision);
 	for (int key = 0; key < model->nkeys; key++)
 	{
 		if (oldest_version(model, key) != NULL)
 			check_revision(world, reader, oldest_version(model, key)->main);
 	}
+	for (int64 revision = Max(model->compacted, 1); revision <= model->revision; revision++)
+		check_revision(world, reader, revision);
+}
+
+void
+world_check_provenance(World *world, int times)
+{
+	ProvenanceReader *reader = provenance_begin(store_read_meta(world->tree));
+
+	world_check_authors(world, reader);
 	while (times-- > 0)
 		check_time(world, reader, draw_time(world));
 }

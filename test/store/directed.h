@@ -93,6 +93,9 @@ extern void test_cost_of_pages(void);
 /* test_provenance.c */
 extern void test_provenance_blocks(void);
 extern void test_provenance_highest_revision(void);
+extern void test_provenance_of_slow_reader(void);
+extern void test_provenance_sweep_crashes(void);
+extern void test_provenance_other_history(void);
 
 /* test_stages.c */
 extern void test_stage_refusals(void);

@@ -9,8 +9,9 @@
 # not run as root; installs nothing.  The last line is
 # "N passed, N failed".
 #
-# Settings (environment): PG_CONFIG, PGPORT (default 6390), and PGQ_TEST_TMP,
-# the folder in which the server's folder is created (default /tmp).
+# Settings (environment): PG_CONFIG, PGPORT (default 6390), PGQ_FIRST_SEED
+# (default 1), and PGQ_TEST_TMP, the folder in which the server's folder is created
+# (default /tmp).
 #
 # Copyright (c) 2026, pg_quorum developers
 #
@@ -20,6 +21,7 @@
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 seeds=${1:-150}
+first_seed=${PGQ_FIRST_SEED:-1}
 export PG_CONFIG=${PG_CONFIG:-pg_config}
 export PGPORT=${PGPORT:-6390}
 bin=$("$PG_CONFIG" --bindir) || exit 1
@@ -91,7 +93,7 @@ run_test()
 for name in $(sql "SELECT store_test_names()"); do
 	run_test "$name" "SELECT store_test_run('$name')"
 done
-for ((seed = 1; seed <= seeds; seed++)); do
+for ((seed = first_seed; seed < first_seed + seeds; seed++)); do
 	run_test "model, seed $seed" "SELECT store_test_model($seed, 40)"
 	run_test "index, seed $seed" "SELECT store_test_index($seed, 150)"
 	run_test "history, seed $seed" "SELECT store_test_history($seed, 60)"

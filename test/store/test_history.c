@@ -40,6 +40,7 @@ static struct
 	uint32		compactions;	/* of those that gen.c draws */
 	uint32		crashes;
 	GenSender	senders[2];
+	ProvenanceReader *slow_reader;	/* has read nothing yet */
 	int			staged;			/* transactions that were staged and done */
 	int			transfers;		/* with a stage */
 }			run;
@@ -166,12 +167,14 @@ static void
 restore_elsewhere(void)
 {
 	int			n;
-	Quorum__Command **commands = export_store(&n);
+	Quorum__Command **commands = gen_chance(run.gen, 50) ? export_store(&n) :
+		world_export_history(run.world, &n);
 	MemoryContext old = MemoryContextSwitchTo(run.world->context);
 	World	   *other = world_create("restore", "store_test_restored", run.world->seed);
 
 	MemoryContextSwitchTo(old);
 	commands[n - 1]->import->revision = 0;
+	commands[n - 1]->import->replace = true;
 	if (gen_chance(run.gen, 70))
 	{
 		commands[0]->import->planned_revision = run.world->model->revision;
@@ -219,6 +222,19 @@ take_census(void)
 }
 
 static void
+replace_slow_reader(void)
+{
+	World	   *world = run.world;
+	MemoryContext old;
+
+	if (run.slow_reader != NULL)
+		world_check_authors(world, run.slow_reader);
+	old = MemoryContextSwitchTo(world->context);
+	run.slow_reader = provenance_begin(world->store->meta);
+	MemoryContextSwitchTo(old);
+}
+
+static void
 play_round(void)
 {
 	World	   *world = run.world;
@@ -234,6 +250,8 @@ play_round(void)
 					  1 + (int) gen_number(run.gen, 10));
 	take_census();
 	world_check_provenance(world, 6);
+	if (gen_chance(run.gen, 10))
+		replace_slow_reader();
 	world_check_reads(world, 2);
 }
 
@@ -298,12 +316,16 @@ store_test_history(PG_FUNCTION_ARGS)
 		run.gen->simple = world->model->is_version_3 || seed % 3 == 0;
 		play_round();
 		if (i % 20 == 19)
+		{
 			world_check_state(world);
+			restore_elsewhere();
+		}
 		MemoryContextReset(CurrentMemoryContext);
 	}
-	restore_elsewhere();
 	swept = world->store->meta->swept_revision;
+	replace_slow_reader();
 	sweep_all();
+	replace_slow_reader();
 	world_check_provenance(world, 20);
 	world_check_state(world);
 	world_check_items(world);

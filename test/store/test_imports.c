@@ -312,15 +312,33 @@ is_kept(Model *model, const ModelChange *change)
 		 model_version(model, change->key, model->compacted) == change);
 }
 
+static void
+add_provenance(World *source, Quorum__CopyChunk *chunk)
+{
+	ProvenanceReader *reader = provenance_begin(store_meta(source->store));
+	ProvenanceBlock block;
+	int64		from = 0;
+	int			max = 0;
+
+	while (provenance_next_block(reader, source->tree, &from, &block))
+	{
+		if (block.len == 0)
+			continue;
+		chunk->provenance = array_grow(chunk->provenance, chunk->n_provenance,
+									   &max, sizeof(ProtobufCBinaryData));
+		chunk->provenance[chunk->n_provenance++] = bytes_copy(block.bytes, block.len);
+	}
+}
+
 /*
  * The commands that import all changes of the source since its compaction, one
  * change in each chunk
  */
-static Quorum__Command **
-history_commands(World *source, int *n)
+Quorum__Command **
+world_export_history(World *source, int *n)
 {
 	Model	   *model = source->model;
-	Quorum__Command **commands = palloc((model->nchanges + 3) *
+	Quorum__Command **commands = palloc((model->nchanges + 4) *
 										sizeof(Quorum__Command *));
 	Quorum__CopyChunk chunk = QUORUM__COPY_CHUNK__INIT;
 	Quorum__CopyHeader header = QUORUM__COPY_HEADER__INIT;
@@ -343,6 +361,11 @@ history_commands(World *source, int *n)
 	chunk.n_leases = 1;
 	commands[(*n)++] = chunk_command(&chunk, 1);
 	chunk.n_leases = 0;
+
+	add_provenance(source, &chunk);
+	if (chunk.n_provenance > 0)
+		commands[(*n)++] = chunk_command(&chunk, 2);
+	chunk.n_provenance = 0;
 
 	for (i = 0; i < model->nchanges; i++)
 	{
@@ -423,7 +446,7 @@ test_import_history(void)
 	int			n;
 	int			i;
 
-	copy = history_commands(source, &n);
+	copy = world_export_history(source, &n);
 	for (i = 0; i < n; i++)
 		expect_error(target, copy[i], STORE_OK);
 	expect(store_meta(target->store)->revision ==
@@ -470,7 +493,7 @@ test_import_history_crashes(void)
 		int			n;
 		int			i;
 
-		copy = history_commands(source, &n);
+		copy = world_export_history(source, &n);
 		for (i = 0; i < n - 1; i++)
 			expect_error(target, copy[i], STORE_OK);
 		world_add_command(target, copy[n - 1]);
@@ -602,7 +625,7 @@ test_import_ahead_history(void)
 	World	   *source = make_history();
 	World	   *target = world_create("target of a copy", TARGET, 0);
 	int			n;
-	Quorum__Command **copy = history_commands(source, &n);
+	Quorum__Command **copy = world_export_history(source, &n);
 
 	copy[0]->import->planned_revision = source->model->revision;
 	apply_all(target, copy, n);
@@ -636,7 +659,7 @@ test_import_keys_only(void)
 	World	   *source = make_history();
 	World	   *target = world_create("target of a copy", TARGET, 0);
 	int			n;
-	Quorum__Command **copy = history_commands(source, &n);
+	Quorum__Command **copy = world_export_history(source, &n);
 	int64		token;
 
 	hold_keys(target, 600);
@@ -720,7 +743,7 @@ test_import_ahead_crashes(void)
 	for (step = 0; interrupt_import(copy, n, true, step); step += 3)
 		;
 	expect(step > 0);
-	copy = history_commands(source, &n);
+	copy = world_export_history(source, &n);
 	copy[0]->import->planned_revision = source->model->revision;
 	for (step = 0; interrupt_import(copy, n, false, step); step += 5)
 		;

@@ -14,7 +14,7 @@
 
 #include "build_requests.h"
 #include "directed.h"
-#include "store/provenance/block.h"
+#include "store/provenance/sweep.h"
 
 #define TABLE		"store_test_table"
 
@@ -144,6 +144,76 @@ test_provenance_highest_revision(void)
 	for (int i = 3; i < 20; i++)
 		(void) world_apply(world, timed(put_command("b", "2"), i));
 	world_reopen(world);
+	world_check_provenance(world, 20);
+	world_destroy(world);
+}
+
+/* A sweep merges the block of a key with those that were filled after a reader began */
+void
+test_provenance_of_slow_reader(void)
+{
+	World	   *world = world_create("slow reader", TABLE, 1);
+	ProvenanceReader *reader = NULL;
+
+	for (int i = 1; i < 30; i++)
+	{
+		(void) world_apply(world, timed(put_command(i == 1 ? "a" : "b", ""), i));
+		if (i == 10)
+			reader = provenance_begin(world->store->meta);
+	}
+	(void) world_apply(world, jump_command((int64) 2 * store_sweep_revisions));
+	expect(world_count_dead_records(world) > 20);
+	world_compact_all(world);
+	expect(world_count_dead_records(world) == 0);
+	world_check_authors(world, reader);
+	world_destroy(world);
+}
+
+static void
+compact_all(void *world)
+{
+	world_compact_all(world);
+}
+
+/* Wherever a sweep is interrupted, each key still has its author */
+void
+test_provenance_sweep_crashes(void)
+{
+	bool		is_done = false;
+
+	for (int at = 0; !is_done; at++)
+	{
+		World	   *world = world_create("crashes of a sweep", TABLE, at);
+
+		for (int i = 1; i < 20; i++)
+			(void) world_apply(world, timed(put_command(psprintf("%d", i % 6 ? 0 : i), ""), i));
+		(void) world_apply(world, compact_command(world->model->revision));
+		world_compact_all(world);
+		(void) world_apply(world, jump_command((int64) 2 * store_sweep_revisions));
+		fuse = at;
+		is_done = attempt(compact_all, world);
+		world_reopen(world);
+		world_check_provenance(world, 0);
+		world_compact_all(world);
+		world_check_provenance(world, 0);
+		expect(world_count_dead_records(world) == 0);
+		world_destroy(world);
+	}
+}
+
+/* After a recovery other entries can follow, whose blocks end elsewhere */
+void
+test_provenance_other_history(void)
+{
+	World	   *world = world_create("other history", TABLE, 1);
+
+	store_spill_versions = 1;
+	store_begin(world->store, world->tree, NULL, NULL);
+	for (int i = 1; i < 20; i++)
+		(void) store_apply(world->store, i, 1, timed(put_command("lost", ""), i), false, NULL);
+	world_reopen(world);
+	for (int i = 1; i < 100; i++)
+		(void) world_apply(world, timed(put_command("kept", ""), 100));
 	world_check_provenance(world, 20);
 	world_destroy(world);
 }

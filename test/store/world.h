@@ -15,6 +15,7 @@
 
 #include "gen.h"
 #include "model.h"
+#include "store/provenance/reader.h"
 #include "store/writer.h"
 
 typedef struct WorldEntry
@@ -97,6 +98,9 @@ extern void world_drawn_batch(World *world, Quorum__Command *(*draw) (void), int
 extern Quorum__Command **world_export(World *world, uint64 import,
 									  int64 revision, bool replace, int *n);
 
+/* test_imports.c: the same for a copy with history */
+extern Quorum__Command **world_export_history(World *source, int *n);
+
 /* Read and check the ranges that the oldest n results lack */
 extern void world_read_deferred(World *world, int n);
 
@@ -129,6 +133,9 @@ extern void world_census(World *world, bool to_end);
 
 /* check_provenance.c: the authors of revisions, and the revisions of some times */
 extern void world_check_provenance(World *world, int times);
+
+/* Only the authors, with a reader that may have begun long ago */
+extern void world_check_authors(World *world, ProvenanceReader *reader);
 
 /* An export has the records of all its keys */
 extern void world_check_exported(World *world, Quorum__Command *const *commands,
