@@ -24,6 +24,8 @@
 #include "interleave.h"
 #include "member/links/peers.h"
 #include "member/admission/admission.h"
+#include "member/reports/time_of_day.h"
+#include "member/requests/author.h"
 #include "member/requests/borrow.h"
 #include "member/requests/generation.h"
 #include "member/requests/owner.h"
@@ -475,6 +477,16 @@ Application
 usage_of_session(void)
 {
 	return APPLICATION_UNNAMED;
+}
+char *
+session_author(void)
+{
+	return "";
+}
+TimestampTz
+time_of_day_agreed(void)
+{
+	return 1;
 }
 void
 admission_create(void)
