@@ -34,7 +34,8 @@ fill_block(Gen *gen, ProvenanceBlock *block)
 	do
 	{
 		record.revision += draw_step(gen, 50);
-		record.time = draw_step(gen, 55) - draw_step(gen, 55);
+		record.time = draw_step(gen, 55);
+		record.time -= draw_step(gen, 55);
 		record.author = long_bytes((char) gen_number(gen, 4), gen_number(gen, author_bytes));
 	} while (block_add(block, &record));
 }
