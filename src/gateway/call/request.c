@@ -159,10 +159,10 @@ executed(MemberCallOutcome outcome, Quorum__Result *result,
 
 /*
  * Propose a command.  It has been checked, and contains the name of its
- * caller.
+ * caller.  size is its packed size, which is costly to compute again.
  */
 static void
-propose(Call *call, Quorum__Command *command, ReplyToResult reply)
+propose(Call *call, Quorum__Command *command, size_t size, ReplyToResult reply)
 {
 	if (call->state == NULL)
 		(void) request_new(call, sizeof(Request));
@@ -170,7 +170,7 @@ propose(Call *call, Quorum__Command *command, ReplyToResult reply)
 	request_of(call)->reply = reply;
 	caller_sign_command(call, command);
 	/* the packed command is in memory until it is answered */
-	request_of(call)->held = quorum__command__get_packed_size(command);
+	request_of(call)->held = size;
 	call_hold(call, (ssize_t) request_of(call)->held);
 	request_of(call)->pending =
 		member_call_execute(gateway_requests, REQUEST_CLIENT(call), command,
@@ -181,16 +181,15 @@ void
 request_execute(Call *call, Quorum__Command *command, ReplyToResult reply)
 {
 	StoreError	error = caller_name_command(call, command);
+	size_t		size = quorum__command__get_packed_size(command);
 
 	/* as in etcd, first authentication, then the size */
-	if (error == STORE_OK &&
-		quorum__command__get_packed_size(command) >
-		(size_t) setting_max_request_bytes)
+	if (error == STORE_OK && size > (size_t) setting_max_request_bytes)
 		error = STORE_REQUEST_TOO_LARGE;
 	if (error != STORE_OK)
 		errors_finish(call, error);
 	else
-		propose(call, command, reply);
+		propose(call, command, size, reply);
 }
 
 void
@@ -216,7 +215,8 @@ request_change(Call *call, Quorum__Command *command)
 	if (error != STORE_OK)
 		errors_finish(call, error);
 	else
-		propose(call, command, reply_header_of);
+		propose(call, command, quorum__command__get_packed_size(command),
+				reply_header_of);
 }
 
 /* ----------------------------------------------------------------

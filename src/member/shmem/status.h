@@ -243,7 +243,7 @@ typedef struct ServingTimes
 	uint32		recent_lapses;	/* those that were close to each other */
 } ServingTimes;
 
-/* A leader that this member has come to know */
+/* A leader that this member has come to know; without a name, its loss */
 typedef struct LeaderChange
 {
 	TimestampTz time;

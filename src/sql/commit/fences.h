@@ -13,7 +13,7 @@
 #ifndef PGQ_SQL_FENCES_H
 #define PGQ_SQL_FENCES_H
 
-#include "store/trial.h"
+#include "store/trial/trial.h"
 
 /* Note that this key of a lock's holder has the token as its create revision */
 extern void fences_add(ProtobufCBinaryData key, int64 token);

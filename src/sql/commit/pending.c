@@ -4,7 +4,7 @@
  *	  Writes that are sent when the SQL transaction commits.
  *
  * The session tries the writes of a SQL transaction out on a trial
- * (src/store/trial.c).  So they have their results at once, and following reads
+ * (src/store/trial/trial.c).  So they have their results at once, and following reads
  * see them.  Just before the commit they are sent as one etcd transaction.  If
  * that is refused or fails, the SQL transaction aborts.  Without writes, its
  * conditions are checked on this member's store after a read barrier, which
@@ -42,7 +42,7 @@
 #include "sql/commit/writers.h"
 #include "store/auth/access.h"
 #include "store/command.h"
-#include "store/trial.h"
+#include "store/trial/trial.h"
 #include "transaction/expiries.h"
 #include "transaction/local_commit.h"
 #include "transaction/lone.h"

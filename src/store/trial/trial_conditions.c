@@ -12,14 +12,14 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/store/trial_conditions.c
+ *	  src/store/trial/trial_conditions.c
  *
  *-------------------------------------------------------------------------
  */
 #include "postgres.h"
 
-#include "store/trial.h"
-#include "store/trial_conditions.h"
+#include "store/trial/trial.h"
+#include "store/trial/trial_conditions.h"
 
 typedef struct Condition
 {

@@ -19,7 +19,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/store/trial.c
+ *	  src/store/trial/trial.c
  *
  *-------------------------------------------------------------------------
  */
@@ -34,8 +34,8 @@
 #include "store/command.h"
 #include "store/read/read.h"
 #include "store/store_int.h"
-#include "store/trial.h"
-#include "store/trial_conditions.h"
+#include "store/trial/trial.h"
+#include "store/trial/trial_conditions.h"
 
 struct StoreTrial
 {

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pg_quorum developers
  *
  * IDENTIFICATION
- *	  src/store/trial.h
+ *	  src/store/trial/trial.h
  *
  *-------------------------------------------------------------------------
  */
