@@ -127,8 +127,8 @@ load_record(ProvenanceBlock *block, const uint8 *p, const uint8 *end)
 	return p;
 }
 
-bool
-block_load(ProvenanceBlock *block, ProtobufCBinaryData bytes)
+static bool
+load_records(ProvenanceBlock *block, ProtobufCBinaryData bytes, int most)
 {
 	const uint8 *p = block->bytes;
 
@@ -137,7 +137,19 @@ block_load(ProvenanceBlock *block, ProtobufCBinaryData bytes)
 		return false;
 	if (bytes.len > 0)
 		memcpy(block->bytes, bytes.data, bytes.len);
-	while (p != NULL && p < block->bytes + bytes.len)
+	while (p != NULL && p < block->bytes + bytes.len && block->nrecords < most)
 		p = load_record(block, p, block->bytes + bytes.len);
 	return p != NULL;
+}
+
+bool
+block_load(ProvenanceBlock *block, ProtobufCBinaryData bytes)
+{
+	return load_records(block, bytes, PG_INT32_MAX);
+}
+
+bool
+block_load_first(ProvenanceBlock *block, ProtobufCBinaryData bytes)
+{
+	return load_records(block, bytes, 1);
 }

@@ -77,4 +77,7 @@ extern bool block_add(ProvenanceBlock *block, const Provenance *record);
 /* Returns false if the bytes, which may be anything, are no block */
 extern bool block_load(ProvenanceBlock *block, ProtobufCBinaryData bytes);
 
+/* The same, but the block gets only the first record */
+extern bool block_load_first(ProvenanceBlock *block, ProtobufCBinaryData bytes);
+
 #endif							/* PGQ_STORE_PROVENANCE_BLOCK_H */

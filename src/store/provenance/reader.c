@@ -30,6 +30,9 @@
 /* A time that is so far ahead of this member's clock is wrong */
 #define CLOCK_TOLERANCE			USECS_PER_MINUTE
 
+/* So many guesses of a search trust that writes came at a steady rate */
+#define STEADY_STEPS			10
+
 struct ProvenanceReader
 {
 	MemoryContext scratch;
@@ -41,12 +44,13 @@ struct ProvenanceReader
 	ProvenanceBlock full;
 	int64		from;
 	int64		end;
+	bool		skims;			/* it gets only its first record */
 };
 
 static void
-load(ProvenanceBlock *block, ProtobufCBinaryData bytes)
+load(ProvenanceBlock *block, ProtobufCBinaryData bytes, bool skims)
 {
-	if (!block_load(block, bytes))
+	if (!(skims ? block_load_first(block, bytes) : block_load(block, bytes)))
 		ereport(ERROR,
 				(errdamage(NULL),
 				 errmsg("damaged times of revisions in the key-value store"),
@@ -58,7 +62,7 @@ take_meta(ProvenanceReader *reader, const Quorum__StoreMeta *meta)
 {
 	reader->revision = meta->revision;
 	reader->compacted = meta->compacted_revision;
-	load(&reader->open, meta->provenance);
+	load(&reader->open, meta->provenance, false);
 }
 
 ProvenanceReader *
@@ -70,6 +74,7 @@ provenance_begin(const Quorum__StoreMeta *meta)
 											"quorum provenance",
 											ALLOCSET_DEFAULT_SIZES);
 	reader->from = reader->end = 0;
+	reader->skims = false;
 	take_meta(reader, meta);
 	return reader;
 }
@@ -92,7 +97,7 @@ read_full_block(ProvenanceReader *reader, Relation tree, int64 revision)
 	number_tree_key(&key, SPACE_PROVENANCE, revision + 1, 0);
 	if (tree_lookup(tree, TREE_MAIN, &key, true, &item) &&
 		item.key.space == SPACE_PROVENANCE)
-		load(&reader->full, bytes_of(item.value, item.value_len));
+		load(&reader->full, bytes_of(item.value, item.value_len), reader->skims);
 	found = reader->full.nrecords > 0 && reader->full.records[0].revision < open;
 	if (found)
 		reader->end = (int64) Min(item.key.major, (uint64) open);
@@ -189,17 +194,37 @@ examine(Search *search, ProvenanceReader *reader, Relation tree, int64 revision)
 	}
 }
 
-/* Writes come at a steady rate often, but not always; so take turns */
+/* Writes mostly come at a steady rate.  If not, halving bounds the steps. */
 static int64
 next_guess(const Search *search, int step)
 {
-	double		part = 0.5;
+	const Provenance *earlier = &search->earlier;
+	const Provenance *later = &search->later;
+	double		part;
+	int64		guess;
 
-	if (step % 3 != 2 && search->earlier.revision != 0 && search->later.revision != 0)
-		part = (double) (search->time - search->earlier.time) /
-			(double) (search->later.time - search->earlier.time);
-	return Min(search->from + (int64) (part * (double) (search->to - search->from)),
-			   search->to - 1);
+	if (earlier->revision == 0 || later->revision == 0 ||
+		(step >= STEADY_STEPS && step % 2 == 0))
+		return search->from + (search->to - search->from) / 2;
+	part = ((double) search->time - (double) earlier->time) /
+		((double) later->time - (double) earlier->time);
+	guess = earlier->revision + (int64) (part * (double) (later->revision - earlier->revision));
+	return Min(Max(guess, search->from), search->to - 1);
+}
+
+/* The first records of the blocks tell which of them must be decoded */
+static void
+search_between(Search *search, ProvenanceReader *reader, Relation tree)
+{
+	int64		known = search->earlier.revision;
+
+	reader->skims = true;
+	for (int step = 0; search->from < search->to; step++)
+		examine(search, reader, tree, next_guess(search, step));
+	reader->skims = false;
+	reader->from = reader->end = 0;
+	if (search->earlier.revision != known)
+		examine(search, reader, tree, search->earlier.revision);
 }
 
 RevisionAt
@@ -207,14 +232,13 @@ provenance_revision_at(ProvenanceReader *reader, Relation tree, TimestampTz time
 {
 	int64		oldest = Max(reader->compacted, 1);
 	Search		search = {.time = time, .later.time = DT_NOEND,
-	.from = oldest, .to = reader->revision + 1};
+	.from = oldest, .to = reader->open.nrecords > 0 ? reader->revision + 1 : oldest};
 
-	if (reader->open.nrecords > 0)
+	if (search.from < search.to)
 		examine(&search, reader, tree, Max(reader->open.records[0].revision, oldest));
-	else
-		search.to = search.from;
-	for (int step = -1; search.from < search.to; step++)
-		examine(&search, reader, tree, step < 0 ? oldest : next_guess(&search, step));
+	if (search.from < search.to)
+		examine(&search, reader, tree, oldest);
+	search_between(&search, reader, tree);
 	return (RevisionAt) {
 		.revision = search.earlier.revision == 0 ? 0 :
 		Max(search.earlier.revision, oldest),
