@@ -134,6 +134,14 @@ subtest 'a prefix' => sub {
 	is(as('tenant', "SELECT key, author FROM quorum.$_('', prefix => true)"),
 		'own|tenant', "$_() shows only its keys")
 	  for qw(audit blame);
+
+	# "tenant/" itself has no name below the prefix
+	my $before = sql('SELECT quorum.revision()');
+	sql("SELECT quorum.put(k, 'later') FROM unnest('{other,tenant/,tenant/own}'::text[]) AS k");
+	is(as('tenant', "SELECT * FROM quorum.diff('', $before)"), 'PUT|own|v|later', 'so does diff()');
+	as('tenant', "SELECT quorum.revert('', $before)");
+	is(sql("SELECT quorum.get('other'), quorum.get('tenant/'), quorum.get('tenant/own')"),
+		'later|later|v', 'and revert() changes no others');
 };
 
 # Enough revisions for a sweep, in full blocks

@@ -32,6 +32,7 @@ LONG_TEXT = f"repeat(repeat('x', 1024), {SIZE // 1024})"
 VALUES = {
     "text": ("'a'", LONG_TEXT),
     "bytea": ("'a'", LONG_TEXT),
+    "refcursor": ("'a'", LONG_TEXT),
     "jsonb": ("'{}'", f"jsonb_build_object('a', {LONG_TEXT})"),
     "json": ("'{}'", f"to_json({LONG_TEXT})"),
     "bigint[]": ("'{}'", f"array_fill(1, ARRAY[{SIZE // 8}])"),

@@ -41,7 +41,10 @@ diff_of_arguments(FunctionCallInfo fcinfo)
 	Diff		diff;
 
 	sql_require_argument(fcinfo, 0, "prefix");
-	prefix = prefix_add(prefix_current(), bytes_of_datum(PG_GETARG_DATUM(0)));
+	prefix = sql_arg_key(fcinfo, 0);
+	/* an empty key gets no prefix, and would stand for the whole store */
+	if (prefix.len == 0)
+		prefix = prefix_current();
 	if ((revision > 0) == (cursor != NULL))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

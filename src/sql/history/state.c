@@ -16,6 +16,7 @@
 
 #include "catalog/pg_type_d.h"
 #include "executor/tuptable.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "tcop/pquery.h"
 #include "utils/memutils.h"
@@ -51,7 +52,11 @@ static State *
 create_state(ProtobufCBinaryData prefix, void (*read_page) (State *state))
 {
 	State	   *state = palloc0(sizeof(State));
+	ProtobufCBinaryData session_prefix = prefix_current();
 
+	/* the keys that a session has names for come after its prefix */
+	memcpy(state->last, session_prefix.data, session_prefix.len);
+	state->last_len = session_prefix.len;
 	state->prefix = prefix;
 	state->read_page = read_page;
 	state->page_context = AllocSetContextCreate(CurrentMemoryContext,
@@ -113,9 +118,9 @@ read_from_store(State *state)
 	Relation	store;
 	StoreError	error;
 
-	/* before the first key, "last" is a zero byte, which is the least key */
-	request.key = state->last_len == 0 && state->prefix.len > 0 ? state->prefix :
-		bytes_copy(state->last, state->last_len + 1);
+	request.key = bytes_copy(state->last, state->last_len + 1);
+	if (bytes_order(request.key, state->prefix) < 0)
+		request.key = state->prefix;
 	request.range_end = bytes_of(end, end_len);
 	request.revision = state->revision;
 	sql_check(store_validate_range(&request), &info);
@@ -207,7 +212,8 @@ find_cursor(const char *name)
 	if (!PortalIsValid(portal) || name[0] == '\0')
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("cursor \"%s\" does not exist", name),
+				 errmsg("cursor \"%.*s\" does not exist",
+						pg_mbcliplen(name, strlen(name), NAMEDATALEN - 1), name),
 				 errhint("Declare it WITH HOLD, in a session on a member.")));
 	return portal;
 }

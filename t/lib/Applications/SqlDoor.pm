@@ -26,6 +26,8 @@ my @REFUSED_LOGIN = (
 
 # What a function of the catalog is given for an argument of this name
 my %ARGUMENT = (
+	'quorum.diff prefix' => q{''},
+	'quorum.diff revision' => 'FIRST_REVISION - 1',
 	key => q{''},
 	prefix => 'true',
 	since => 'FIRST_REVISION - 1',
@@ -56,8 +58,9 @@ SQL
 		for my $argument (grep { !/\AOUT / } split(/, /, $declaration))
 		{
 			my ($name, $type, $has_default) = $argument =~ /\A"?(\w+)"? (\S+)( DEFAULT)?/;
-			next if $has_default && !defined $ARGUMENT{$name};
-			my $value = $ARGUMENT{$name} // croak "%ARGUMENT lacks \"$name\" of $function";
+			my $value = $ARGUMENT{"$function $name"} // $ARGUMENT{$name};
+			next if $has_default && !defined $value;
+			croak "%ARGUMENT lacks \"$name\" of $function" if !defined $value;
 			push(@arguments, "$name => ($value)::$type");
 		}
 		push(@statements, "SELECT * FROM $function(" . join(', ', @arguments) . ')');
