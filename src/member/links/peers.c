@@ -364,12 +364,13 @@ link_send_batch(Link *link)
 		{
 			staleness_attach(link->peer, &link->batch);
 			token_key_attach(link->peer, &link->batch);
-			link->batch.time_of_day = (uint64) GetCurrentTimestamp();
 			token_uses_attach(link->peer, &link->batch);
 			reports_attach(link->peer, &link->batch);
 			if (link->peer->arrivals_due)
 				arrivals_attach(link->peer, &link->batch);
 		}
+		/* on any link that may carry a vote, or a new leader has only its own */
+		link->batch.time_of_day = (uint64) GetCurrentTimestamp();
 		tenures_attach(link, &link->batch);
 		put_awaited(link, &link->batch);
 	}

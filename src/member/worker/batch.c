@@ -309,7 +309,9 @@ batch_take(const char *bytes, uint32 len)
 	if (!founding_take(head.from, batch))
 		return;
 	throttle_sender(batch, len);
-	tenures_receive(batch);		/* before a vote makes this member the leader */
+	/* before a vote makes this member the leader */
+	tenures_receive(batch);
+	time_of_day_receive(head.from, batch);
 	for (i = 0; i < batch->n_messages; i++)
 	{
 		struct raft_msg msg;
@@ -349,7 +351,6 @@ batch_take(const char *bytes, uint32 len)
 		}
 	}
 	staleness_receive(head.from, batch);
-	time_of_day_receive(head.from, batch);
 	reports_receive(head.from, batch);
 	/* before the key, with which the gateway begins to accept tokens */
 	token_uses_receive(batch);
