@@ -369,7 +369,7 @@ link_send_batch(Link *link)
 			if (link->peer->arrivals_due)
 				arrivals_attach(link->peer, &link->batch);
 		}
-		/* on any link that may carry a vote, or a new leader has only its own */
+		/* any link may carry a vote, and a new leader must know other clocks */
 		link->batch.time_of_day = (uint64) GetCurrentTimestamp();
 		tenures_attach(link, &link->batch);
 		put_awaited(link, &link->batch);
