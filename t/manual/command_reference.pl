@@ -44,22 +44,35 @@ agree([ keys %meaning ],
 agree([ quoted($meaning{"--$_ $options{$_}{value}"}) ], $options{$_}{choices}, "values of --$_")
   for grep { $options{$_}{choices} } sort keys %options;
 
-my @flags;
+# What the manual may say of a flag.  Only --help describes the usual ones, and has the reasons.
+sub effects_of
+{
+	my ($flag) = @_;
+	return 'ignored' if $flag->{ignored};
+	my $treatment = PgQuorum::Etcd::Flags::treatment($flag);
+	return 'sets the setting of the same name'
+	  if $treatment eq 'sets pg_quorum.' . $flag->{name} =~ tr/-/_/r;
+	return ($treatment, $flag->{does} ? 'works as in etcd' : ());
+}
+
+my (@flags, %effect);
 for my $row (rows(text_of('docs/etcd/flags.md'), 'flag'))
 {
-	push @flags, map { s/^--//r . ': ' . $row->[1] =~ tr/`//dr } quoted($row->[0]);
+	for my $name (map { s/^--//r } quoted($row->[0]))
+	{
+		$effect{$name} = $row->[1] =~ tr/`//dr;
+		push @flags, "$name: $effect{$name}";
+	}
 }
-agree(
-	\@flags,
-	[
-		map {
-				($_->{experimental} ? '[experimental-]' : '')
-			  . "$_->{name}: "
-			  . PgQuorum::Etcd::Flags::treatment($_)
-		} PgQuorum::Etcd::Flags::flags(),
-		PgQuorum::Etcd::Flags::gates()
-	],
-	'flags of etcd, and what becomes of them');
+my @treated;
+for my $flag (PgQuorum::Etcd::Flags::flags(), PgQuorum::Etcd::Flags::gates())
+{
+	my $name = ($flag->{experimental} ? '[experimental-]' : '') . $flag->{name};
+	my @effects = effects_of($flag);
+	my ($stated) = grep { $_ eq ($effect{$name} // '') } @effects;
+	push @treated, "$name: " . ($stated // $effects[0]);
+}
+agree(\@flags, \@treated, 'flags of etcd, and what becomes of them');
 
 # The product has no list of its findings, so take their ids from the places that make them.
 chdir(TOP) or die "could not change to the top of the source: $!\n";

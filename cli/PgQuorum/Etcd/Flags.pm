@@ -19,7 +19,7 @@
 # A "spelling" is the name of a flag, or its name with "experimental-".  A "gate" is a feature gate
 # of --feature-gates.  It has the form of a flag, with the type "gate".
 #
-# docs/etcd/flags.md has the same table; t/manual/command_reference.pl compares them.
+# docs/etcd/flags.md lists the same flags; t/manual/command_reference.pl compares them.
 #
 # Copyright (c) 2026, pg_quorum developers
 #
