@@ -105,7 +105,7 @@ sub comparable
 	my @examples = examples($page, 'sql');
 	is(scalar(@examples), scalar(my @blocks = sql_blocks($page)), 'the tour shows each output');
 	$cluster->sql(1, "SELECT quorum.put('hello', 'world'); SELECT quorum.put('tour/stop', 'one')");
-	output_of('\t off \pset format aligned');
+	output_of('\t off \pset format aligned \set QUIET off');
 	for my $example (@examples)
 	{
 		my ($sql, $printed) = @$example;
