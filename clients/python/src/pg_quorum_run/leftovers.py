@@ -1,4 +1,4 @@
-"""What becomes of the processes that a command leaves.  "When the command ends" in the reference has the rules.
+"""What becomes of the processes that a command leaves.  README.md has the rules.
 
 Nothing tells a process that sleeps, or waits for a server, from one that will never finish.  So all are waited for.
 """
