@@ -87,6 +87,26 @@ answers("four\n", qr/got four\n$asks/, 'goes on');
 answers("\cC", qr/prompt> /, 'and ends at Ctrl-C');
 is(holders(), 0, 'without its lock');
 
+# The shell sees the script stop, and continues it, before the front has stopped.
+append_to_file("$folder/sitecustomize.py", <<'END');
+import signal, time
+def slow(numbers, wait=signal.sigwaitinfo):
+    info = wait(numbers)
+    time.sleep(0.3)
+    return info
+signal.sigwaitinfo = slow
+END
+append_to_file("$folder/poll", qq{echo "asks \$\$"; until rm go 2>&-; do sleep 0.1; done\n});
+for my $input ('/dev/tty', '/dev/null')
+{
+	answers("bash -c 'PYTHONPATH=.:\$PYTHONPATH $lock sh poll <$input; . ./ask'\n",
+		$asks, "a slow front, with input from $input");
+	answers("\cZ", qr/Stopped.*prompt> /s, 'Ctrl-Z');
+	answers("fg\n", qr/ask'\n/, 'and fg at once');
+	append_to_file("$folder/go", '');
+	answers("five\n", qr/got five\nprompt> /, 'leave nothing stopped');
+}
+
 append_to_file("$folder/handle", "trap 'exit 1' INT; . ./ask\n");
 append_to_file("$folder/caller", qq{trap 'echo caller too' INT; $lock sh \$1; echo "status \$?"\n});
 answers("bash caller handle\n", $asks, 'a command handles Ctrl-C');

@@ -18,6 +18,10 @@ GUARD_NAME = "pg_quorum_guard"  # pkill(1) and killall(1) are to find only the f
 STOP_CHECK_INTERVAL = 0.25  # seconds
 SWEEP_INTERVAL = 0.01  # seconds
 
+# With these, the guard asks the front to stop.  A SIGTSTP would discard a SIGCONT that the front has yet to take.
+STOP_ALONE = signal.SIGRTMIN
+STOP_WITH_GROUP = signal.SIGRTMIN + 1
+
 
 class Front:
     """The guard's view of the front."""
@@ -53,6 +57,14 @@ class Front:
             elif not self.is_gone():
                 os.kill(self.pid, number)
 
+    def stop(self, *, whole_group: bool) -> None:
+        """Let the front stop, as the job has.
+
+        The front signals its group itself.  If a script stopped first, the shell could continue the script before the
+        front has stopped, and nobody would continue the front.
+        """
+        self.send(STOP_WITH_GROUP if whole_group else STOP_ALONE)
+
 
 def _reap(guard: int) -> int | None:
     """Collect the news of all children, and return the guard's status if it has any."""
@@ -64,15 +76,17 @@ def _reap(guard: int) -> int | None:
     return news
 
 
-def _suspend(guard: int) -> None:
-    signals.suspend()
+def _suspend(guard: int, *, whole_group: bool = False) -> None:
+    if Signals.SIGCONT not in signal.sigpending():
+        signals.suspend(whole_group=whole_group)
     # An orphaned group does not stop, and so gets no SIGCONT to pass on.
     if Signals.SIGCONT not in signal.sigpending():
         os.kill(guard, Signals.SIGCONT)
 
 
-def _stand_in(guard: int, numbers: list[Signals]) -> int:
+def _stand_in(guard: int, numbers: list[int]) -> int:
     """Pass these signals on until the guard has ended, and return its exit status, or minus its signal."""
+    is_to_stop = False  # a SIGTSTP has come, and no SIGCONT since
     while True:
         info = signal.sigwaitinfo(numbers)
         if info.si_signo == Signals.SIGCHLD:
@@ -85,7 +99,11 @@ def _stand_in(guard: int, numbers: list[Signals]) -> int:
                 _suspend(guard)
         elif info.si_pid != guard:
             os.kill(guard, info.si_signo)
-        elif info.si_signo == Signals.SIGTSTP:
+            if info.si_signo in (Signals.SIGTSTP, Signals.SIGCONT):
+                is_to_stop = info.si_signo == Signals.SIGTSTP
+        elif info.si_signo == STOP_WITH_GROUP:
+            _suspend(guard, whole_group=True)
+        elif info.si_signo == STOP_ALONE and is_to_stop:
             _suspend(guard)
 
 
@@ -107,7 +125,7 @@ def _sweep(guard: int, descendants: Descendants) -> list[Process]:
         _reap(guard)
 
 
-def _be_front(guard: int, numbers: list[Signals], descendants: Descendants) -> int:
+def _be_front(guard: int, numbers: list[int], descendants: Descendants) -> int:
     status = _stand_in(guard, numbers)
     if status >= 0 or -status in signals.PASSED_AS_STATUS:
         return status
@@ -123,7 +141,7 @@ def _be_front(guard: int, numbers: list[Signals], descendants: Descendants) -> i
 def split() -> Front:
     """Return in the guard.  The front ends as the guard does.  Call this before a thread is started."""
     front = Front()
-    numbers = signals.for_command()
+    numbers = [*signals.for_command(), STOP_ALONE, STOP_WITH_GROUP]
     signal.signal(Signals.SIGCHLD, signal.SIG_DFL)  # the caller may ignore it
     linux.adopt_orphans()
     descendants = Descendants()

@@ -206,7 +206,7 @@ class Job:
             if self.status is None:
                 self._send(number, self.processes)
         elif number == Signals.SIGTSTP and self.status is not None:
-            self.front.send(number)
+            self.front.stop(whole_group=False)
         elif number in signals.OF_TERMINAL:
             self._signal_group(number)
         elif number == Signals.SIGCONT:
@@ -256,7 +256,10 @@ class Job:
 
         # If the job had the terminal, a script that has called this program has missed the key.
         had_terminal = terminal.hand_over(self.group, self.front.group)
-        self.front.send(number, whole_group=had_terminal or number != Signals.SIGTSTP)
+        if number == Signals.SIGTSTP:
+            self.front.stop(whole_group=had_terminal)
+        else:
+            self.front.send(number, whole_group=True)
 
 
 class Shutdown:

@@ -67,9 +67,9 @@ def exit_with(status: int) -> NoReturn:
     os._exit(status if status >= 0 else 128 - status)
 
 
-def suspend() -> None:
+def suspend(*, whole_group: bool) -> None:
     """Stop by SIGTSTP, which is blocked, and return after SIGCONT.  In an orphaned group, it does nothing."""
-    signal.raise_signal(Signals.SIGTSTP)
+    os.kill(0 if whole_group else os.getpid(), Signals.SIGTSTP)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [Signals.SIGTSTP])
     signal.pthread_sigmask(signal.SIG_BLOCK, [Signals.SIGTSTP])
 
