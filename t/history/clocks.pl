@@ -82,8 +82,13 @@ subtest 'the only member' => sub {
 	my ($first, $revision) =
 	  split(/\|/, $cluster->sql(1, "SELECT changed_at, mod_revision FROM quorum.blame('k')"));
 	is(hours_ahead($cluster, 1), 0, 'and again');
+	set_clock(50);
+	hours_ahead($cluster, 1);
+	set_clock(0);
+	like(($cluster->sql_error(1, 'SELECT quorum.revision_at(now())'))[1],
+		qr/55000/, 'a write of a clock that was less than a minute ahead is not passed over');
 	set_clock(5 * HOUR);
-	is(hours_ahead($cluster, 1), 5, 'they follow its clock ahead');
+	is(hours_ahead($cluster, 1), 5, 'times follow its clock ahead');
 	set_clock(0);
 	is(hours_ahead($cluster, 1), 5, 'but not back');
 	like(

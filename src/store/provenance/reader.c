@@ -24,11 +24,9 @@
 #include "store/mvcc/encoding.h"
 #include "store/provenance/reader.h"
 #include "store/read/meta.h"
+#include "util/wall_clock.h"
 
 #define NO_END					PG_INT64_MAX
-
-/* A time that is so far ahead of this member's clock is wrong */
-#define CLOCK_TOLERANCE			USECS_PER_MINUTE
 
 /* So many guesses of a search trust that writes came at a steady rate */
 #define STEADY_STEPS			10
@@ -244,7 +242,7 @@ provenance_revision_at(ProvenanceReader *reader, Relation tree, TimestampTz time
 		Max(search.earlier.revision, oldest),
 		.next_time = search.later.time,
 		.is_doubtful = search.later.revision != 0 &&
-		search.later.time > GetCurrentTimestamp() + CLOCK_TOLERANCE
+		search.later.time > GetCurrentTimestamp() + WALL_CLOCK_TOLERANCE
 	};
 }
 
