@@ -26,12 +26,11 @@
 #include "store/provenance/reader.h"
 #include "store/read/key_history.h"
 #include "store/read/meta.h"
-#include "util/wall_clock.h"
 
 #define MAX_CHANGES				100
 
 /* The start of 1970 as a TimestampTz */
-#define UNIX_EPOCH				(-EPOCH_SECONDS * USECS_PER_SEC)
+#define UNIX_EPOCH				((UNIX_EPOCH_JDATE - POSTGRES_EPOCH_JDATE) * USECS_PER_DAY)
 
 static void
 reply(Call *call, const StringInfoData *json)

@@ -44,9 +44,12 @@
 #include "gateway/token/token.h"
 #include "json/base64.h"
 #include "json/pbjson.h"
-#include "util/wall_clock.h"
 
 #define KEY_FILE_MAX_BYTES	65536
+
+/* Seconds from the Unix epoch to PostgreSQL's */
+#define EPOCH_SECONDS \
+	((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY)
 
 /*
  * Latest time, in seconds, that is accepted in a claim: the end of the year

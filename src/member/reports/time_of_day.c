@@ -29,7 +29,7 @@
 #include "member/links/link.h"
 #include "member/reports/time_of_day.h"
 #include "member/state/timeouts.h"
-#include "util/wall_clock.h"
+#include "store/provenance/reader.h"
 
 /*
  * time_of_day_receive() -- compare the time in a batch with ours.
@@ -43,7 +43,7 @@ time_of_day_receive(uint64 from, const Quorum__PeerBatch *batch)
 		return;
 	peer->time_offset = (int64) batch->time_of_day - clock_now();
 	peer->time_ahead = (int64) batch->time_of_day - GetCurrentTimestamp();
-	if (llabs(peer->time_ahead) < WALL_CLOCK_TOLERANCE)
+	if (llabs(peer->time_ahead) < CLOCK_TOLERANCE)
 		peer->time_differs_since = 0;
 	else if (peer->time_differs_since == 0)
 		peer->time_differs_since = clock_now();
@@ -80,7 +80,7 @@ time_of_day_agreed(void)
 		if (worker->peers[i].time_offset == 0)
 			continue;
 		times[n] = now + worker->peers[i].time_offset;
-		close += llabs(times[n++] - own) < WALL_CLOCK_TOLERANCE;
+		close += llabs(times[n++] - own) < CLOCK_TOLERANCE;
 	}
 	if (likely(close > n / 2))
 		return own;

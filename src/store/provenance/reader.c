@@ -24,7 +24,6 @@
 #include "store/mvcc/encoding.h"
 #include "store/provenance/reader.h"
 #include "store/read/meta.h"
-#include "util/wall_clock.h"
 
 #define NO_END					PG_INT64_MAX
 
@@ -242,7 +241,7 @@ provenance_revision_at(ProvenanceReader *reader, Relation tree, TimestampTz time
 		Max(search.earlier.revision, oldest),
 		.next_time = search.later.time,
 		.is_doubtful = search.later.revision != 0 &&
-		search.later.time > GetCurrentTimestamp() + WALL_CLOCK_TOLERANCE
+		search.later.time > GetCurrentTimestamp() + CLOCK_TOLERANCE
 	};
 }
 

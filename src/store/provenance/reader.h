@@ -16,6 +16,9 @@
 #include "store/provenance/block.h"
 #include "store/store.h"
 
+/* If two times of day differ by so much, one of the clocks is wrong */
+#define CLOCK_TOLERANCE			(10 * USECS_PER_SEC)
+
 typedef struct ProvenanceReader ProvenanceReader;
 
 /*
