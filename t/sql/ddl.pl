@@ -117,7 +117,7 @@ $node = $cluster->node($leader);
 
 # DROP EXTENSION on one member: it has left; the two others go on.
 my ($gone) = $cluster->followers;
-my ($state, $message) = $cluster->sql_error($gone, "SET lock_timeout = '120s'; DROP EXTENSION pg_quorum");
+my ($state, $message) = $cluster->sql_error($gone, "SET lock_timeout = '120s'; SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum");
 is($state, '', 'DROP EXTENSION works') or diag($message);
 my @left = grep { $_ != $gone } $cluster->members;
 $leader = $cluster->leader(among => \@left);

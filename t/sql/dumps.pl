@@ -22,7 +22,7 @@ use Test::More;
 
 my $folder = PostgreSQL::Test::Utils::tempdir();
 my $allow = 'SET pg_quorum.allow_drop = on';
-my $last_copy = qr/cannot drop the last copy.*same fencing tokens.*HINT:.*\Q$allow\E/s;
+my $last_copy = qr/may be the last copy.*same fencing tokens.*HINT:.*\Q$allow\E/s;
 my $omit = '--exclude-table-data=information_schema.pg_quorum_store';
 
 sub start_instance
@@ -307,27 +307,15 @@ is(restore($proxy, 'proxy', '--clean'), '', 'pg_restore --clean works there');
 is(sql($proxy, "SELECT quorum.get('through')"), 'proxy', 'and leaves the keys alone');
 $proxy->stop;
 
-my @order = ($leader, $cluster->followers);
-my $last = pop @order;
-for my $i (@order)
-{
-	$cluster->wait_until(
-		"member $i to reach the last one",
-		sub {
-			$cluster->sql($i,
-				"SELECT state IN ('connected', 'replicate') FROM quorum.members WHERE name = 'n$last'"
-			) eq 't';
-		});
-	is(($cluster->sql_error($i, 'DROP EXTENSION pg_quorum'))[1],
-		'', 'a member drops its copy while another has one');
-}
-$cluster->wait_until(
-	'the last one to be alone',
-	sub { !$cluster->sql($last, "SELECT count(*) FROM quorum.members WHERE state = 'connected'") });
-like(
-	($cluster->sql_error($last, 'DROP EXTENSION pg_quorum'))[1],
-	qr/cannot drop the last copy/,
-	'the last one does not');
+like(($cluster->sql_error($_, 'DROP EXTENSION pg_quorum'))[1],
+	$last_copy, "member $_ keeps its copy, since the others may be dropping theirs")
+  for $cluster->members;
+my ($leaving) = $cluster->followers;
+$cluster->change_members($leader, "quorum.member_remove('n$leaving')");
+$cluster->wait_until('the removal',
+	sub { $cluster->sql($leaving, 'SELECT role FROM quorum.status') eq 'removed' });
+is(($cluster->sql_error($leaving, 'DROP EXTENSION pg_quorum'))[1],
+	'', 'a removed member drops its copy');
 $cluster->stop;
 
 done_testing();

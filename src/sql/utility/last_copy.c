@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * last_copy.c
- *	  Refuses to drop a store of which no other copy is known.
+ *	  Refuses to drop a store that may be the last copy.
  *
  * The keys are no objects that depend on the extension, so PostgreSQL would
  * drop them without a word.  "pg_restore --clean" does that to a live store.
@@ -71,28 +71,6 @@ last_copy_is_alone(Relation store)
 }
 
 /*
- * The list of members does not tell, since the others may have dropped their
- * copies before.  A removed member has left its cluster with a majority.
- */
-static bool
-has_other_copy(void)
-{
-	MemberPeer *peers = palloc(MEMBER_MAX_PEERS * sizeof(MemberPeer));
-	int			npeers = member_get_peers(peers, MEMBER_MAX_PEERS);
-	MemberStatus status;
-
-	member_get_status(&status);
-	if (!member_role_takes_part(status.role))
-		return status.cause == CAUSE_REMOVED;
-	for (int i = 0; i < npeers; i++)
-	{
-		if (peers[i].connected && peers[i].report.standing >= STANDING_FRESH)
-			return true;
-	}
-	return false;
-}
-
-/*
  * Would a drop turn a member that works into one that waits for others?  The
  * settings tell how the first store began, and the next one begins likewise.
  */
@@ -125,16 +103,23 @@ refuse_dead_end(void)
 					 "In an instance of your own, first leave only this member in pg_quorum.initial_cluster, reset pg_quorum.initial_cluster_state and pg_quorum.founding_quorum, and restart.")));
 }
 
+/*
+ * Other members are no proof of another copy, since they may be dropping theirs
+ * at this moment.  A removed member has left its cluster with a majority.
+ */
 static void
-require_other_copy(void)
+require_removal(void)
 {
-	if (!has_other_copy())
+	MemberStatus status;
+
+	member_get_status(&status);
+	if (member_role_takes_part(status.role) || status.cause != CAUSE_REMOVED)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("last_copy"),
-				 errmsg("cannot drop the last copy of the store of pg_quorum"),
-				 errdetail("No other member is known to have its keys.  A new store is empty, and gives out the same fencing tokens again unless a dump or a backup is restored into it."),
-				 errhint("To discard them, SET pg_quorum.allow_drop = on first.  For pg_restore, set PGOPTIONS='-c pg_quorum.allow_drop=on'.")));
+				 errmsg("cannot drop what may be the last copy of the store of pg_quorum"),
+				 errdetail("A new store is empty, and gives out the same fencing tokens again unless a dump or a backup is restored into it."),
+				 errhint("Remove this member from its cluster first.  To discard its keys all the same, SET pg_quorum.allow_drop = on.  For pg_restore, set PGOPTIONS='-c pg_quorum.allow_drop=on'.")));
 }
 
 static void
@@ -144,7 +129,7 @@ check_store(Relation store)
 		last_copy_is_used(store) && last_copy_is_alone(store))
 		refuse_dead_end();
 	if (!setting_allow_drop && last_copy_is_used(store))
-		require_other_copy();
+		require_removal();
 }
 
 /* The name spares the table that VACUUM FULL drops, and all others a look */
@@ -198,5 +183,5 @@ last_copy_check_database(void)
 	member_await_start();
 	member_get_status(&status);
 	if (status.role != MEMBER_IDLE && member_published_revision() > 1)
-		require_other_copy();
+		require_removal();
 }
