@@ -26,7 +26,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "storage/predicate.h"
 
 #include "member/process/sent_write.h"
 #include "util/fault.h"
@@ -173,8 +172,7 @@ end_transaction(XactEvent event)
 		case XACT_EVENT_PRE_COMMIT:
 			proxy_check_connection();
 			proxy_require_transaction();
-			/* PostgreSQL would do it when the member has committed */
-			PreCommit_CheckForSerializationFailure();
+			local_commit_check();
 			if (joined == JOIN_WRITES)
 			{
 				local_commit_begin();

@@ -26,7 +26,6 @@
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
-#include "storage/predicate.h"
 #include "utils/acl.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -44,6 +43,7 @@
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
 #include "sql/commit/xact_end.h"
+#include "transaction/local_commit.h"
 #include "util/reason.h"
 
 typedef struct Change
@@ -187,9 +187,8 @@ on_transaction(XactEvent event, void *arg)
 
 	if (event == XACT_EVENT_PRE_COMMIT)
 	{
-		/* PostgreSQL would check this only after the store has changed */
 		if (changes != NIL)
-			PreCommit_CheckForSerializationFailure();
+			local_commit_check();
 		foreach(cell, changes)
 		{
 			const Change *change = lfirst(cell);

@@ -20,8 +20,10 @@
 
 #include "access/xact.h"
 #include "catalog/pg_extension.h"
+#include "commands/tablecmds.h"
 #include "storage/lmgr.h"
 #include "storage/lock.h"
+#include "storage/predicate.h"
 #include "storage/proc.h"
 #include "utils/guc.h"
 
@@ -76,4 +78,11 @@ local_commit_await(void)
 	WaitForLockers(commit_tag(), ShareLock, false);
 	if (nest_level != 0)
 		AtEOXact_GUC(true, nest_level);
+}
+
+void
+local_commit_check(void)
+{
+	PreCommit_on_commit_actions();
+	PreCommit_CheckForSerializationFailure();
 }

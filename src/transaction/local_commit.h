@@ -13,6 +13,12 @@
 #ifndef PGQ_LOCAL_COMMIT_H
 #define PGQ_LOCAL_COMMIT_H
 
+/*
+ * Take the steps of the local commit that can fail.  PostgreSQL would take them
+ * only after the cluster has made a change, which nothing undoes.
+ */
+extern void local_commit_check(void);
+
 /* This transaction is about to send its writes of keys, and commits then */
 extern void local_commit_begin(void);
 

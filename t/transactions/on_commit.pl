@@ -131,6 +131,9 @@ for my $where (sort keys %conninfo)
 	like(answer($sessions[1], 'COMMIT;'), qr/could not serialize/, 'the second one does not');
 	like(answer($sessions[1], "BEGIN; INSERT INTO unique_later VALUES (1), (1); SELECT quorum.put('$where/3', 'x'); COMMIT;"),
 		qr/duplicate key/, 'nor does one that violates a deferred constraint');
+	like(answer($sessions[1], "BEGIN; CREATE TEMP TABLE p (id int PRIMARY KEY) ON COMMIT DELETE ROWS;
+		CREATE TEMP TABLE c (id int REFERENCES p); SELECT quorum.put('$where/4', 'x'); COMMIT;"),
+		qr/unsupported ON COMMIT/, 'nor one whose ON COMMIT action fails');
 	is($cluster->sql(1, "SELECT string_agg(key, ' ') FROM quorum.range('$where/', prefix => true)"), "$where/1", 'the keys are those of the first');
 	answer($sessions[0], "BEGIN; SELECT quorum.txn(ARRAY[quorum.if_value('$where/1', '=', 'off')], '{}'); INSERT INTO doctor VALUES (3, true);");
 	$cluster->sql(2, "SELECT quorum.put('$where/1', 'on')");

@@ -26,7 +26,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "storage/predicate.h"
 #include "utils/memutils.h"
 
 #include "member/admission/seats.h"
@@ -739,7 +738,7 @@ pending_end_transaction(XactEvent event)
 	switch (event)
 	{
 		case XACT_EVENT_PRE_COMMIT:
-			PreCommit_CheckForSerializationFailure();
+			local_commit_check();
 			timed_call_run("COMMIT", settle, NULL);
 			FAULT_POINT("keys_committed");
 			break;

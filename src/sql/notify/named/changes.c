@@ -18,7 +18,6 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
-#include "storage/predicate.h"
 #include "utils/memutils.h"
 
 #include "fairness/share.h"
@@ -28,6 +27,7 @@
 #include "sql/notify/feed/registry.h"
 #include "sql/notify/named/changes.h"
 #include "sql/sql.h"
+#include "transaction/local_commit.h"
 #include "util/bytes.h"
 #include "util/reason.h"
 
@@ -196,8 +196,7 @@ send_at_commit(XactEvent event, void *arg)
 		send_after_keys();
 	else
 	{
-		/* PostgreSQL would check this only after the store has changed */
-		PreCommit_CheckForSerializationFailure();
+		local_commit_check();
 		sent_write_expect();
 		send_changes();
 	}
