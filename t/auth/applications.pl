@@ -94,7 +94,10 @@ unlike(command(qw(doctor)), qr/is open/, 'and so does doctor');
 
 # ---- The prefix and the privileges
 
-must(qw(role shop --prefix shop/ --password));
+like(
+	must(qw(role shop --prefix shop/ --password)),
+	qr/Its key "a" is "shop\/a"/,
+	'the command says that SQL adds the prefix');
 is(sql_as('shop', q{SELECT quorum.get('a')}), 'of-shop', 'SQL has the keys below the prefix');
 like(etcdctl_as(qw(shop get shop/a)), qr/of-shop/, "so has etcd's API, with the same password");
 like(etcdctl_as('shop', @$_), $DENIED, "but it may not @$_")

@@ -408,6 +408,11 @@ sub report_login
 {
 	my ($member, $option, $name, $login, $has_new_password) = @_;
 	say_line(describe_login($name, $login, general_prefix($member, $name)));
+	if (my $prefix = prefix_of($option))
+	{
+		say_line('In SQL it leaves the prefix out. '
+			  . "Its key \"a\" is \"${prefix}a\" for other roles, and in etcd's API.");
+	}
 	if ($login->{method} eq 'certificate')
 	{
 		say_line("\"pg_quorum client-certificate $name\" makes one.");

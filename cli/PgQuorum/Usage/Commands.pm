@@ -451,7 +451,10 @@ our @COMMANDS = (
 		options => [
 			qw(prefix privileges quota password new-password rotate certificate driver drop yes if-needed)
 		],
-		help => { prefix => 'confine the role to the keys below this, such as shop/' },
+		help => {
+			prefix =>
+			  'confine the role to the keys below this, such as shop/; SQL adds it to each key'
+		},
 		refuses => [ [ \&has_no_arguments, 'without a name', 'yes' ] ],
 		not_etcd =>
 		  'Make users with "etcdctl user add". For SQL, see "Get SQL for applications" in the manual.',

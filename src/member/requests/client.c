@@ -189,7 +189,7 @@ report_timeout(MemberCallOutcome outcome, SlotKind kind, int timeout_ms)
 				 errmsg("outcome of the request is unknown"),
 				 errdetail("It was proposed, but not known to be committed within %d ms.  It may still be carried out.",
 						   timeout_ms),
-				 errhint("Read the keys concerned to learn what happened.")));
+				 errhint("Read the keys concerned to learn what happened.  This error rolls back changes of tables in any case.")));
 	if (status.role == MEMBER_STOPPED)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
