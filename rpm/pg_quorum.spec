@@ -121,7 +121,7 @@ cli/pg_quorum completion >pg_quorum.bash
 %install
 %{__make} install DESTDIR=%{buildroot} %{make_options}
 install -D -m 755 cli/pg_quorum %{buildroot}%{_bindir}/pg_quorum
-(cd cli && find PgQuorum -name '*.pm' -exec install -D -m 644 {} %{buildroot}%{_datadir}/pg_quorum/{} ';')
+(cd cli && find PgQuorum -type f ! -name README.md -exec install -D -m 644 {} %{buildroot}%{_datadir}/pg_quorum/{} ';')
 install -D -m 644 -t %{buildroot}%{_datadir}/pg_quorum/monitoring monitoring/*
 install -D -m 644 -t %{buildroot}%{_mandir}/man1 pg_quorum.1
 install -D -m 644 pg_quorum.bash %{buildroot}%{_datadir}/bash-completion/completions/pg_quorum

@@ -30,6 +30,7 @@ use PgQuorum::Cluster::Lineage ();
 use PgQuorum::Cluster::NoAnswer;
 use PgQuorum::Member;
 use PgQuorum::Migration;
+use PgQuorum::Migration::Steps;
 
 # How long the findings with these ids must last before they are reported.  A script may ask right
 # after a start, during an election or a short pause of a worker, and must not fail for that.
@@ -375,6 +376,20 @@ sub check_library
 	return finding('old-library', 'warning', $text, restart_remedy($member));
 }
 
+# For a member whose library or SQL is not the present one: what else does its upgrade need?
+sub check_upgrade
+{
+	my ($member, $diagnosis) = @_;
+	return if !check_library($member, $diagnosis) && !has_finding($diagnosis, 'extension');
+	my @findings = map { finding('upgrade', @$_{qw(severity text command)}, $member->{name}) }
+	  PgQuorum::Migration::Steps::of_member($member);
+	return @findings
+	  if has_finding($diagnosis, 'open') || !PgQuorum::Migration::Steps::is_open($member);
+	my $text = "The cluster is open: in etcd's API, each client may use all keys and change the "
+	  . 'members. Run "pg_quorum auth on" as the last step of the upgrade.';
+	return (@findings, finding('open', 'advice', $text));
+}
+
 # Has "create", "join" or "destroy" left the member in a state in which its server can tell nothing?
 sub is_incomplete
 {
@@ -453,6 +468,8 @@ sub with_machine
 		# Without a role, the server has not answered.
 		if ($diagnosis->{role})
 		{
+			# These steps come before the restart.
+			unshift(@findings, check_upgrade($member, $diagnosis));
 			push(@findings, check_client_urls($member));
 			push(@findings, PgQuorum::Cluster::Installation::check_restart($member));
 		}

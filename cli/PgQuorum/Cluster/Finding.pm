@@ -27,12 +27,13 @@ sub finding
 }
 
 # The last two arguments of finding() for a restart.  This command cannot restart a member of
-# "pg_quorum etcd".
+# "pg_quorum etcd", and restarts one with an old layout only by converting it.
 sub restart_remedy
 {
 	my ($member, @options) = @_;
 	return if $member->is_launched;
-	return (join(' ', 'pg_quorum restart', @options), $member->{name});
+	my $command = $member->has_old_layout ? 'convert' : 'restart';
+	return (join(' ', 'pg_quorum', $command, @options), $member->{name});
 }
 
 1;

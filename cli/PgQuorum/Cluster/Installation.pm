@@ -12,7 +12,7 @@ package PgQuorum::Cluster::Installation;
 use strict;
 use warnings;
 use PgQuorum::Base::Common;
-use PgQuorum::Cluster::Finding 'finding';
+use PgQuorum::Cluster::Finding qw(finding restart_remedy);
 use PgQuorum::Cluster::Remains;
 use PgQuorum::Member::ServerLog;
 use PgQuorum::Member::Unit;
@@ -101,7 +101,7 @@ SQL
 	push(@causes, "it has new values of $settings") if $settings;
 	return if !@causes;
 	my $text = 'This member wants a restart: ' . join(', and ', @causes) . '.';
-	return finding('restart', 'advice', $text, 'pg_quorum restart', $member->{name});
+	return finding('restart', 'advice', $text, restart_remedy($member));
 }
 
 # For a member that is stopped: is there a reason why "start" would not help?
