@@ -91,6 +91,10 @@ SQL
 
 install($bin);
 delete $members->{release_of}{n1};
+like(
+	$members->command(qw(n1 doctor)),
+	qr/listens only at 127\.0\.0\.1\b.*SET listen_addresses.*The cluster is open/s,
+	'before the restart, doctor tells of the loopback and of the open access');
 works(qw(restart --force));
 my $finding = causes('open', sub { $members->sql(n1 => 'SELECT quorum.diagnose()') });
 is($finding->{command}, 'pg_quorum auth on', 'doctor names the command');
