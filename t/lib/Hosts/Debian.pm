@@ -42,13 +42,16 @@ sub require_support
 	return;
 }
 
-# Put our two packages into a folder, with the command of this tree or of another.
+# Put our two packages into a folder, with the command of this tree or of another.  They have the
+# present extension, or that of the installation $postgres.
 sub provide_packages
 {
-	my ($folder, $source) = @_;
+	my ($folder, $source, $postgres) = @_;
 	my ($cli) = Hosts::Member::folders();
 	local $ENV{PGQ_PACKAGE_DIR} = $source ? '' : $ENV{PGQ_PACKAGE_DIR} // '';
-	Hosts::System::must('bash', "$here/packages", $folder, version(), $source // dirname($cli));
+	my @root = $postgres ? $postgres =~ s{/usr/lib/postgresql/\d+\z}{}r : ();
+	Hosts::System::must('bash', "$here/packages", $folder, version(), $source // dirname($cli),
+		@root);
 	return;
 }
 
