@@ -48,6 +48,10 @@ pg_quorum_script()
 		  start | stop | restart | serve | renew | leave | rejoin | recover | move | destroy) ;;
 		  *) [[ "$* " == *' --name'[\ =]* ]] || set -- "$1" --name "$(running_member)" "${@:2}" ;;
 		esac
+		# The script for a proxy has a password, and the members' user cannot protect the caller's file.
+		if [[ "$* " == 'role '*--driver[\ =]'proxy '* ]] && [ -f /dev/stdout ]; then
+		  chmod 600 /dev/stdout
+		fi
 		set -- env PG_QUORUM_HOME="$home" "$program" "$@"
 		[ "$(id -un)" != "$owner" ] || exec "$@"
 		[ "$(id -u)" -ne 0 ] || exec runuser -u "$owner" -- "$@"

@@ -273,6 +273,27 @@ has_left(const char *conninfo, const Learned *learned)
 	return addresses != NIL;
 }
 
+/*
+ * libpq would prefer PGPASSWORD of the server's environment to a passfile that
+ * the entry names.  An empty password prevents that, and leaves the variable to
+ * dblink and postgres_fdw.
+ */
+static char *
+prefer_passfile(char *conninfo)
+{
+	const PQconninfoOption *options = conninfo_parse(conninfo);
+	StringInfoData result;
+
+	if (options == NULL || conninfo_value(options, "passfile") == NULL ||
+		conninfo_value(options, "password") != NULL)
+		return conninfo;
+	initStringInfo(&result);
+	for (const PQconninfoOption *o = options; o->keyword != NULL; o++)
+		conninfo_append(&result, o->keyword, o->val, false);
+	conninfo_append(&result, "password", "", false);
+	return result.data;
+}
+
 static List *
 list_members(void)
 {
@@ -288,6 +309,7 @@ list_members(void)
 	learned = read_file();
 	foreach(cell, entries)
 	{
+		lfirst(cell) = prefer_passfile(lfirst(cell));
 		if (has_left(lfirst(cell), &learned))
 			last = lappend(last, lfirst(cell));
 		else

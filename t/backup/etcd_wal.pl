@@ -64,6 +64,17 @@ is(all_of($cluster->endpoint(1), $raised - $revision),
 	$keys, 'with raised revisions, the transactions have the same outcome');
 is($cluster->sql(1, 'SELECT compacted_revision = revision FROM quorum.status'),
 	't', 'and there is no history');
+($raised) =
+  restore(qw(--replace --everything --yes --revision bump), "$crashed/member/snap/db") =~
+  /revision (\d+)/;
+is(all_of($cluster->endpoint(1), $raised - $revision),
+	$keys, 'the WAL counts also if only the database is named');
+my $alone = PostgreSQL::Test::Utils::tempdir() . '/db';
+append_to_file($alone, slurp_file("$crashed/member/snap/db"));
+restore(qw(--replace --everything --yes --revision bump), $alone);
+is( $cluster->sql(1, "SELECT quorum.get('a')"),
+	'in the database',
+	'a copy of the database does without it');
 
 # Add to the WAL of a copy, and restore that.  Returns the keys that begin with "x", or the error.
 sub with_wal

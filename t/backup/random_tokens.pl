@@ -199,7 +199,12 @@ sub start_new_cluster
 sub start_by_force
 {
 	lose_identity();
-	return start_with('force_new_cluster');
+	start_with('force_new_cluster');
+	await_leader();
+
+	# No member can join until a start without the setting.
+	command(qw(stop --yes));
+	return command('start');
 }
 
 # A second member joins and dies, which takes the majority away.

@@ -66,6 +66,19 @@ like(in_shell("pg_quorum $_"), qr/\Apg_quorum /, "and \"$_\", which takes none")
   for '--version', 'help';
 is(in_shell(q{/usr/bin/python3 -Bc 'import pg_quorum'}), '', 'Python finds the library');
 
+# The shell's file does not belong to the members' user.
+my $print_script = 'pg_quorum role proxied --driver proxy';
+$host->must('install -m 644 /dev/null /srv/proxy.sh');
+like(
+	in_shell("{ runuser -u postgres -- $print_script > /srv/proxy.sh; }"),
+	qr/could not make the script private.*chmod 600/s,
+	'the script of a proxy is not written to a file that others can read');
+unlike(in_shell('pg_quorum role'), qr/proxied/, 'and no role is made then');
+in_shell("{ $print_script > /srv/proxy.sh; }");
+like($host->must('stat -c %a /srv/proxy.sh; cat /srv/proxy.sh'),
+	qr/\A600\n.*user=proxied/s, "the shell's command makes the file private");
+in_shell('pg_quorum role proxied --drop --yes');
+
 # Another account tries each door, also after it has sourced the file for the shell.
 sub shuts_others_out
 {

@@ -65,6 +65,11 @@ for my $setting ('fsync', 'full_page_writes')
 	isnt($cluster->leader(among => \@others), $member, "$setting: another member leads");
 	my ($state) = $cluster->sql_error($member, "SELECT quorum.put('b', '1')");
 	is($state, '57P03', "$setting: it takes no put");
+	for my $call ("put('b', '1')", 'new_cluster()', 'rejoin()', "join_cluster('host=127.0.0.1 port=1')")
+	{
+		$cluster->node($member)->psql('postgres', "SELECT quorum.$call", stderr => \my $error);
+		like($error, qr/$setting is off.*HINT:  Turn that setting on/s, "$setting: $call names the only way on");
+	}
 
 	$cluster->node($member)->restart;
 	ok($cluster->wait_until("quarantine without $setting", sub { (quarantined($member) // '') =~ /^$setting is off/ }),

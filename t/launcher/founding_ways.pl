@@ -13,6 +13,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
+use EtcdWal 'etcd_call';
 use File::Path 'rmtree';
 use Findings 'causes';
 use Grpc qw(key_of);
@@ -125,16 +126,31 @@ $cluster->sql($_, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum') for
 
 restart(1);
 has(1, 'of one', 'a second start with the setting does no harm');
-$cluster->change_members(1,
-	"quorum.member_add('n4', 'host=127.0.0.1 port=" . $cluster->port(2) . "')");
+$cluster->node(1)->psql(
+	'postgres',
+	"SELECT quorum.member_add('n4', 'host=127.0.0.1 port=" . $cluster->port(2) . "')",
+	stderr => \my $refusal);
+like(
+	$refusal,
+	qr/while pg_quorum.force_new_cluster is on/,
+	'no member is added that the next start would remove');
+
+# etcd's procedures add members before they take the option out.
+my $addition = { peerURLs => [ 'http://127.0.0.1:' . $cluster->port(2) ] };
+$cluster->wait_until(
+	'the addition',
+	sub {
+		eval { etcd_call($cluster->endpoint(1), 'cluster/member/add', $addition)->{member} };
+	});
 my $pid = $cluster->worker_pid(1, 'pg_quorum raft');
 $cluster->sql(1, "SELECT pg_terminate_backend($pid)");
 $cluster->worker_came_back(1, 'pg_quorum raft', $pid);
 put(1, 'last');
-is($cluster->sql(1, $names), 'n1,n4', 'a restart of the worker removes no member');
+is($cluster->sql(1, 'SELECT count(*) FROM quorum.members'),
+	2, 'a restart of the worker removes no member');
 is(causes('force-new-cluster', $cluster->sql(1, 'SELECT quorum.diagnose()'))->{severity},
 	'warning', 'but the next start would');
-$cluster->change_members(1, "quorum.member_remove('n4')");
+$cluster->change_members(1, "quorum.member_remove(id) FROM quorum.members WHERE is_learner");
 
 # --- The only member is moved
 

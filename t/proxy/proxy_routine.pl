@@ -127,6 +127,21 @@ subtest 'the steps of the page' => sub {
 	$watcher->finish;
 };
 
+subtest 'a password in the environment of the server' => sub {
+	{
+		local $ENV{PGPASSWORD} = 'meant for psql';
+		$primary->restart;
+	}
+	reads($primary, 'does not replace the passfile');
+	like(
+		$primary->safe_psql(
+			'app',
+			"CREATE TEMP TABLE seen (line text); COPY seen FROM PROGRAM 'printenv PGPASSWORD'; TABLE seen"
+		),
+		qr/meant for psql/,
+		'although the server has it');
+};
+
 subtest 'a planned change of the password' => sub {
 	shell('pg_quorum role shop --rotate start --driver proxy > proxy.sh');
 	reads($primary, 'the old script works meanwhile');

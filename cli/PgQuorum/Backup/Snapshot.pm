@@ -9,12 +9,16 @@ package PgQuorum::Backup::Snapshot;
 
 use strict;
 use warnings;
+use Cwd 'realpath';
 use Fcntl ':flock';
 use PgQuorum::Backup::Inspect;
 use PgQuorum::Backup::Unpack;
 use PgQuorum::Base::Common;
 
 my $CHUNK_BYTES = 128 * 1024;
+
+# A database consists of such blocks.  What follows them is the digest of a snapshot.
+my $BLOCK_BYTES = 512;
 
 # What comes before a segment of etcd's WAL, see src/backup/replay.h
 my $SEGMENT_MAGIC = "PGQWAL\001";
@@ -54,6 +58,17 @@ sub look_at
 	return { %$file, kind => PgQuorum::Backup::Inspect::facts('kind', $file)->{kind} };
 }
 
+# The folder of the WAL, if the file is the database in a data folder of etcd that has one.  The
+# database alone lacks the last writes before a crash.
+sub wal_beside
+{
+	my ($file) = @_;
+	return if $file->{name} eq '-' || $file->{size} % $BLOCK_BYTES != 0;
+	my ($member) = (realpath($file->{name}) // '') =~ m{(.*)/snap/db\z}s or return;
+	my @segments = segments_in("$member/wal");
+	return @segments ? "$member/wal" : ();
+}
+
 # Open a backup of any kind.  Returns its name, handle, size and kind; for the data folder of a
 # stopped etcd those of its database, and the folder of its WAL.
 sub open_file
@@ -64,6 +79,7 @@ sub open_file
 	# a running etcd has locked its database
 	flock($in, LOCK_SH | LOCK_NB) or fail("\"$name\" is in use by a running etcd", 'Use "etcdctl snapshot save".');
 	my $file = look_at($name, $in);
+	$file->{wal} = wal_beside($file) if $file->{kind} eq 'snapshot';
 	if ($file->{kind} eq 'other' && !PgQuorum::Backup::Unpack::is_archive($name, $in))
 	{
 		$file = look_at($name, PgQuorum::Backup::Unpack::decompress($name, $in));
@@ -92,14 +108,21 @@ sub each_chunk
 	return;
 }
 
-# The names of the segments in the folder of etcd's WAL, in their order.  Ends the command if there
-# is none.
-sub wal_names
+# The names of the segments in the folder of etcd's WAL, in their order
+sub segments_in
 {
 	my ($wal) = @_;
 	my $listing;
 	opendir($listing, $wal) or $!{ENOENT} or fail("could not read \"$wal\": $!");
 	my @names = sort grep { /^[0-9a-f]{16}-[0-9a-f]{16}\.wal\z/ } -d $wal ? readdir($listing) : ();
+	return @names;
+}
+
+# The same, but ends the command if there is none.
+sub wal_names
+{
+	my ($wal) = @_;
+	my @names = segments_in($wal);
 	fail("\"$wal\" has no WAL, so the last writes would be missing if etcd has crashed",
 		'If etcd has --wal-dir, make a link to that. To do without these writes, name the file member/snap/db.')
 	  unless @names;

@@ -116,14 +116,21 @@ sub text
 		$SETTINGS);
 }
 
-# Print the script to the standard output.  A file that the shell has made for it becomes private.
+# Make a file private that the shell has opened for the script.  That fails for the file of another
+# user, so it must come before a password is changed.
+sub protect_output
+{
+	return if !-f STDOUT || ((stat(STDOUT))[2] & oct(77)) == 0;
+	chmod(0600, \*STDOUT)
+	  or fail("could not make the script private: $!",
+		'Run "chmod 600" on the file, and repeat this command.');
+	return;
+}
+
+# Print the script to the standard output, after protect_output().
 sub show
 {
 	my ($member, $login) = @_;
-	if (-f STDOUT)
-	{
-		chmod(0600, \*STDOUT) or fail("could not make the script private: $!");
-	}
 	PgQuorum::Base::Files::write_all(\*STDOUT, text($login, read_file($member->file('tls/ca.crt'))))
 	  or fail("could not write to the standard output: $!");
 	say_line(

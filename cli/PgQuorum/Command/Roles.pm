@@ -714,7 +714,11 @@ sub command
 	my ($member, $option, $name) = @_;
 	check_options($option, $name);
 	check_name($name) if defined $name;
-	keep_stdout_for_data() if is_proxy($option->{driver});
+	if (is_proxy($option->{driver}))
+	{
+		keep_stdout_for_data();
+		PgQuorum::Command::ProxyScript::protect_output();
+	}
 	$member->must_run;
 	return list_roles($member) if !defined $name;
 	return drop_role($member, $option, $name) if $option->{drop};

@@ -43,6 +43,7 @@
 #include "member/process/launcher.h"
 #include "member/reports/standing.h"
 #include "member/state/initial.h"
+#include "member/state/quarantine.h"
 #include "member/shmem/shared.h"
 #include "member/state/worker_state.h"
 #include "member/trust/history.h"
@@ -142,11 +143,7 @@ hint_way_out(void)
 {
 	if (worker->stopped_copy != NULL)
 		return errhint("Start the copies of all other members.  Among originals, it joins again as a fresh member.");
-	if (worker->cause == CAUSE_DIVERGED)
-		return errhint("Save its data, if you need its writes.  Then call quorum.rejoin() to join again as a fresh member.");
-	if (setting_auto_rejoin && worker->cause == CAUSE_LOST_STATE)
-		return errhint("It joins again as a fresh member by itself, when its cluster contacts it.  If the cluster is lost, call quorum.new_cluster() to found a new one from this data.");
-	return errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.");
+	return quarantine_errhint(worker->cause);
 }
 
 /*
@@ -172,12 +169,11 @@ identity_quarantine(void)
 		ereport(LOG,
 				(errmsg("member does not take part while %s is off",
 						worker->unsafe_setting),
-				 errhint("Set %s = on, or pg_quorum.allow_fsync_off = on if data may be lost.",
-						 worker->unsafe_setting)));
+				 hint_way_out()));
 	else if (worker->cause == CAUSE_REMOVED)
 		ereport(LOG,
 				(errmsg("this member was removed from the cluster: it neither votes nor appends"),
-				 errhint("To have it back, run \"pg_quorum rejoin\".  For an instance of your own, call quorum.member_add() on a member, and quorum.rejoin() here.")));
+				 hint_way_out()));
 	else if (worker->cause == CAUSE_NOT_REPLACED)
 		ereport(LOG,
 				(errmsg("this instance cannot replace a running member"),

@@ -30,6 +30,7 @@
 #include "member/requests/owner.h"
 #include "member/requests/space_refusal.h"
 #include "member/shmem/open_store.h"
+#include "member/state/quarantine.h"
 #include "member/state/timeouts.h"
 #include "member/shmem/wakeup.h"
 #include "member/volume/sizes.h"
@@ -142,7 +143,7 @@ check_role(SlotKind kind)
 				(errcode(refusal_sqlstate(kind)),
 				 errreason("removed"),
 				 errmsg("this member was removed from the cluster"),
-				 errhint("To have it back, run \"pg_quorum rejoin\".  For an instance of your own, call quorum.member_add() on a member, and quorum.rejoin() here.")));
+				 quarantine_errhint(status.cause)));
 	if (status.cause == CAUSE_NOT_REPLACED)
 		ereport(ERROR,
 				(errcode(refusal_sqlstate(kind)),
@@ -155,7 +156,7 @@ check_role(SlotKind kind)
 					   "diverged" : "quarantined"),
 			 errmsg("member is quarantined"),
 			 errdetail("%s", status.reason),
-			 errhint("Call quorum.rejoin() to join again as a fresh member, or quorum.new_cluster() to found a new cluster from this data.")));
+			 quarantine_errhint(status.cause)));
 }
 
 /*

@@ -258,7 +258,7 @@ recover(Recovery recovery, bool may_lack_writes)
 		case RECOVER_FORCED:
 			ereport(LOG,
 					(errmsg("removing all other members, because pg_quorum.force_new_cluster is on"),
-					 errhint("Turn it off before you add members.")));
+					 errhint("Turn it off and restart before you add members.")));
 			break;
 		case RECOVER_MOVED:
 			ereport(LOG,

@@ -34,8 +34,10 @@
 #include "health/health.h"
 #include "member/courier/detour.h"
 #include "member/membership/new_cluster.h"
+#include "member/membership/powerloss.h"
 #include "member/membership/revision_clock.h"
 #include "member/network/connection.h"
+#include "member/state/quarantine.h"
 #include "member/state/timeouts.h"
 #include "member/state/initial.h"
 #include "member/trust/peer_role.h"
@@ -493,6 +495,24 @@ refuse_with_leader(const char *detail)
 			 errdetail_internal("%s", detail)));
 }
 
+/*
+ * The member would give up its place, and then take no part in its next cluster
+ * either.
+ */
+static void
+refuse_with_unsafe_setting(void)
+{
+	const char *setting = powerloss_unsafe_setting();
+
+	if (setting != NULL && !setting_allow_fsync_off)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("wrong_state"),
+				 errmsg("this member takes part in no cluster while %s is off",
+						setting),
+				 quarantine_errhint(CAUSE_UNSAFE_SETTING)));
+}
+
 PG_FUNCTION_INFO_V1(quorum_rejoin);
 Datum
 quorum_rejoin(PG_FUNCTION_ARGS)
@@ -504,6 +524,7 @@ quorum_rejoin(PG_FUNCTION_ARGS)
 	/* the damage may be where the users are */
 	if (!damage_is_noted() || !superuser())
 		sql_require_admin();
+	refuse_with_unsafe_setting();
 	if (any_cluster)
 		refuse_with_leader("Only a member that is quarantined or has no leader can join another cluster.");
 	member_rejoin(any_cluster);
@@ -528,6 +549,7 @@ quorum_join_cluster(PG_FUNCTION_ARGS)
 	proxy_refuse();
 	sql_require_local_write("join_cluster");
 	sql_require_admin();
+	refuse_with_unsafe_setting();
 	if (!force && (store = member_open_store_if_any()) != NULL)
 	{
 		ruling = health_judge_joining(store, address);
@@ -636,6 +658,7 @@ quorum_new_cluster(PG_FUNCTION_ARGS)
 	proxy_refuse();
 	sql_require_local_write("new_cluster");
 	sql_require_admin();
+	refuse_with_unsafe_setting();
 	refuse_with_leader("Only a member that is quarantined or has no leader can found a new cluster.");
 	refuse_if_damaged();
 	if (!force)
