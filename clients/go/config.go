@@ -46,7 +46,8 @@ type configState struct {
 func (c *Client) Config(ctx context.Context, prefix string, opts ...Option) (*Config, error) {
 	cfg := &configState{}
 	if topic := applyOptions(opts).topic; topic != "" {
-		cfg.confirmation = newLeasedKey(topic+"/"+c.Name, "", confirmationTTL, renewAutomatically)
+		// Under a shared name, one configuration would confirm for another that is behind.
+		cfg.confirmation = newLeasedKey(topic+"/"+c.uniqueName(), "", confirmationTTL, renewAutomatically)
 	}
 	what := itemRequest{Watch: &watchRequest{Key: []byte(prefix), Prefix: true, Latest: true}}
 	if err := cfg.start(ctx, c, what, cfg.applyAnswer, cfg.item.retryLater); err != nil {
@@ -175,10 +176,14 @@ func (cfg *configState) applyEvents(values map[string]string, events []wireEvent
 	for _, event := range events {
 		name := string(event.KV.Key[prefixLength:])
 		isText := utf8.ValidString(name) && utf8.Valid(event.KV.Value)
-		if event.Type != EventDelete && isText {
-			values[name] = string(event.KV.Value)
-		} else {
+		switch {
+		case event.Type == EventDelete:
 			delete(values, name)
+		case isText:
+			values[name] = string(event.KV.Value)
+		default:
+			delete(values, name)
+			cfg.item.client.warn("a key is left out, because its name or value is not UTF-8", "key", string(event.KV.Key))
 		}
 	}
 }

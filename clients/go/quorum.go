@@ -132,7 +132,7 @@ func (c *Client) Close() {
 	}
 }
 
-// uniqueName returns the client's name with a random suffix, to identify one acquisition or registration.
+// uniqueName returns the client's name with a random suffix, for one acquisition, registration or confirmation.
 func (c *Client) uniqueName() string {
 	return c.Name + "#" + rand.Text()[:16]
 }

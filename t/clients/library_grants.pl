@@ -80,7 +80,15 @@ sub configurations
 	grant_only(qw(range confirm delete));
 	sql("SELECT quorum.put('flags/a', 'old'), quorum.delete('seen/', prefix => true)");
 	my @configs = $team->start('config', 'flags/', 'seen');
-	$team->report('has', qr/a=old/, 'a configuration loads', @configs);
+	my @seconds = $team->start('config', 'flags/', 'seen');
+	$team->report('has', qr/a=old/, 'a configuration loads', @configs, @seconds);
+	my $subscribers = "SELECT quorum.count('seen/', prefix => true)";
+	is(sql($subscribers), 2 * @drivers, 'two of one name confirm each for itself');
+	order('end', @seconds);
+	$team->ends('ok', 'one of them closes', @seconds);
+	ok($team->await('fewer confirmations', sub { sql($subscribers) == @drivers }),
+		'and leaves the confirmation of the other');
+
 	my $revision = sql(
 		"SET pg_quorum.commit_mode = immediate;
 		SELECT r FROM quorum.put('flags/a', 'new') r, quorum.compact(quorum.put('other', r))");
@@ -88,6 +96,10 @@ sub configurations
 	my $confirmed =
 	  "SELECT count(*) FROM quorum.range('seen/', prefix => true) WHERE value::bigint >= $revision";
 	ok($team->await('confirmations', sub { sql($confirmed) == @drivers }), 'and confirms');
+	sql(q{SELECT quorum.put('flags/latin'::bytea, '\xe4'), quorum.put('flags/odd\344'::bytea, 'x')}
+	);
+	$team->warns(qr{^(?=.*not UTF-8).*flags/$_}m, "it names the key $_, which it leaves out")
+	  for qw(latin odd);
 	$team->ends(
 		'\w+ 42501',
 		'which allows no other value',

@@ -236,19 +236,34 @@ SH
 	my $one = shell("exec run watch --since $first w/b ./show");
 	sql(<<'SQL');
 SELECT quorum.put('w/a', 'x $y'); SELECT quorum.delete('w/a');
-SELECT quorum.put('w/zero'::bytea, '\x00'::bytea); SELECT quorum.put('w/long', repeat('x', 200000));
 SELECT quorum.put('w/b', 'last'); SELECT quorum.put('w/a', 'fail');
 SQL
 	my $revision = $first;
 	my @events = map { "$_ " . ++$revision . "\n" } 'PUT w/a x $y', 'DELETE w/a unset',
-	  'PUT w/zero unset', 'PUT w/long unset', 'PUT w/b last', 'PUT w/a fail';
+	  'PUT w/b last', 'PUT w/a fail';
 	my $failure = "pg_quorum_run: the command has failed at revision $revision\n";
 	is( outcome($all),
 		'6: ' . join('', @events, $failure),
 		'each change in order, until the command fails');
-	prints($one, qr/\A\Q$events[4]\E\z/, 'a single key');
+	prints($one, qr/\A\Q$events[2]\E\z/, 'a single key');
 	kill('TERM', $one->{pid});
 	like(status($one), qr/\A(?:signal 15|0)\z/, 'SIGTERM ends it');
+
+	my $longest = 128 * 1024 - length("PG_QUORUM_VALUE=\0");
+	for my $case (
+		[ q{'w/long', repeat('x', 1 + } . "$longest)", 'VALUE', 'w/long' ],
+		[ q{'w/zero'::bytea, '\x00'}, 'VALUE', 'w/zero' ],
+		[ q{'w/\000'::bytea, 'x'}, 'KEY', 'w/\x00' ])
+	{
+		my ($arguments, $variable, $key) = @$case;
+		my $before = sql("SELECT quorum.put('w/fits', repeat('x', $longest))") - 1;
+		$revision = sql("SELECT quorum.put($arguments)");
+		sql(q{SELECT quorum.put('w/a', 'fail')});
+		gives(
+			"run watch --prefix --since $before w/ sh -c 'echo \${#PG_QUORUM_VALUE}; ./show >/dev/null'",
+			qr/\A126: $longest\npg_quorum_run: .*'\Q$key\E'.*PG_QUORUM_$variable.*--since $revision\b/s,
+			"it ends at $key, which no variable can hold");
+	}
 	sql('SELECT quorum.compact(quorum.revision())');
 	gives("run watch --since $first w/a ./show", qr/\A69: .*compacted/, 'a gap is an error');
 };
@@ -260,6 +275,11 @@ subtest 'follow' => sub {
 	sql(q{SELECT quorum.put('f/b', '2'); SELECT quorum.delete('f/a')});
 	append_to_file("$folder/go", '');
 	prints($follower, qr/^\{"b": "2"\}\n\z/m, 'and after changes during its run');
+	stop($follower);
+
+	sql(q{SELECT quorum.put('f/latin'::bytea, '\xe4')});
+	$follower = shell('exec pg_quorum_run follow f/ true');
+	prints($follower, qr{warning: 'f/latin' .*not UTF-8}, 'a key that is left out is named');
 	stop($follower);
 
 	script('restart', <<'SH');

@@ -47,7 +47,7 @@ export class Caller implements Sender {
     /** @param retryTimeout for how many milliseconds calls try in an outage */
     constructor(
         readonly connections: Connections,
-        readonly name: string,
+        private readonly name: string,
         readonly retryTimeout: number,
     ) {
         connections.caller = this;
@@ -60,7 +60,7 @@ export class Caller implements Sender {
         return this.calls.size > 0;
     }
 
-    /** Returns the client's name with a random suffix, for one acquisition or registration. */
+    /** Returns the client's name with a random suffix, for one holder, instance or subscriber. */
     uniqueName(): string {
         return `${this.name}#${randomBytes(8).toString('hex')}`;
     }

@@ -5,6 +5,7 @@
 // revision.
 
 import { isUtf8 } from 'node:buffer';
+import { QuorumError } from './errors';
 import { LeasedKey } from './leased-key';
 import type { Poller } from './poller';
 import { type Answer, decode, encode, type WireEvent } from './protocol';
@@ -57,7 +58,7 @@ export class Config {
     private stopListeningToClient = ignore;
 
     private constructor(
-        poller: Poller,
+        private readonly poller: Poller,
         private readonly prefix: string,
     ) {
         const fields = { watch: { key: encode('prefix', prefix), prefix: true, latest: true } };
@@ -76,7 +77,7 @@ export class Config {
         const config = new Config(poller, prefix);
         try {
             await config.watcher.start(signal);
-            if (confirm) await config.startConfirmation(poller, confirm, signal);
+            if (confirm) await config.startConfirmation(confirm, signal);
         } catch (error) {
             void config.close();
             throw error;
@@ -149,16 +150,13 @@ export class Config {
         return Promise.resolve(this.confirmationRemoved);
     }
 
-    private async startConfirmation(
-        poller: Poller,
-        topic: string,
-        signal?: AbortSignal,
-    ): Promise<void> {
-        const { name, closing } = poller.caller;
-        const key = `${topic}/${name}`;
-        this.confirmation = new LeasedKey(poller, key, CONFIRMATION_TTL, 'automatic');
+    private async startConfirmation(topic: string, signal?: AbortSignal): Promise<void> {
+        const { caller } = this.poller;
+        // Under a shared name, one configuration would confirm for another that is behind.
+        const key = `${topic}/${caller.uniqueName()}`;
+        this.confirmation = new LeasedKey(this.poller, key, CONFIRMATION_TTL, 'automatic');
         // This also keeps the configuration alive, as writers count on its confirmation.
-        this.stopListeningToClient = onAbort(closing.signal, () => void this.close());
+        this.stopListeningToClient = onAbort(caller.closing.signal, () => void this.close());
         this.confirmation.put(String(this.currentRevision));
         await this.confirmation.waitUntilWritten(signal);
     }
@@ -174,9 +172,14 @@ export class Config {
         this.pending ??= { replacesAll: false, values: new Map() };
         const prefixLength = Buffer.byteLength(this.prefix);
         const key = textOf(decode(kv.key).subarray(prefixLength));
-        if (key === undefined) return;
         const value = type === 'DELETE' ? undefined : textOf(decode(kv.value));
-        this.pending.values.set(key, value);
+        if (type !== 'DELETE' && (key === undefined || value === undefined)) {
+            const name = JSON.stringify(decode(kv.key).toString());
+            this.poller.caller.warn(
+                new QuorumError(`${name} is left out, because its name or value is not UTF-8`),
+            );
+        }
+        if (key !== undefined) this.pending.values.set(key, value);
     }
 
     /** Makes the collected pages the current state, and confirms its revision. */

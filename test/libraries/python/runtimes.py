@@ -112,12 +112,16 @@ def test_asyncio_goes_on_in_another_loop_and_in_a_child() -> None:
     async def parent():
         async with client, client.lock("l-lock", ttl=HOUR):
             await change("second loop")
+            newest = "SELECT max(value::bigint) FROM quorum.range('l-seen/', prefix => true)"
+            revision = flags.snapshot().revision
+            await asyncio.to_thread(eventually, lambda: sql(newest) == revision)
+            assert count_keys("l-seen/") == 1
             with forked_child(lambda: asyncio.run(change("child"))):
                 pass
             await change("parent")
 
     client = aio.Quorum(timeout=HOUR)
-    flags = asyncio.run(client.config("l/"))
+    flags = asyncio.run(client.config("l/", confirm="l-seen"))
     asyncio.run(parent())
 
 

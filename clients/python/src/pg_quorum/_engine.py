@@ -74,7 +74,7 @@ class Engine(Observable):
         _engines.add(self)
 
     def unique_name(self) -> str:
-        """Return a new name for a holder or an instance of a service.  Any thread."""
+        """Return a new name for a holder, a subscriber or an instance of a service.  Any thread."""
         return f"{self.client_name}#{os.urandom(8).hex()}"
 
     def new_item_id(self) -> int:

@@ -166,10 +166,10 @@ class LeasedKey(LeasedItem):
 
 
 class Confirmation(LeasedKey):
-    """The key that tells quorum.wait_confirmed which revision of a configuration this client has."""
+    """The key that tells quorum.wait_confirmed which revision a configuration has."""
 
-    def __init__(self, engine: Engine, topic: str) -> None:
-        super().__init__(engine, f"{topic}/{engine.client_name}", CONFIRMATION_TTL)
+    def __init__(self, engine: Engine, topic: str, subscriber: str) -> None:
+        super().__init__(engine, f"{topic}/{subscriber}", CONFIRMATION_TTL)
 
     def on_start(self) -> None:
         """Send nothing before the first confirm()."""

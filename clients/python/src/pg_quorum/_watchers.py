@@ -156,26 +156,32 @@ class KeyWatcher(Watcher):
 class ConfigWatcher(KeyWatcher):
     """Keeps `snapshot` up to date with the keys below a prefix.  With a topic, it confirms each snapshot."""
 
-    def __init__(self, engine: Engine, prefix: str, topic: str | None) -> None:
+    def __init__(
+        self, engine: Engine, prefix: str, topic: str | None, subscriber: str | None = None
+    ) -> None:
         # Make a real str of a UserString or a lazy string.
         prefix = to_utf8("key", prefix).decode(errors="surrogateescape")
         super().__init__(engine, prefix, {"prefix": True, "latest": True})
         self.topic = topic
-        self.confirmation = Confirmation(engine, topic) if topic else None
+        # Under a shared name, one configuration would confirm for another that is behind.
+        self.subscriber = subscriber or engine.unique_name()
+        self.confirmation = Confirmation(engine, topic, self.subscriber) if topic else None
         self.snapshot = Snapshot({}, 0)
         self.draft = self.snapshot  # collects the pages, and becomes the snapshot with the last one
         # Where a successor begins.  It is one attribute, because another thread can fork between any two assignments.
         self.checkpoint = self.snapshot, self.position
 
     def copy_for(self, engine: Engine) -> Self:
-        copy = type(self)(engine, self.name, self.topic)
+        # After the end of an event loop, writers would wait for the old key until it expires.
+        subscriber = self.subscriber if engine.pid == self.engine.pid else None
+        copy = type(self)(engine, self.name, self.topic, subscriber)
         copy.checkpoint = self.checkpoint
         copy.snapshot, copy.position = copy.checkpoint
         copy.draft = copy.snapshot
         return copy
 
     def on_view_dropped(self) -> None:
-        """Go on if it confirms.  Its key is shared by all configurations of the client with that topic."""
+        """Go on if it confirms, because writers count on that."""
         if self.confirmation is None:
             super().on_view_dropped()
 
@@ -209,12 +215,15 @@ class ConfigWatcher(KeyWatcher):
         changes = {}
         for event in page.get("events", ()):
             key = _strict_text(event["kv"], "key")
-            if key is None:
-                continue
             is_deleted = event.get("type") == "DELETE"
-            changes[key.removeprefix(self.name)] = (
-                None if is_deleted else _strict_text(event["kv"], "value")
-            )
+            value = None if is_deleted else _strict_text(event["kv"], "value")
+            if not is_deleted and (key is None or value is None):
+                log.warning(
+                    "%r is left out, because its name or value is not UTF-8",
+                    get_text(event["kv"], "key"),
+                )
+            if key is not None:
+                changes[key.removeprefix(self.name)] = value
         return changes
 
     def report_progress(self) -> None:

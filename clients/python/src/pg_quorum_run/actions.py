@@ -9,10 +9,10 @@ from pg_quorum import LockLost, LockTimeout, Quorum
 
 from . import signals, supervision
 from .arguments import PERIOD_FORMATS, Arguments
-from .command import Command
+from .command import Command, fits_variable
 from .guard import Front
 from .job import Job
-from .messages import LOCK_LOST, Failure, say
+from .messages import CANNOT_EXECUTE, LOCK_LOST, Failure, say
 
 
 def _conclude(job: Job) -> int:
@@ -103,6 +103,15 @@ def watch(quorum: Quorum, arguments: Arguments, command: Command, front: Front) 
             "PG_QUORUM_VALUE": event.value,
             "PG_QUORUM_REVISION": str(event.revision),
         }
+        for name, text in variables.items():
+            # Without the variable, the command would take the key or value for empty.
+            if text is not None and not fits_variable(name, text):
+                raise Failure(
+                    f"cannot pass the change of {event.key!r} at revision {event.revision}: "
+                    f"{name} can hold neither a zero byte nor 128 kB\n"
+                    f"Use follow for such keys, or skip this revision with --since {event.revision}.",
+                    CANNOT_EXECUTE,
+                )
         status = _handle(front, command, variables)
         if status is not None:
             return status

@@ -24,6 +24,12 @@ def _is_bare_script(path: str) -> bool:
     return not beginning.startswith(b"#!") and b"\0" not in beginning
 
 
+def fits_variable(name: str, text: str) -> bool:
+    """Return whether a program can get this text in a variable of this name."""
+    entry = f"{name}={text}".encode(errors="surrogateescape")
+    return b"\0" not in entry and len(entry) < MAX_VARIABLE_BYTES
+
+
 class Command:
     """A program with its arguments.  It is looked up at once, so that a wrong one takes no lock and uses up no key."""
 
@@ -42,15 +48,12 @@ class Command:
 
     @staticmethod
     def environment(variables: Mapping[str, str | None]) -> dict[bytes, bytes]:
-        """Return the caller's environment with these variables.  One that is None or cannot be passed is unset."""
+        """Return the caller's environment with these variables.  One that is None is unset."""
         environment = linux.original_environment()
         for name, text in variables.items():
             environment.pop(name.encode(), None)
-            if text is None:
-                continue
-            value = text.encode(errors="surrogateescape")
-            if b"\0" not in value and len(f"{name}=\0") + len(value) <= MAX_VARIABLE_BYTES:
-                environment[name.encode()] = value
+            if text is not None:
+                environment[name.encode()] = text.encode(errors="surrogateescape")
         return environment
 
     @contextmanager
