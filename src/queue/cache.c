@@ -97,7 +97,7 @@ set_version(const CachedQueue *queue, CachedKey *key,
 	key->token = kv->create_revision;
 	key->terms = admission_terms(queue->ignores_capacities,
 								 ADMISSION_ANY_CAPACITY, kv->lease, kv->value);
-	key->kind = queue_key_kind(kv);
+	key->kind = queue_key_kind(queue->prefix, kv);
 }
 
 /* StoreKvVisit: append a key to a CachedQueue */
@@ -393,8 +393,10 @@ cached_queue_is_blocked(const CachedQueue *queue, int64 token,
 	memset(foreign, 0, sizeof(QueueForeignKeys));
 	if (key->kind == QUEUE_KEY_UNLEASED)
 		foreign->unleased = bytes_copy(key->key.data, key->key.len);
-	else
+	else if (key->kind == QUEUE_KEY_MARKER)
 		foreign->marker = bytes_copy(key->key.data, key->key.len);
+	else
+		foreign->nested = bytes_copy(key->key.data, key->key.len);
 	return true;
 }
 

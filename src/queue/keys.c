@@ -34,7 +34,7 @@ queue_key(ProtobufCBinaryData prefix, int64 lease)
 }
 
 QueueKeyKind
-queue_key_kind(const Mvccpb__KeyValue *kv)
+queue_key_kind(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
 {
 	if (kv->lease == 0)
 		return QUEUE_KEY_UNLEASED;
@@ -45,5 +45,10 @@ queue_key_kind(const Mvccpb__KeyValue *kv)
 	 */
 	if (kv->lease < 0 && !store_queue_key_is_of(kv->key, kv->lease))
 		return QUEUE_KEY_MARKER;
+
+	/* a key that is not named after its lease can be an etcd client's place */
+	if (memchr(kv->key.data + prefix.len, '/', kv->key.len - prefix.len) &&
+		store_queue_key_is_of(kv->key, kv->lease))
+		return QUEUE_KEY_NESTED;
 	return QUEUE_KEY_REGULAR;
 }

@@ -21,13 +21,16 @@
 
 /*
  * Any key below the name of a lock is in its queue.  A foreign key is one that
- * no lock call has written.  Those behind it could wait for days, or for ever.
+ * no call for this lock has written.  Those behind it could wait for days, or
+ * for ever.
  */
 typedef enum QueueKeyKind
 {
 	QUEUE_KEY_REGULAR,
 	QUEUE_KEY_UNLEASED,			/* foreign: it has no lease */
-	QUEUE_KEY_MARKER			/* foreign: of once() or confirm() */
+	QUEUE_KEY_MARKER,			/* foreign: of once() or confirm() */
+	QUEUE_KEY_NESTED			/* foreign: of a lock "a/b" in the queue of
+								 * "a" */
 } QueueKeyKind;
 
 /* One foreign key of each kind, for an error message; empty if there is none */
@@ -35,6 +38,7 @@ typedef struct QueueForeignKeys
 {
 	ProtobufCBinaryData unleased;
 	ProtobufCBinaryData marker;
+	ProtobufCBinaryData nested;
 } QueueForeignKeys;
 
 /* The end of the range of keys with this prefix; palloc'd */
@@ -43,7 +47,8 @@ extern ProtobufCBinaryData queue_end(ProtobufCBinaryData prefix);
 /* The key of a lease in the queue with this prefix; palloc'd */
 extern ProtobufCBinaryData queue_key(ProtobufCBinaryData prefix, int64 lease);
 
-/* Classify a key that was found in a queue. */
-extern QueueKeyKind queue_key_kind(const Mvccpb__KeyValue *kv);
+/* Classify a key that was found in the queue with this prefix. */
+extern QueueKeyKind queue_key_kind(ProtobufCBinaryData prefix,
+								   const Mvccpb__KeyValue *kv);
 
 #endif							/* PGQ_QUEUE_KEYS_H */

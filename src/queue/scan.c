@@ -70,7 +70,7 @@ static void
 add_older_key(QueueScan *scan, const Mvccpb__KeyValue *kv)
 {
 	QueueSummary *seen = &scan->seen;
-	QueueKeyKind kind = queue_key_kind(kv);
+	QueueKeyKind kind = queue_key_kind(scan->request.key, kv);
 	QueueTerms	terms = admission_terms(scan->ignores_capacities,
 										scan->capacity, kv->lease, kv->value);
 
@@ -92,6 +92,8 @@ add_older_key(QueueScan *scan, const Mvccpb__KeyValue *kv)
 		save_bytes(scan, &seen->foreign.unleased, kv->key);
 	if (kind == QUEUE_KEY_MARKER && seen->foreign.marker.len == 0)
 		save_bytes(scan, &seen->foreign.marker, kv->key);
+	if (kind == QUEUE_KEY_NESTED && seen->foreign.nested.len == 0)
+		save_bytes(scan, &seen->foreign.nested, kv->key);
 }
 
 /* StoreKvVisit: add a key to the summary */
@@ -102,7 +104,8 @@ visit_key(const Mvccpb__KeyValue *kv, void *arg)
 
 	if (kv->create_revision < scan->token)
 		add_older_key(scan, kv);
-	else if (kv->create_revision == scan->token && !scan->seen.present)
+	else if (kv->create_revision == scan->token && !scan->seen.present &&
+			 queue_key_kind(scan->request.key, kv) != QUEUE_KEY_NESTED)
 		add_own_key(scan, kv);
 	return true;
 }
@@ -116,6 +119,7 @@ reset_summary(QueueSummary *seen)
 	free_bytes(&seen->last);
 	free_bytes(&seen->foreign.unleased);
 	free_bytes(&seen->foreign.marker);
+	free_bytes(&seen->foreign.nested);
 	memset(seen, 0, sizeof(QueueSummary));
 }
 

@@ -15,14 +15,18 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "commands/dbcommands.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #include "settings/prefix.h"
+#include "settings/prefix_catalog.h"
 #include "util/reason.h"
 
 #define MAX_DATABASE_BYTES		(3 * (NAMEDATALEN - 1))
@@ -163,17 +167,70 @@ prefix_append_name(StringInfo text, const char *name)
 	}
 }
 
+/* Do the prefixes overlap because of what stands for the placeholder? */
+static bool
+name_leads_into(const char *own, const char *other)
+{
+	size_t		len = strlen(other);
+
+	return len > strcspn(setting_prefix, "{") && strchr(other, '{') == NULL &&
+		strncmp(own, other, Min(strlen(own), len)) == 0;
+}
+
+/*
+ * A role can connect to most databases, and may be able to create one.  With
+ * "{database}/", the name "billing" would give it the keys of the application
+ * that has "billing/".  The role's own name is not of its choosing.
+ */
+static void
+require_own_keys(const char *own, const char *database)
+{
+	Oid			role = GetAuthenticatedUserId();
+	const char *name = GetUserNameFromId(role, false);
+	ListCell   *cell;
+
+	if (strcmp(name, database) == 0 ||
+		pg_parameter_aclcheck(PREFIX_SETTING, role, ACL_SET) == ACLCHECK_OK)
+		return;
+	foreach(cell, prefix_catalog_list())
+	{
+		const CatalogPrefix *other = lfirst(cell);
+
+		if (OidIsValid(other->role) && other->role != role &&
+			name_leads_into(own, other->prefix))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errreason("prefix_mismatch"),
+					 errmsg("in database \"%s\", role \"%s\" would share keys with role \"%s\"",
+							database, name,
+							GetUserNameFromId(other->role, false)),
+					 errdetail("Its prefix \"%s\" stands for \"%s\" here, and the other role has \"%s\".",
+							   setting_prefix, own, other->prefix),
+					 errhint("Use a database of another name.  If the roles are meant to share keys, run ALTER ROLE %s IN DATABASE %s SET %s = %s as a superuser, and connect again.",
+							 quote_identifier(name), quote_identifier(database),
+							 PREFIX_SETTING, quote_literal_cstr(own))));
+	}
+}
+
 ProtobufCBinaryData
 prefix_own(void)
 {
 	/* a database cannot be renamed while it has sessions */
 	static char database[NAMEDATALEN];
+	static char checked[MAX_PREFIX_BYTES + 1];
+	ProtobufCBinaryData own;
 
 	if (strchr(setting_prefix, '{') == NULL)
 		return bytes_copy(setting_prefix, strlen(setting_prefix));
 	if (database[0] == '\0')
 		strlcpy(database, get_database_name(MyDatabaseId), sizeof(database));
-	return prefix_in_database(setting_prefix, database);
+	own = prefix_in_database(setting_prefix, database);
+	if (strcmp(checked, setting_prefix) != 0 && IsTransactionState())
+	{
+		require_own_keys((const char *) own.data, database);
+		strlcpy(checked, setting_prefix, sizeof(checked));
+	}
+	return own;
 }
 
 ProtobufCBinaryData

@@ -139,6 +139,24 @@ like(etcdctl_as(qw(web get billing/a)), $DENIED, "ALTER ROLE confines it in etcd
 root_sql(q{ALTER ROLE web SET quorum.prefix = '{database}/'});
 like(etcdctl_as(qw(web get billing/a)), $DENIED, 'also to the name of a database');
 like(sql_as('web', q{SELECT quorum.put('a', 'b')}), qr/\A\d+\z/, 'which it can use in SQL');
+must(qw(role biller --prefix billing/));
+root_sql($_) for 'CREATE DATABASE billing', 'CREATE DATABASE web';
+root_sql("\\connect $_\nCREATE EXTENSION pg_quorum") for qw(billing web);
+like(
+	sql_as('web', "\\connect billing\nSELECT quorum.$_"),
+	qr/would share keys with role "biller"/,
+	"but not in a database that is named as another application's prefix: $_"
+) for q{get('a')}, q{delete('', prefix => true)}, q{watch('a')};
+like(
+	command(qw(role reports --prefix postgres/reports/)),
+	qr/\A1: .*shut out "web" in database "postgres"/s,
+	'the command asks before a new prefix has that effect');
+must(qw(role reports --prefix web/reports/));
+like(sql_as('web', "\\connect web\nSELECT quorum.put('a', 'b')"),
+	qr/\A\d+\z/, 'a role keeps the database of its own name');
+root_sql(q{ALTER ROLE web SET quorum.prefix = 'billing/{database}/'});
+like(sql_as('web', q{SELECT quorum.put('a', 'b'), quorum.delete('a')}),
+	qr/\A-?\d+\|1\z/, 'and a prefix that was put below another one');
 root_sql(q{ALTER ROLE web RESET quorum.prefix});
 like(etcdctl_as(qw(web get billing/a)), qr/of-billing/, 'RESET gives all keys back');
 

@@ -37,6 +37,23 @@ $cluster->advance_clock(200);
 $cluster->wait_until('the end of the lease', sub { $cluster->sql(1, 'SELECT count(*) FROM quorum.leases') == 0 });
 like(error_of("SELECT quorum.acquire('over', '$holder')"), qr/was overwritten/, 'nor after that lease has ended');
 
+my $inner = $cluster->sql(1, "SELECT quorum.acquire('a/b', 'inner', ttl => '1h')");
+like(error_of("SELECT quorum.$_"), qr/blocked by the key "a\/b\/\w+", which belongs to another lock/, "$_ names a lock below its name")
+  for "acquire('a', 'outer')", "try_lock('a')", "lock('a', timeout => '1s')";
+like(error_of("SELECT quorum.assert_token('a', $inner)"), qr/is not that of the present holder/, 'whose token does not count for it');
+is($cluster->try_sql(1, "SELECT quorum.renew('a', $inner), quorum.release('a', $inner)"), '|f', 'nor renews or releases it');
+is($cluster->sql(1, "SELECT quorum.release('a/b', $inner), quorum.release('a', $inner)"), 't|f', 'it has kept its holder');
+
+# The clients of etcd do not all name a key after its lease.
+for my $key (qw(odd/17 deep/host/17))
+{
+	my $name = $key =~ s{/.*}{}r;
+	my $id = $cluster->sql(1, "SELECT quorum.lease_grant('1h')");
+	my $held = $cluster->sql(1, "SELECT quorum.put('$key', '', lease => $id)");
+	is($cluster->sql(1, "SELECT quorum.acquire('$name', 'w'), quorum.assert_token('$name', $held)"), "|$held", "$key holds its lock");
+	$cluster->sql(1, "SELECT quorum.lease_revoke($id)");
+}
+
 # Behind a key that has all permits, the deletion of each other key wakes a waiter in vain.
 my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");
 $cluster->sql(1, "SELECT quorum.put('woken/all', '${\ terms(50) }', lease => $lease);"

@@ -302,9 +302,29 @@ unlike(slurp_file("$folder/three"), qr/\\x/, 'without keys');
 my $proxy = start_instance('proxy', "pg_quorum.proxy_for = '" . $cluster->conninfo($leader) . "'");
 $proxy->safe_psql('postgres', 'CREATE ROLE stranger LOGIN; CREATE DATABASE shop');
 sql($proxy, "CREATE EXTENSION pg_quorum; SELECT quorum.put('through', 'proxy')");
+sql($proxy, "SELECT quorum.create_watch('local', 'l/', prefix => true, events => 'PUT')");
+my $rows = 'TABLE quorum.named_watch';
+my $watches = sql($proxy, $rows);
+is(dump_to($proxy, 'watches'), '', 'a proxy with a named watch is dumped');
+like(
+	restore($proxy, 'watches', '--data-only', -U => 'stranger'),
+	qr/permission denied to restore the watch "local"/,
+	'a restore takes the privilege to create it');
+like(
+	error($proxy, 'SET ROLE stranger; SELECT quorum_dump_rows()'),
+	qr/WARNING:  the dump lacks 1 named watch/,
+	'a role that may not see it is told so');
 is(dump_to($proxy, 'proxy', -U => 'stranger'), '', 'any role dumps a proxy');
 is(restore($proxy, 'proxy', '--clean'), '', 'pg_restore --clean works there');
 is(sql($proxy, "SELECT quorum.get('through')"), 'proxy', 'and leaves the keys alone');
+is(sql($proxy, $rows), '', 'that dump has not revealed the watch');
+is(restore($proxy, 'watches', '--clean'), '', "a superuser's dump is restored");
+is(sql($proxy, $rows), $watches, 'with the watch');
+$proxy->stop;
+$proxy->adjust_conf('postgresql.conf', 'pg_quorum.proxy_for', undef);
+$proxy->start;
+is(restore($proxy, 'watches', '--clean'), '', 'also on a server that is no proxy yet');
+is(sql($proxy, $rows), $watches, 'with the watch');
 $proxy->stop;
 
 like(($cluster->sql_error($_, 'DROP EXTENSION pg_quorum'))[1],

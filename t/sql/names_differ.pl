@@ -195,6 +195,14 @@ $cluster->node(4)->start;
 $cluster->sql(4, $cluster->extension);
 $cluster->await_vote(4);
 says(1, 'encoding', 1, qr/but LATIN1 on n4/);
+says(4, 'encoding', 1, qr/but LATIN1 on n4/);
+my $umlaut = q{quorum.acquire(U&'b\00fcro', 'w')};
+like($cluster->sql(1, "SELECT $umlaut"), qr/\A\d+\z/, 'a member with UTF8 takes any name');
+like(
+	($cluster->sql_error(4, "SELECT $umlaut"))[1],
+	qr/22P05: name must be ASCII/,
+	'the other does not grant that lock again');
+like($cluster->sql(4, "SELECT quorum.acquire('office', 'w')"), qr/\A\d+\z/, 'but one in ASCII');
 says(1, 'prefix', 5, qr/not set on n4/);
 causes('encoding', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 causes('prefix', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });

@@ -97,15 +97,17 @@ subtest 'each member' => sub {
 	is(defined_on($_), 'app=app/', "n$_ has lost a watch that n4 has dropped") for 1 .. 4;
 	sql("SELECT quorum.create_watch('failover', 'g')");
 	put('f');
-	hears($listener, [ put('g') ], 'a listener follows a new definition');
+	$listener->settles_at(1);
+	hears($listener, [ 'CANCELED', put('g') ], 'a listener is told, and follows a new definition');
 	$listener = on_member(3, 'failover');
 	sql("SELECT quorum.put('g', 'last'); SELECT quorum.drop_watch('failover'); SELECT quorum.put('g', 'late')");
-	hears($listener, ['last'], 'and hears the events up to a drop on another member');
+	hears($listener, [qw(last CANCELED)], 'and hears the events up to a drop on another member');
 
 	$listener = on_member(3, 'brief');
 	sql("SELECT quorum.create_watch('brief', 'b'); SELECT quorum.put('b', 'between'); SELECT pg_sleep(0.5);
 		SELECT quorum.drop_watch('brief')");
-	hears($listener, ['between'], 'also of a watch that lasts less than a second');
+	hears($listener, [qw(between CANCELED)], 'also of a watch that lasts less than a second');
+	is(($listener->events)[-1]{reason}, 'watch was dropped', 'the notification names the cause');
 };
 
 subtest 'a channel that is taken' => sub {
@@ -212,7 +214,7 @@ subtest 'backups' => sub {
 
 	sql("SELECT quorum.drop_watch('lost'), quorum.drop_watch('changed');
 		SELECT quorum.create_watch('changed', 'new'), quorum.create_watch('later', 'later')");
-	$listener = on_member(2, 'lost');
+	$listener = listener($cluster->conninfo(2), 'SELECT quorum.read_barrier(); LISTEN lost');
 	like(
 		($cluster->sql_error(1, "$import, 'bump', true)"))[1],
 		qr/"changed" keeps its present definition/,
@@ -239,6 +241,9 @@ subtest 'a proxy' => sub {
 	$proxy->restart;
 	my $listener = listener($proxy->connstr('other'), 'LISTEN local');
 	hears($listener, [ put('other') ], 'it outlives a restart');
+	$listener = listener($proxy->connstr('other'), 'LISTEN local');
+	$proxy->safe_psql('other', "SELECT quorum.drop_watch('local')");
+	hears($listener, ['CANCELED'], 'its listener is told of a drop');
 	$proxy->stop;
 
 	sql('CREATE DATABASE other');

@@ -15,6 +15,7 @@
 MODULE_big = store_test
 TESTED = src/store src/storage src/migration/entry_rules.c proto/build \
 	src/settings/bcrypt_cost.c src/settings/prefix.c \
+	src/settings/prefix_catalog.c \
 	$(addprefix src/util/,fault.c pbmem.c progress.c subxact.c)
 
 # The tests wrap these functions, to make them fail and to count their calls.

@@ -457,6 +457,33 @@ SQL
 	return;
 }
 
+# The server refuses a session whose {database} leads into the prefix of another role.
+sub announce_displaced
+{
+	my ($member, $option, $name) = @_;
+	return if has_prefix($member, $name, prefix_of($option));
+	my $wanted = PgQuorum::Member::quote(prefix_of($option));
+	my $places = $member->answer('the prefixes are not known', <<"SQL");
+WITH prefixes AS (
+	SELECT setrole, setdatabase, option_value AS prefix
+	FROM pg_db_role_setting, pg_options_to_table(setconfig)
+	WHERE lower(option_name) = 'quorum.prefix')
+SELECT string_agg(format('"%s" in database "%s"', rolname, datname), ', ' ORDER BY rolname, datname)
+FROM pg_roles r, pg_database d,
+	LATERAL (SELECT prefix FROM prefixes WHERE setrole IN (r.oid, 0) AND setdatabase IN (d.oid, 0)
+		ORDER BY setrole = 0, setdatabase = 0 LIMIT 1) AS p,
+	replace(prefix, '{database}', datname) AS own
+WHERE rolcanlogin AND rolname NOT IN ('$name', datname) AND own <> prefix
+	AND NOT has_parameter_privilege(r.oid, 'quorum.prefix', 'SET')
+	AND length($wanted) >= strpos(prefix, '{')
+	AND (starts_with(own, $wanted) OR starts_with($wanted, own))
+SQL
+	return if $places eq '';
+	plan(   "It will shut out $places, where {database} leads to the same keys. "
+		  . 'To share them, first set that prefix with ALTER ROLE ... IN DATABASE.');
+	return confirm($option);
+}
+
 # An application that runs would lose sight of its keys and locks.
 sub announce_prefix
 {
@@ -517,6 +544,7 @@ sub create_or_change_role
 	plan('Its certificates and their sessions will end.')
 	  if $old && $old->{method} eq 'certificate' && defined $password;
 	announce_neighbours($member, $name, prefix_of($option)) if defined prefix_of($option);
+	announce_displaced($member, $option, $name) if defined prefix_of($option);
 	announce_prefix($member, $option, $name) if $old && defined prefix_of($option);
 
 	my $names = user_names_of($member, $name);

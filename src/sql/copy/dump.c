@@ -12,8 +12,9 @@
  * "pg_dump --inserts" each is a transaction, so the file is collected for the
  * session.
  *
- * The dump of a proxy has one row instead, which marks the restored database
- * (member/process/proxy_mark.c).
+ * The dump of a proxy instead has a row that marks the restored database
+ * (member/process/proxy_mark.c), and then one for each named watch.  Were their
+ * table a configuration table, only its owner could dump the database.
  *
  * Copyright (c) 2026, pg_quorum developers
  *
@@ -25,10 +26,12 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_type_d.h"
 #include "commands/trigger.h"
 #include "executor/spi.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/buffile.h"
 #include "utils/acl.h"
@@ -40,9 +43,13 @@
 #include "declarations/table_privilege.h"
 #include "member/member.h"
 #include "member/process/proxy_mark.h"
+#include "proxy/proxy.h"
+#include "settings/prefix.h"
 #include "settings/settings.h"
 #include "sql/copy/export.h"
 #include "sql/copy/import.h"
+#include "sql/notify/named/changes.h"
+#include "sql/notify/named/table.h"
 #include "sql/sql.h"
 #include "sql/utility/last_copy.h"
 #include "storage/am.h"
@@ -50,9 +57,11 @@
 #include "store/read/meta.h"
 #include "util/bytes.h"
 #include "util/compat.h"
+#include "util/pbmem.h"
 #include "util/reason.h"
 
 #define PROXY_ROW	"proxy"
+#define WATCH_ROW	"watch"		/* before a packed NamedWatch */
 
 #define OMIT_IN_DUMP \
 	"To leave the store out, give pg_dump --exclude-table-data=information_schema.pg_quorum_store."
@@ -65,6 +74,22 @@ may_use_schema(void)
 	return DatumGetBool(DirectFunctionCall2(has_schema_privilege_name,
 											CStringGetTextDatum("quorum"),
 											CStringGetTextDatum("USAGE")));
+}
+
+static bool
+is_of_proxy(void)
+{
+	return setting_is_proxy || proxy_mark_read(true) == MARK_PRESENT;
+}
+
+/* Could the role list or create this watch with that function? */
+static bool
+may_handle_watch(const Quorum__NamedWatch *watch, const char *function)
+{
+	return may_use_schema() && function_is_granted(function, GetUserId()) &&
+		(setting_prefix[0] == '\0' || superuser() ||
+		 prefix_covers_range(proxy_known_prefix(prefix_own()), watch->key,
+							 watch->range_end));
 }
 
 static bool
@@ -159,12 +184,57 @@ begin_dump(void)
 	return run;
 }
 
+static void *
+watch_row(const Quorum__NamedWatch *watch)
+{
+	size_t		len;
+	char	   *packed = pb_pack(&watch->base, &len);
+	ProtobufCBinaryData row = bytes_concat(bytes_of_string(WATCH_ROW), packed,
+										   len);
+
+	return DatumGetPointer(bytes_datum(row.data, row.len));
+}
+
+/* A list of bytea */
+static List *
+rows_of_proxy(void)
+{
+	List	   *rows = list_make1(cstring_to_text(PROXY_ROW));
+	int			hidden = 0;
+	ListCell   *cell;
+
+	foreach(cell, named_table_read(NULL))
+	{
+		if (!named_watch_is_valid(lfirst(cell)))
+			continue;
+		if (may_handle_watch(lfirst(cell), "scan_watches"))
+			rows = lappend(rows, watch_row(lfirst(cell)));
+		else
+			hidden++;
+	}
+	if (hidden > 0)
+		ereport(WARNING,
+				(errmsg_plural("the dump lacks %d named watch of pg_quorum, which this role may not see",
+							   "the dump lacks %d named watches of pg_quorum, which this role may not see",
+							   hidden, hidden),
+				 errhint("Dump as a superuser, or as a role with quorum_reader and without a prefix.")));
+	return rows;
+}
+
+/* At most one of them is set */
+typedef struct Dump
+{
+	ExportRun  *store;
+	List	   *proxy_rows;
+} Dump;
+
 /* quorum_dump_rows() */
 PG_FUNCTION_INFO_V1(quorum_dump_rows);
 Datum
 quorum_dump_rows(PG_FUNCTION_ARGS)
 {
 	FuncCallContext *funcctx;
+	Dump	   *dump;
 	bytea	   *chunk;
 
 	if (SRF_IS_FIRSTCALL())
@@ -173,21 +243,28 @@ quorum_dump_rows(PG_FUNCTION_ARGS)
 
 		funcctx = SRF_FIRSTCALL_INIT();
 		old_context = MemoryContextSwitchTo(funcctx->multi_call_memory_ctx);
-		funcctx->user_fctx = is_whole_cluster() ? begin_dump() : NULL;
+		funcctx->user_fctx = dump = palloc0(sizeof(Dump));
+		if (is_whole_cluster())
+			dump->store = begin_dump();
+		else if (is_of_proxy())
+			dump->proxy_rows = rows_of_proxy();
 		MemoryContextSwitchTo(old_context);
 	}
 	funcctx = SRF_PERCALL_SETUP();
-	if (funcctx->user_fctx == NULL && funcctx->call_cntr == 0 &&
-		(setting_is_proxy || proxy_mark_read(true) == MARK_PRESENT))
-		SRF_RETURN_NEXT(funcctx, CStringGetTextDatum(PROXY_ROW));
-	if (funcctx->user_fctx == NULL)
+	dump = funcctx->user_fctx;
+	if ((int) funcctx->call_cntr < list_length(dump->proxy_rows))
+	{
+		chunk = list_nth(dump->proxy_rows, (int) funcctx->call_cntr);
+		SRF_RETURN_NEXT(funcctx, PointerGetDatum(chunk));
+	}
+	if (dump->store == NULL)
 		SRF_RETURN_DONE(funcctx);
 	if (funcctx->call_cntr == 0)
 		SRF_RETURN_NEXT(funcctx, CStringGetTextDatum(""));
-	chunk = export_next(funcctx->user_fctx);
+	chunk = export_next(dump->store);
 	if (chunk != NULL)
 		SRF_RETURN_NEXT(funcctx, PointerGetDatum(chunk));
-	funcctx->user_fctx = NULL;
+	dump->store = NULL;
 	SRF_RETURN_NEXT_NULL(funcctx);
 }
 
@@ -315,7 +392,7 @@ restore_proxy_row(void)
 	Relation	store;
 	bool		is_in_use = false;
 
-	if (setting_is_proxy || proxy_mark_read(true) == MARK_PRESENT)
+	if (is_of_proxy())
 		return;
 	require_importer();
 	store = last_copy_may_be_here() ? member_open_store_if_any() : NULL;
@@ -331,6 +408,36 @@ restore_proxy_row(void)
 				 errdetail("It keeps its own keys and locks.")));
 	else
 		proxy_mark_write();
+	CommandCounterIncrement();
+}
+
+static bool
+is_text(const char *name)
+{
+	return pg_verifymbstr(name, (int) strlen(name), true);
+}
+
+/* A watch that the database has already stays as it is */
+static void
+restore_watch_row(const char *packed, size_t len)
+{
+	Quorum__NamedWatch *watch = (Quorum__NamedWatch *)
+		pb_unpack(&quorum__named_watch__descriptor, packed, len);
+
+	/* a member would pass it on to another cluster than the proxy's */
+	if (!is_of_proxy())
+		return;
+	if (watch == NULL || !named_watch_is_valid(watch) ||
+		!is_text(watch->channel) || !is_text(watch->created_by))
+		refuse_dump("A named watch is not valid in this database.");
+	if (!may_handle_watch(watch, "create_watch"))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied to restore the watch \"%s\"",
+						watch->channel),
+				 errhint("Restore as a superuser, or as a role that may create it.  " OMIT_IN_RESTORE)));
+	if (named_table_insert(watch) && setting_is_proxy)
+		named_changes_note_row();
 }
 
 /*
@@ -358,6 +465,14 @@ quorum_restore_dump_row(PG_FUNCTION_ARGS)
 		bytes_are(VARDATA_ANY(chunk), VARSIZE_ANY_EXHDR(chunk), PROXY_ROW))
 	{
 		restore_proxy_row();
+		return PointerGetDatum(NULL);
+	}
+	if (chunk != NULL && arrived == NULL &&
+		VARSIZE_ANY_EXHDR(chunk) > strlen(WATCH_ROW) &&
+		memcmp(VARDATA_ANY(chunk), WATCH_ROW, strlen(WATCH_ROW)) == 0)
+	{
+		restore_watch_row(VARDATA_ANY(chunk) + strlen(WATCH_ROW),
+						  VARSIZE_ANY_EXHDR(chunk) - strlen(WATCH_ROW));
 		return PointerGetDatum(NULL);
 	}
 

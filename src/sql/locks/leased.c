@@ -193,7 +193,7 @@ leased_check_token(ProtobufCBinaryData prefix, int64 token, int64 capacity,
 		terms = admission_named_terms(kv->lease, kv->value);
 	else
 	{
-		/* the key belongs to a lock whose name is below this one */
+		/* no lock call has named this key, so its value has no terms */
 		terms = (QueueTerms) {1, 1};
 	}
 	scan.capacity = capacity != 0 ? Min(capacity, terms.capacity) :

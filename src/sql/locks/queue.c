@@ -22,7 +22,9 @@
 #include "sql/leases/give_up.h"
 #include "sql/locks/queue.h"
 #include "member/member.h"
+#include "member/reports/naming.h"
 #include "settings/prefix.h"
+#include "storage/am.h"
 #include "store/leases/admission.h"
 #include "store/read/meta.h"
 #include "util/reason.h"
@@ -32,6 +34,44 @@ queue_arg_prefix(FunctionCallInfo fcinfo, int argno)
 {
 	sql_require_argument(fcinfo, argno, "name");
 	return queue_prefix(sql_arg_key(fcinfo, argno));
+}
+
+static bool
+is_ascii(ProtobufCBinaryData name)
+{
+	for (size_t i = 0; i < name.len; i++)
+	{
+		if (IS_HIGHBIT_SET(name.data[i]))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Members do not convert text, so two with different encodings would each grant
+ * a lock of one name.  Those with UTF8 go on, and those with SQL_ASCII, which
+ * take the bytes of their clients.
+ */
+static void
+require_common_meaning(ProtobufCBinaryData name)
+{
+	NamingDifferences differences;
+
+	if (GetDatabaseEncoding() == PG_UTF8 ||
+		GetDatabaseEncoding() == PG_SQL_ASCII || is_ascii(name) ||
+		!storage_preloaded())
+		return;
+	naming_get_differences(&differences);
+	for (int i = 0; i < differences.count; i++)
+	{
+		if (differences.items[i].kind == NAMING_KIND(ENCODING))
+			ereport(ERROR,
+					(errcode(ERRCODE_UNTRANSLATABLE_CHARACTER),
+					 errmsg("name must be ASCII while the members have different encodings"),
+					 errdetail("On this member, which has %s, it would mean another lock than on others.",
+							   GetDatabaseEncodingName()),
+					 errhint("Use a member with the encoding UTF8, and replace this one by such a member.")));
+	}
 }
 
 ProtobufCBinaryData
@@ -49,6 +89,7 @@ queue_prefix(ProtobufCBinaryData name)
 				 errdetail("The limit is %d bytes.",
 						   STORE_MAX_KEY_BYTES - 17 -
 						   (int) prefix_current().len)));
+	require_common_meaning(name);
 
 	return bytes_concat(name, "/", 1);
 }
@@ -115,6 +156,7 @@ queue_key_for_message(ProtobufCBinaryData key)
  * that waits in a queue always has one, since otherwise its key would remain
  * after a failure.  So this key is not a lock, and waiting for it could last
  * for ever.  A key of once() or confirm() is no lock either, and can last days.
+ * Behind the key of another lock, a caller would take its own for held.
  */
 void
 queue_require_leases(const QueueForeignKeys *foreign, const char *what)
@@ -135,6 +177,14 @@ queue_require_leases(const QueueForeignKeys *foreign, const char *what)
 						what, queue_key_for_message(foreign->marker)),
 				 errdetail("Every key below the name has a place in the queue."),
 				 errhint("Use a name that has no other keys below it.")));
+	if (foreign->nested.len > 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errreason("lock_blocked"),
+				 errmsg("%s is blocked by the key \"%s\", which belongs to another lock",
+						what, queue_key_for_message(foreign->nested)),
+				 errdetail("Every key below the name has a place in the queue."),
+				 errhint("Use names that do not lie below one another, such as \"a/all\" and \"a/b\".")));
 }
 
 Mvccpb__KeyValue *
@@ -180,13 +230,21 @@ queue_known_token(ProtobufCBinaryData key)
 	return kv != NULL ? kv->create_revision : 0;
 }
 
-/* StoreKvVisit: copy the key if it has the create revision of *arg */
+typedef struct TokenSearch
+{
+	ProtobufCBinaryData prefix;
+	Mvccpb__KeyValue *found;	/* has the token from the start */
+} TokenSearch;
+
+/* StoreKvVisit: copy the key if it is the one that a TokenSearch wants */
 static bool
 take_token(const Mvccpb__KeyValue *kv, void *arg)
 {
-	Mvccpb__KeyValue *found = arg;
+	const TokenSearch *search = arg;
+	Mvccpb__KeyValue *found = search->found;
 
-	if (kv->create_revision != found->create_revision)
+	if (kv->create_revision != found->create_revision ||
+		queue_key_kind(search->prefix, kv) == QUEUE_KEY_NESTED)
 		return true;
 	*found = *kv;
 	found->key = bytes_copy(kv->key.data, kv->key.len);
@@ -199,6 +257,7 @@ queue_find_token(ProtobufCBinaryData prefix, int64 token)
 {
 	Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
 	Mvccpb__KeyValue *found = palloc0(sizeof(Mvccpb__KeyValue));
+	TokenSearch search = {prefix, found};
 	Relation	store = sql_begin_read(true);
 	StoreRangeInfo info = {0};
 	StoreError	error;
@@ -210,7 +269,7 @@ queue_find_token(ProtobufCBinaryData prefix, int64 token)
 	{
 		found->key.len = 0;
 		error = store_range(store, sql_caller(store), &request, false,
-							take_token, found, &info);
+							take_token, &search, &info);
 	} while (error == STORE_COMPACTED);
 	sql_end_read(store);
 	sql_check(error, &info);

@@ -49,6 +49,7 @@ struct Listener
 	int64		older;
 
 	WatchSpec  *spec;			/* that it follows or is denied, or NULL */
+	bool		is_named;		/* else that is of another session's watch */
 	SessionWatch *watch;		/* or NULL */
 };
 
@@ -65,11 +66,12 @@ listener_is_needed(const char *channel)
 
 /* NULL if the channel has none */
 static WatchSpec *
-find_definition(const char *channel)
+find_definition(const char *channel, bool *is_named)
 {
 	NamedWatch *named = named_find(channel);
 	PlacedWatch *other;
 
+	*is_named = named != NULL;
 	if (named != NULL)
 		return &named->spec;
 	if (!session_may_have_channel(channel))
@@ -163,7 +165,7 @@ listener_create(const char *channel)
 {
 	Listener   *listener = MemoryContextAllocZero(TopTransactionContext,
 												  sizeof(Listener));
-	WatchSpec  *spec = find_definition(channel);
+	WatchSpec  *spec = find_definition(channel, &listener->is_named);
 
 	strlcpy(listener->channel, channel, NAMEDATALEN);
 	listener->role = GetUserId();
@@ -238,12 +240,13 @@ begin_watch(Listener *listener, int64 told_revision)
 	spec.told_revision = told_revision;
 	spec.history = (WatchHistory) {0};
 	listener->watch = send_add(listener->channel, &spec, &order);
+	listener->watch->is_named = listener->is_named;
 }
 
 void
 listener_look_again(Listener *listener, int64 changed_at)
 {
-	WatchSpec  *spec = find_definition(listener->channel);
+	WatchSpec  *spec = find_definition(listener->channel, &listener->is_named);
 	bool		is_same = is_same_definition(listener->spec, spec);
 	bool		is_denied = spec != NULL && !may_listen(listener, spec);
 

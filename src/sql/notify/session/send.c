@@ -41,6 +41,9 @@
 /* For so long they can hold up a ReadyForQuery; the rest follows it */
 #define BEFORE_READY_MS			100
 
+#define PAYLOAD_DROPPED \
+	"{\"type\": \"CANCELED\", \"reason\": \"watch was dropped\"}"
+
 typedef struct Sender
 {
 	const SendHooks *hooks;		/* NULL while the session has no channel */
@@ -122,9 +125,12 @@ send_remove_faded(const char *channel)
 		SessionWatch *watch = list_nth(sender.fading, i);
 		StorePosition next = reader_position(&reader, &watch->watch);
 
-		if (channel != NULL ? strcmp(watch->channel, channel) == 0 :
-			next.revision > watch->last_revision && watch->unsent == 0)
-			send_remove(watch);
+		if (channel != NULL ? strcmp(watch->channel, channel) != 0 :
+			next.revision <= watch->last_revision || watch->unsent != 0)
+			continue;
+		if (channel == NULL && watch->is_named)
+			send_notice(watch->channel, PAYLOAD_DROPPED);
+		send_remove(watch);
 	}
 }
 
