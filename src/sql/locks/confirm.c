@@ -31,6 +31,9 @@
 #define CONFIRM_TTL				30	/* s */
 #define WAIT_DEFAULT_MS			10000
 
+/* A library keeps subscribers of one name apart with "#" and a random id */
+#define ID_LENGTH				16
+
 /* The revision in the value of a subscriber's key; 0 if it is none */
 static int64
 confirmed_revision(const ProtobufCBinaryData *value)
@@ -121,6 +124,18 @@ typedef struct LateScan
 	bool		subscribed;		/* there was any subscriber */
 } LateScan;
 
+static size_t
+length_without_id(ProtobufCBinaryData name)
+{
+	size_t		len = name.len;
+
+	while (len > 0 && isalnum(name.data[len - 1]))
+		len--;
+	if (len > 1 && name.len - len == ID_LENGTH && name.data[len - 1] == '#')
+		return len - 1;
+	return name.len;
+}
+
 static bool
 visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 {
@@ -138,6 +153,7 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 		return false;
 	name.data = kv->key.data + scan->prefix_len;
 	name.len = kv->key.len - scan->prefix_len;
+	name.len = length_without_id(name);
 	value = sql_bytes_datum(&name, SQL_TEXT);
 	sql_sink_row(scan->sink, &value, &isnull);
 	return true;
