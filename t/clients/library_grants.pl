@@ -85,8 +85,9 @@ sub configurations
 	my $subscribers = "SELECT quorum.count('seen/', prefix => true)";
 	is(sql($subscribers), 2 * @drivers, 'two of one name confirm each for itself');
 	my $late = "quorum.wait_confirmed('seen', quorum.revision() + 1, '0') AS name";
-	is(sql("SELECT count(*) FROM $late WHERE name NOT LIKE '%#%'"),
-		2 * @drivers, 'and writers get the names of their clients');
+	is( sql("SELECT count(*) FROM $late WHERE name NOT LIKE '%#%'"),
+		2 * @drivers,
+		'and writers get the names of their clients');
 	order('end', @seconds);
 	$team->ends('ok', 'one of them closes', @seconds);
 	ok($team->await('fewer confirmations', sub { sql($subscribers) == @drivers }),
