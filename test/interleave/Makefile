@@ -21,8 +21,8 @@ sessions = member/leases/session_keeper member/leases/session_lease
 
 # What that code calls only on paths that no scenario takes
 UNREACHED = dsa_allocate_extended dsa_free dsa_get_address member_open_store peers_find \
-	peers_queue_forward peers_queue_receipt_request relation_close sizes_get space_refusal_report \
-	store_generation store_read_deferred store_read_meta
+	peers_queue_forward peers_queue_receipt_request quarantine_errhint relation_close sizes_get \
+	space_refusal_report store_generation store_read_deferred store_read_meta
 
 # The same for the watches, and the functions that may return 0 there and do nothing
 $(BUILD)/watches: UNREACHED = AbortCurrentTransaction CommitTransactionCommand GetUserNameFromId \
