@@ -67,6 +67,7 @@ require_common_meaning(ProtobufCBinaryData name)
 		if (differences.items[i].kind == NAMING_KIND(ENCODING))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNTRANSLATABLE_CHARACTER),
+					 errreason("invalid_argument"),
 					 errmsg("name must be ASCII while the members have different encodings"),
 					 errdetail("On this member, which has %s, it would mean another lock than on others.",
 							   GetDatabaseEncodingName()),
