@@ -138,12 +138,17 @@ $cluster->close_session($victim);
 is(exists_key('kept'), 1, 'a lease of another instance lives on');
 $cluster->wait_until('return of the member', sub { defined $cluster->try_sql($one, "SELECT quorum.get('kept')") });
 
-# kill -9 of the postmaster.
+# kill -9 of the postmaster.  A backend that noticed it before the worker could revoke its lease.
 $from = time();
 ($victim) = holder($one, 'postmaster', '600s');
+$cluster->send_to($victim, "SELECT 'pid=' || pg_backend_pid();");
+$cluster->hear($victim, qr/pid=\d+\n/);
+($pid) = $victim->{out} =~ /pid=(\d+)/;
 $worker = $cluster->worker_pid($one, 'pg_quorum raft');
+$cluster->stop_asleep($one, $pid);
 $cluster->kill_postmaster($one);
 $cluster->wait_until('the end of its worker', sub { (eval { slurp_file("/proc/$worker/stat") } // '') !~ /\) [^Z] / });
+kill('KILL', $pid);
 live_for(250, $kept_id) for 1 .. 2;
 
 # The last two seconds pass by themselves.
