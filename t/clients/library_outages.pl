@@ -48,22 +48,27 @@ my @listeners = map { IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 
 my @silent = map { url('app', $_->sockport) } @listeners;
 my $member = url('app', $cluster->port(1));
 
-my $team = Fleet::Team->new($cluster, \@drivers, 'members', $silent[0], $member);
-$team->ends('ok', 'a new client gets past a silent server', $team->start('once', 'WORKER'));
-has_given_up_no_login($team);
-$team->stop;
+# Together, a driver that starts slowly would give the logins of the others time to expire.
+for my $driver (@drivers)
+{
+	my $team = Fleet::Team->new($cluster, [$driver], 'members', $silent[0], $member);
+	$team->ends('ok', 'a new client gets past a silent server', $team->start('once', 'WORKER'));
+	has_given_up_no_login($team);
+	$team->stop;
 
-$team = Fleet::Team->new($cluster, \@drivers, 'members', @silent);
-$team->ends(
-	'failed ?\S*',
-	'the timeouts of a lock and of a client end their calls',
-	$team->start('lock', 'WORKER', 1, LONG, 1),
-	$team->start('probe', 'WORKER', 1, @silent));
-has_given_up_no_login($team);
-$team->stop;
+	$team = Fleet::Team->new($cluster, [$driver], 'members', @silent);
+	$team->ends(
+		'failed ?\S*',
+		'the timeouts of a lock and of a client end their calls',
+		$team->start('lock', 'WORKER', 1, LONG, 1),
+		$team->start('probe', 'WORKER', 1, @silent));
+	has_given_up_no_login($team);
+	$team->stop;
+}
 
 $cluster->sql(1, 'ALTER ROLE app CONNECTION LIMIT 0');
-$team = Fleet::Team->new($cluster, \@drivers, 'members', url('reader', $cluster->port(1)), $member);
+my $team =
+  Fleet::Team->new($cluster, \@drivers, 'members', url('reader', $cluster->port(1)), $member);
 my @waiters = $team->start('lock', 'WORKER', 1, LONG);
 my @registrations = $team->start('register', 'web', 'WORKER', LONG);
 $team->warns(qr/read-only transaction/, 'a read-only server is an outage');
