@@ -134,6 +134,11 @@ for my $where (sort keys %conninfo)
 	like(answer($sessions[1], "BEGIN; CREATE TEMP TABLE p (id int PRIMARY KEY) ON COMMIT DELETE ROWS;
 		CREATE TEMP TABLE c (id int REFERENCES p); SELECT quorum.put('$where/4', 'x'); COMMIT;"),
 		qr/unsupported ON COMMIT/, 'nor one whose ON COMMIT action fails');
+	is(answer($sessions[1], "BEGIN; CREATE TEMP TABLE gone (x text) ON COMMIT DROP;
+		CREATE TEMP TABLE emptied (x text) ON COMMIT DELETE ROWS; INSERT INTO emptied VALUES ('x');
+		DO 'BEGIN PERFORM quorum.put(''temp'', ''$where''); END'; COMMIT;
+		SELECT to_regclass('gone') IS NULL, (SELECT count(*) FROM emptied), quorum.get('temp');"),
+		"t|0|$where", 'ON COMMIT actions that work do so beside a write');
 	is($cluster->sql(1, "SELECT string_agg(key, ' ') FROM quorum.range('$where/', prefix => true)"), "$where/1", 'the keys are those of the first');
 	answer($sessions[0], "BEGIN; SELECT quorum.txn(ARRAY[quorum.if_value('$where/1', '=', 'off')], '{}'); INSERT INTO doctor VALUES (3, true);");
 	$cluster->sql(2, "SELECT quorum.put('$where/1', 'on')");

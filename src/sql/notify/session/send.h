@@ -35,7 +35,7 @@ struct SessionWatch
 	int			prefix_len;
 	WatchPayload payload;
 	int64		last_revision;	/* see send_fade() */
-	bool		is_named;		/* if so, its client is told when it has faded */
+	bool		is_named;		/* its client is told when it has faded */
 
 	/* With WATCH_PAYLOAD_REVISION */
 	int64		unsent;			/* revision of its last event, or 0 */
