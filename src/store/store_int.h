@@ -63,7 +63,7 @@ struct Store
 	List	   *login_edits;	/* policy.c */
 	List	   *watch_edits;	/* named_watches.c */
 	LeaseEdits *lease_edits;	/* leases.c */
-	List	   *import_edits;	/* portions of a copy (import.c) */
+	List	   *import_edits;	/* portions of a copy (portions.c) */
 	int64		index_from;		/* older versions get no index item */
 	struct AuthState *auth;		/* auth.c */
 	int			nchanges;		/* made by the batch, written or not */

@@ -27,7 +27,7 @@
 #include "utils/memutils.h"
 
 #include "store/auth/auth.h"
-#include "store/copy/import.h"
+#include "store/copy/portions.h"
 #include "store/policy_apply.h"
 #include "store/mvcc/changes.h"
 #include "store/mvcc/values.h"
@@ -163,7 +163,7 @@ store_write(Store *store, bool finish)
 		}
 		policy_write(store, &slice);
 		named_watches_write(store, &slice);
-		import_write(store, &slice);
+		portions_write(store, &slice);
 		auth_write(store, AUTH_ROLES, &slice);
 	}
 	lease_write_attachments(&slice);

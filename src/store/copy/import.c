@@ -35,7 +35,7 @@
  *
  * A copy of etcd's data directory can have requests: the writes that etcd's WAL
  * has and its database lacks.  The trailer applies them on top of the copy, so
- * they become visible with it.
+ * they become visible with it (import_requests.c).
  *
  * An import of "keys only" leaves out all else of the copy, and its keys with a
  * lease.  The store keeps its own of these (carry.c).
@@ -64,7 +64,6 @@
 
 #include "utils/memutils.h"
 
-#include "storage/damage.h"
 #include "util/fault.h"
 #include "store/upkeep/alarms.h"
 #include "store/auth/application.h"
@@ -72,7 +71,9 @@
 #include "store/copy/carry.h"
 #include "store/copy/copy.h"
 #include "store/copy/import.h"
+#include "store/copy/import_requests.h"
 #include "store/copy/key_sets.h"
+#include "store/copy/portions.h"
 #include "store/provenance/recorder.h"
 #include "store/stage.h"
 #include "store/upkeep/index.h"
@@ -86,31 +87,11 @@
  */
 #define BUMP_REVISIONS		INT64CONST(1000000000)
 
-/*
- * The highest revision that the store may have after an import.  It must not
- * reach the greatest number.  A caller may choose only a much lower one, so
- * that billions of later imports can still raise the revisions.
- */
-#define MAX_REVISION		(PG_INT64_MAX / 2)
-#define MAX_CHOSEN_REVISION	(PG_INT64_MAX / 4)
-
 /* Maximum size of a portion, which is an item of the tree */
 #define IMPORT_MAX_PORTION_BYTES ((size_t) 64 * 1024 * 1024)
 
-/* Number of portions that one call of import_collect_garbage() removes */
-#define GARBAGE_PORTIONS	8
-
 /* Call view_poll() once for this many keys */
 #define POLL_KEYS			256
-
-/* A portion that the batch has not written yet */
-typedef struct PortionEdit
-{
-	uint64		copy;
-	uint64		number;
-	char	   *data;
-	uint32		len;
-} PortionEdit;
 
 StoreError
 validate_import(const Quorum__ImportRequest *request)
@@ -127,25 +108,9 @@ validate_import(const Quorum__ImportRequest *request)
 }
 
 /* ----------------------------------------------------------------
- *	Portions
+ *	The state of an import
  * ----------------------------------------------------------------
  */
-
-static void
-keep_portion(Store *store, uint64 number, const void *data, uint32 len)
-{
-	MemoryContext old_context = MemoryContextSwitchTo(store->edit_context);
-	PortionEdit *edit = palloc(sizeof(PortionEdit));
-
-	edit->copy = store->meta->import->copy;
-	edit->number = number;
-	edit->len = len;
-	edit->data = MemoryContextAllocHuge(store->edit_context, edit->len);
-	memcpy(edit->data, data, len);
-	store->import_edits = lappend(store->import_edits, edit);
-	MemoryContextSwitchTo(old_context);
-	store->nchanges++;
-}
 
 /*
  * Keep a chunk without its keys.  The last key so far stays, without its value,
@@ -167,70 +132,7 @@ keep_without_keys(Store *store, const Quorum__CopyChunk *chunk,
 	rest.keys = &keys;
 	rest.n_keys = state->last_len > 0 ? 1 : 0;
 	bytes = copy_pack(&rest, &len);
-	keep_portion(store, chunk->number, bytes, len);
-}
-
-static int
-edit_cmp(const ListCell *a, const ListCell *b)
-{
-	const PortionEdit *x = lfirst(a);
-	const PortionEdit *y = lfirst(b);
-
-	if (x->copy != y->copy)
-		return x->copy < y->copy ? -1 : 1;
-	return x->number < y->number ? -1 : x->number > y->number;
-}
-
-/*
- * import_write
- *		Write the portions of the batch.  The caller resets the edit context.
- */
-void
-import_write(Store *store, ChangeSlice *slice)
-{
-	ListCell   *cell;
-
-	list_sort(store->import_edits, edit_cmp);
-	foreach(cell, store->import_edits)
-	{
-		const PortionEdit *edit = lfirst(cell);
-		TreeChange *change = next_change(slice);
-
-		number_tree_key(&change->key, SPACE_IMPORT, edit->copy, edit->number);
-		change->remove = false;
-		change->value = edit->data;
-		change->value_len = edit->len;
-	}
-	store->import_edits = NIL;
-}
-
-/* Read a portion of the current import into the current memory context */
-static Quorum__CopyChunk *
-read_portion(Store *store, uint64 number)
-{
-	uint64		copy = store->meta->import->copy;
-	Quorum__CopyChunk *chunk;
-	TreeKey		tree_key;
-	TreeItem	item;
-	ListCell   *cell;
-
-	foreach(cell, store->import_edits)
-	{
-		const PortionEdit *edit = lfirst(cell);
-
-		if (edit->copy == copy && edit->number == number)
-			return copy_unpack(edit->data, edit->len);
-	}
-
-	number_tree_key(&tree_key, SPACE_IMPORT, copy, number);
-	if (!tree_lookup(store->view.tree, TREE_MAIN, &tree_key, true, &item) ||
-		tree_key_compare(&item.key, &tree_key) != 0 ||
-		(chunk = copy_unpack(item.value, item.value_len)) == NULL)
-		ereport(ERROR,
-				(errdamage(NULL),
-				 errmsg("portion %llu of an import is missing or damaged",
-						(unsigned long long) number)));
-	return chunk;
+	portion_keep(store, chunk->number, bytes, len);
 }
 
 static void
@@ -293,7 +195,7 @@ load_state(Store *store, CopyState *state)
 	state->history = import->history;
 	state->compacted_revision = import->compacted_revision;
 	if (import->next > 0)
-		copy_note_keys(state, read_portion(store, import->next - 1));
+		copy_note_keys(state, portion_read(store, import->next - 1));
 }
 
 static void
@@ -367,7 +269,7 @@ copy_has_lease(Store *store, int64 id)
 
 		for (uint64 number = 0; n < count; number++)
 		{
-			Quorum__CopyChunk *chunk = read_portion(store, number);
+			Quorum__CopyChunk *chunk = portion_read(store, number);
 
 			for (size_t i = 0; i < chunk->n_leases && n < count; i++)
 				ids[n++] = chunk->leases[i]->id;
@@ -625,7 +527,7 @@ put_portions(Store *store, int64 shift, const List *kept)
 
 	for (number = 0; number < store->meta->import->next; number++)
 	{
-		const Quorum__CopyChunk *chunk = read_portion(store, number);
+		const Quorum__CopyChunk *chunk = portion_read(store, number);
 
 		for (i = 0; i < chunk->n_auth; i++)
 			put_auth(store, chunk->auth[i], kept);
@@ -671,121 +573,6 @@ use_set(Store *store)
 	FAULT_POINT("import_switch");
 }
 
-/* Raise a revision that a request names.  0 and less name none. */
-static void
-raise_revision(int64_t *revision, int64 shift)
-{
-	if (*revision > 0 && *revision <= MAX_REVISION)
-		*revision += shift;
-}
-
-/*
- * Raise the revisions in a transaction.  Nobody gets the previous values of its
- * puts, for which earlier releases of etcd ask no permission.
- */
-static void
-adapt_txn(Etcdserverpb__TxnRequest *txn, int64 shift)
-{
-	for (size_t i = 0; i < txn->n_compare; i++)
-	{
-		Etcdserverpb__Compare *compare = txn->compare[i];
-
-		if (compare->target_union_case ==
-			ETCDSERVERPB__COMPARE__TARGET_UNION_CREATE_REVISION)
-			raise_revision(&compare->create_revision, shift);
-		else if (compare->target_union_case ==
-				 ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION)
-			raise_revision(&compare->mod_revision, shift);
-	}
-	for (size_t i = 0; i < txn_count_ops(txn); i++)
-	{
-		const Etcdserverpb__RequestOp *op = txn_nth_op(txn, i);
-
-		if (op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE)
-			raise_revision(&op->request_range->revision, shift);
-		else if (op->request_case ==
-				 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
-			op->request_put->prev_kv = false;
-		else if (op->request_case ==
-				 ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN)
-			adapt_txn(op->request_txn, shift);
-	}
-}
-
-/*
- * Apply a request of the copy, whose users have this auth revision here.  What
- * etcd's WAL cannot have is skipped, as a copy can contain anything.
- */
-static void
-apply_request(Store *store, ProtobufCBinaryData packed, uint64 auth_revision)
-{
-	Quorum__Command *command = (Quorum__Command *)
-		pb_unpack_known(&quorum__command__descriptor, packed.data, packed.len);
-	int64		shift = store->meta->import->shift;
-	uint64		before = store->meta->auth_revision;
-
-	if (command == NULL)
-		return;
-	switch (command->op_case)
-	{
-		case QUORUM__COMMAND__OP_TXN:
-			adapt_txn(command->txn, shift);
-			break;
-		case QUORUM__COMMAND__OP_COMPACTION:
-			raise_revision(&command->compaction->revision, shift);
-			break;
-		case QUORUM__COMMAND__OP_PUT:
-		case QUORUM__COMMAND__OP_DELETE_RANGE:
-		case QUORUM__COMMAND__OP_LEASE_GRANT:
-		case QUORUM__COMMAND__OP_LEASE_REVOKE:
-			break;
-		default:
-			if (command->op_case < QUORUM__COMMAND__OP_AUTH_ENABLE ||
-				command->op_case > QUORUM__COMMAND__OP_AUTH_ROLE_REVOKE_PERMISSION)
-				return;
-			break;
-	}
-	if (command->auth_revision != 0)
-		command->auth_revision += auth_revision - 1;
-	/* etcd also counts the grant of a permission that the role has already */
-	if (store_apply_next(store, command) == STORE_OK &&
-		command->op_case == QUORUM__COMMAND__OP_AUTH_ROLE_GRANT_PERMISSION &&
-		store->meta->auth_revision == before)
-		auth_revise(store);
-}
-
-/* Apply the requests of the copy, which is in the store now */
-static void
-apply_requests(Store *store)
-{
-	MemoryContext context = AllocSetContextCreate(store->scratch,
-												  "quorum import",
-												  ALLOCSET_DEFAULT_SIZES);
-	MemoryContext old_context = MemoryContextSwitchTo(context);
-	uint64		auth_revision = store->meta->auth_revision;
-	bool		is_closed = store->meta->is_closed;
-
-	/* only etcd's own authentication has decided on these requests */
-	store->meta->is_closed = false;
-	for (uint64 number = 1; number < store->meta->import->next; number++)
-	{
-		const Quorum__CopyChunk *chunk = read_portion(store, number);
-
-		if (chunk->n_keys > 0)
-			break;
-		for (size_t i = 0; i < chunk->n_requests; i++)
-		{
-			apply_request(store, chunk->requests[i], auth_revision);
-			view_poll(&store->view);
-		}
-		MemoryContextReset(context);
-	}
-	store->meta->is_closed = is_closed;
-	MemoryContextSwitchTo(old_context);
-	MemoryContextDelete(context);
-	FAULT_POINT("import_requests");
-}
-
 /* Take the times and authors from the copy, which gets this revision */
 static void
 put_provenance(Store *store, int64 revision)
@@ -800,7 +587,7 @@ put_provenance(Store *store, int64 revision)
 	recorder_begin_import(store, shift == 0 && !import->keys_only);
 	for (uint64 number = 1; number < import->next; number++)
 	{
-		const Quorum__CopyChunk *chunk = read_portion(store, number);
+		const Quorum__CopyChunk *chunk = portion_read(store, number);
 
 		if (chunk->n_keys > 0)
 			break;
@@ -887,7 +674,7 @@ switch_over(Store *store, const Quorum__ImportRequest *request, int64 last_sub)
 		carry_leased_keys(store, former_set);
 	}
 	else if (has_set && import->history)
-		apply_requests(store);
+		import_apply_requests(store);
 	if (!import->history || import->keys_only || revision != import->revision)
 		meta->compacted_revision = store->view.latest;
 	forget_import(store);
@@ -975,7 +762,7 @@ apply_import(Store *store, const Quorum__ImportRequest *request)
 
 	save_state(store, &state);
 	if (import->key_set == 0)
-		keep_portion(store, request->number, request->items.data,
+		portion_keep(store, request->number, request->items.data,
 					 (uint32) request->items.len);
 	else
 	{
@@ -983,44 +770,6 @@ apply_import(Store *store, const Quorum__ImportRequest *request)
 		write_keys(store, chunk);
 	}
 	return STORE_OK;
-}
-
-/* Remove some portions of imports that have ended; false if there is none */
-static bool
-remove_portions(Store *store, Relation tree)
-{
-	TreeChange	removals[GARBAGE_PORTIONS];
-	TreeScan   *scan;
-	TreeKey		seek_key;
-	TreeItem	item;
-	int			n = 0;
-
-	scan = tree_scan_begin(tree, TREE_MAIN);
-	number_tree_key(&seek_key, SPACE_IMPORT, 0, 0);
-	tree_seek(scan, &seek_key);
-	while (n < GARBAGE_PORTIONS && tree_next(scan, &item) &&
-		   item.key.space == SPACE_IMPORT)
-	{
-		if (store->meta->import != NULL &&
-			item.key.major == store->meta->import->copy)
-		{
-			number_tree_key(&seek_key, SPACE_IMPORT, item.key.major + 1, 0);
-			if (seek_key.major == 0)
-				break;
-			tree_seek(scan, &seek_key);
-			continue;
-		}
-		memset(&removals[n], 0, sizeof(TreeChange));
-		number_tree_key(&removals[n].key, SPACE_IMPORT, item.key.major,
-						item.key.minor);
-		removals[n].remove = true;
-		n++;
-	}
-	tree_scan_end(scan);
-
-	if (n > 0)
-		tree_apply(tree, TREE_MAIN, removals, n, NULL, 0);
-	return n > 0;
 }
 
 /*
@@ -1032,7 +781,7 @@ remove_portions(Store *store, Relation tree)
 bool
 import_collect_garbage(Store *store, Relation tree, int max_items)
 {
-	store->import_garbage = remove_portions(store, tree) ||
+	store->import_garbage = portions_remove_ended(store, tree) ||
 		key_sets_collect_garbage(store, tree, max_items);
 	return store->import_garbage;
 }
