@@ -183,6 +183,11 @@ ALTER TABLE all_keys ATTACH PARTITION quorum.keys DEFAULT;
 SQL
 sql($n2, <<'SQL');
 CREATE VIEW progress AS TABLE quorum.watch_progress;
+SELECT quorum.create_watch('orders', 'orders/', prefix => true);
+CREATE PUBLICATION everything FOR ALL TABLES;
+ALTER ROLE app SET work_mem = '5MB';
+CREATE ROLE reporter;
+ALTER ROLE reporter SET quorum.prefix = 'reports/';
 CREATE DATABASE "other one";
 \connect "other one"
 CREATE EXTENSION pg_quorum;
@@ -442,13 +447,27 @@ is_deeply(
 	[ sort(remedies_of($n1)) ],
 	[ map { "pg_quorum psql -c '$_'" } @statements ],
 	'it has the grants, a prefix and what binds the table');
+my @elsewhere = remedies_of($n2);
+like(
+	pop(@elsewhere),
+	qr{-d 'other one' .*ALTER ROLE reporter IN DATABASE .*reports/},
+	'it has a prefix for another database');
 is_deeply(
-	[ remedies_of($n2) ],
+	\@elsewhere,
 	[
 		q{pg_quorum psql -c 'DROP VIEW public.progress'},
 		q{pg_quorum psql -d 'other one' -c 'DROP VIEW public.ended'}
 	],
 	'and the views in each database');
+my $texts = join("\n", map { $_->{text} } steps_of($n2));
+like($texts, qr/named watch "orders"/, 'it has a named watch');
+like($texts, qr/publication "everything"/, 'a publication');
+like($texts, qr/settings of role "app".*work_mem/, 'and the settings of a role');
+sql($n2, <<'SQL');
+SELECT quorum.drop_watch('orders');
+DROP PUBLICATION everything;
+ALTER ROLE app RESET work_mem;
+SQL
 my ($line, $file) = map { $_->{text} =~ /line (\d+) of "(.*?)".*require_leader/ } steps_of($n2);
 like($n2->must("sed -n ${line}p $file"), qr/require_leader = false/,
 	'it has the line of a setting');
