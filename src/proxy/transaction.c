@@ -161,6 +161,8 @@ end_transaction(XactEvent event)
 		joined == JOIN_CONDITIONS &&
 		!TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		roll_back();
+	if (event == XACT_EVENT_PRE_COMMIT)
+		reads_check_locks_at_commit(depth > 0 && joined == JOIN_WRITES);
 	if (event == XACT_EVENT_PRE_COMMIT &&
 		(read_set.reads != NIL || read_set.exported) &&
 		(depth > 0 || reads_decide_commit()))

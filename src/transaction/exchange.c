@@ -65,7 +65,7 @@ message_of(const Read *read, bool with_role)
 	quorum__read__init(message);
 	message->span = unconstify(Quorum__Span *, &read->span);
 	message->revision = read->revision;
-	message->scope = read->scope;
+	message->scope = Min(read->scope, READ_FOR_ROWS);
 	message->role = with_role ? read->role : InvalidOid;
 	return message;
 }

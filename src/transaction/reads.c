@@ -184,7 +184,7 @@ reads_note_locked(ProtobufCBinaryData key, int64 revision)
 		.span = span_of_range(key, bytes_of("", 0)),
 		.revision = revision,
 		.role = GetUserId(),
-		.scope = READ_FOR_ROWS,
+		.scope = READ_FOR_COMMIT,
 		.owner = GetCurrentSubTransactionId()
 	};
 
@@ -469,6 +469,28 @@ bool
 reads_decide_commit(void)
 {
 	return reads_current()->check || rows_depend_on_reads();
+}
+
+static bool
+is_without_lock(const Read *read, const void *arg)
+{
+	return read->scope < READ_FOR_COMMIT;
+}
+
+/*
+ * The client of a block may have changed another database while it held the
+ * locks, as postgres_fdw does.  But after an immediate write, a failure would
+ * make it write twice.
+ */
+void
+reads_check_locks_at_commit(bool writes_keys)
+{
+	if (!IsTransactionBlock() || read_set.nown > 0 ||
+		!reads_exist(READ_FOR_COMMIT) || reads_decide_commit())
+		return;
+	if (!writes_keys)
+		drop_reads(0, is_without_lock, NULL);
+	read_set.check = true;
 }
 
 void

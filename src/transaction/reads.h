@@ -142,6 +142,12 @@ extern bool reads_decide_commit(void);
 extern void reads_check_at_commit(void);
 
 /*
+ * At PRE_COMMIT: let reads_decide_commit() hold for the sake of locked rows.
+ * Drops the other reads if nothing depends on them.
+ */
+extern void reads_check_locks_at_commit(bool writes_keys);
+
+/*
  * exchange.c: a proxy passes reads_export() in this setting, and gives the
  * member's messages with this SQLSTATE to reads_take_report().  "same_roles":
  * both are on one server.  "of_call": the member executes the call of a user.

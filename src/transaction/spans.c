@@ -58,15 +58,27 @@ read_free(Read *read)
 	pfree(read);
 }
 
+/*
+ * Only reads of one kind are merged.  A lock that took in a plain read would
+ * outlast the rollback to its savepoint.
+ */
+static int
+compare_kinds(const Read *a, const Read *b)
+{
+	if (a->role != b->role)
+		return a->role < b->role ? -1 : 1;
+	return (a->scope == READ_FOR_COMMIT) - (b->scope == READ_FOR_COMMIT);
+}
+
 static int
 compare_reads(const ListCell *left, const ListCell *right)
 {
 	const Read *a = lfirst(left);
 	const Read *b = lfirst(right);
-	int			order = bytes_order(a->span.start, b->span.start);
+	int			order = compare_kinds(a, b);
 
-	if (a->role != b->role)
-		return a->role < b->role ? -1 : 1;
+	if (order == 0)
+		order = bytes_order(a->span.start, b->span.start);
 	return order != 0 ? order : bytes_order(a->span.end, b->span.end);
 }
 
@@ -133,7 +145,8 @@ merge(List *reads, Fit fit, int least)
 		Read	   *read = list_nth(reads, i);
 
 		if (last != NULL && !last->open && !read->open &&
-			last->role == read->role && fit(&last->span, &read->span) >= least)
+			compare_kinds(last, read) == 0 &&
+			fit(&last->span, &read->span) >= least)
 			absorb(last, read);
 		else
 			lfirst(list_nth_cell(reads, kept++)) = last = read;
@@ -191,6 +204,7 @@ spans_guard(const List *reads, Size max_bytes)
 
 		copy->open = false;
 		copy->role = InvalidOid;
+		copy->scope = READ_FOR_KEYS;
 		copies = lappend(copies, copy);
 		guard->revision = Min(guard->revision, copy->revision);
 	}

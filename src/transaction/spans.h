@@ -17,12 +17,16 @@
 
 #include "store/guard.h"
 
-/* What depends on a read; each includes the one before.  Proxies send these. */
+/*
+ * What depends on a read; each includes the one before.  Proxies send these, up
+ * to READ_FOR_ROWS.
+ */
 typedef enum ReadScope
 {
 	READ_FOR_STATEMENT = 0,		/* the running change of quorum.keys */
 	READ_FOR_KEYS = 1,			/* all later writes of keys */
-	READ_FOR_ROWS = 2			/* the transaction's changes of tables too */
+	READ_FOR_ROWS = 2,			/* the transaction's changes of tables too */
+	READ_FOR_COMMIT = 3			/* its COMMIT in any case: a locked row */
 } ReadScope;
 
 typedef struct Read

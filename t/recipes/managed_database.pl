@@ -105,6 +105,19 @@ like(
 	'a concurrent change fails the commit');
 is(traces_of('web8'), '0 0', 'of the rows too');
 
+for my $strength (qw(UPDATE SHARE))
+{
+	like(
+		as_app(
+				"BEGIN; SELECT FROM quorum.keys WHERE key = 'state/web1' FOR $strength;\n"
+			  . "INSERT INTO servers VALUES ('web7');\n"
+			  . meanwhile("SELECT quorum.put('shop/state/web1', 'again')")
+			  . 'COMMIT;'),
+		qr/ERROR:  40001/,
+		"so does that of a key which was read FOR $strength");
+	is(traces_of('web7'), '0 0', 'and no row is written');
+}
+
 # ----- Locks
 
 is(as_app(blocks('Take a lock')), '', 'the functions are made');

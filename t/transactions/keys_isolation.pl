@@ -171,6 +171,37 @@ sub locks_and_savepoints
 	return;
 }
 
+# The client may have changed another database, as postgres_fdw does.
+sub locks_without_writes
+{
+	my $lock = "SELECT FROM $keys WHERE key = 'k4' FOR SHARE";
+	my $change = meanwhile("put('k4', 'x')");
+	for my $begin ('BEGIN;', $repeatable, $serializable)
+	{
+		check("$begin only a lock", "$begin $lock; $change COMMIT", 'old 40001');
+		check(
+			"$begin a lock and a plain read",
+			"$begin $lock; SELECT FROM $keys WHERE key ^@ 'k';"
+			  . meanwhile("put('k2', 'x')")
+			  . 'COMMIT',
+			'old');
+		check(
+			"$begin one of two locks is rolled back",
+			"$begin SAVEPOINT s; $lock; $lock; ROLLBACK TO s;
+			SELECT FROM $keys WHERE key = 'k2' FOR SHARE; $change COMMIT", 'old');
+	}
+	check("a lock and $_", "BEGIN; $lock; $_; $change COMMIT", 'old 40001')
+	  for "SELECT quorum.cas('out', 1, 'new')",
+	  "SELECT quorum.txn(ARRAY[quorum.if_value('k2', '=', '2')], '{}')";
+	check(
+		'no failure after an immediate write',
+		"BEGIN; $lock; $write; $change COMMIT",
+		by_mode('new', 'old 40001'));
+	check('nor outside of a block',
+		"WITH l AS MATERIALIZED ($lock) SELECT " . other("put('k4', 'x')") . ' FROM l', 'old');
+	return;
+}
+
 # One transaction reads a table and writes a key, and the other does the reverse.
 sub write_skew
 {
@@ -351,6 +382,7 @@ for my $where (
 		$mode = $each;
 		kinds_of_reads() if $database eq 'postgres';
 		locks_and_savepoints();
+		locks_without_writes();
 		write_skew();
 		no_conflicts();
 		functions_and_retries();

@@ -726,6 +726,7 @@ settle(void *unused)
 	}
 	if (txn != NULL && needs_conditions())
 		check_conditions(txn);
+	reads_check_locks_at_commit(wrote_in != InvalidSubTransactionId);
 	if (wrote_in != InvalidSubTransactionId || reads_decide_commit())
 		guarded_check();
 }

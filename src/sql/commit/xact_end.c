@@ -45,8 +45,12 @@ static pg_noinline void
 end_transaction(XactEvent event)
 {
 	if (event == XACT_EVENT_PRE_COMMIT && !pending_exist() && !proxy_is_on() &&
-		!sent_write_exists() && reads_decide_commit())
-		guarded_check();
+		!sent_write_exists())
+	{
+		reads_check_locks_at_commit(false);
+		if (reads_decide_commit())
+			guarded_check();
+	}
 	reads_end_transaction(event);
 	pending_end_transaction(event);
 	for (int i = 0; i < n_last; i++)
