@@ -349,6 +349,37 @@ sub object_mappers
 	return;
 }
 
+# A column is NULL where it cannot show the bytes.
+sub hidden_bytes
+{
+	my $binary = q{SELECT FROM quorum.put('a'::bytea, '\xff'::bytea);};
+	my $update = 'UPDATE quorum.keys SET';
+	like(
+		check(
+			'nothing is computed from a value that is not text',
+			"$binary $update value = value || 'x';
+			$insert VALUES ('a', 'x') ON CONFLICT (key) DO UPDATE SET value = keys.value || excluded.value",
+			'23502 23502',
+			'a=\377 b=2 +1'),
+		qr/HINT: .*value_bytes/,
+		'the hint names the way');
+	check(
+		'nor from one that is not JSON, or from such a key',
+		"SELECT FROM quorum.put('\\xff'::bytea, 'v'::bytea); $update value_json = value_json || '3';
+		$update key = 'x' || key",
+		'23502 23502',
+		'a=1 b=2 \377=v +1');
+	check(
+		'but NULL may be written back',
+		"$binary $update value = $_ WHERE key = 'a'",
+		'', 'a=\377 b=2 +2')
+	  for 'NULL', 'value', 'coalesce(NULL, value)',
+	  q{(CASE WHEN key = 'a' THEN NULL ELSE 'x' END)::varchar(9)},
+	  q{CASE key WHEN 'b' THEN 'x' ELSE value END},
+	  q{v.n::text FROM (VALUES ('a', NULL::int), ('c', 1)) v (k, n) JOIN (VALUES ('a')) o (k) USING (k)};
+	return;
+}
+
 sub barriers
 {
 	my ($sql) = @_;
@@ -369,6 +400,7 @@ for (@places)
 	refusals();
 	transactions();
 	object_mappers();
+	hidden_bytes();
 
 	my $twice =
 	  "SELECT count(*) FROM quorum.keys UNION ALL SELECT count(*) FROM quorum.keys WHERE key = 'a'";

@@ -232,7 +232,7 @@ keys_kv_of_row(const KeysModify *modify, TupleTableSlot *slot,
 {
 	KeysRow		row;
 	KeysAssignment assignment = {modify->target->ri_RelationDesc, &row, old,
-	modify->assigned, GetDatabaseEncoding()};
+	modify->assigned, modify->computed, GetDatabaseEncoding()};
 	Mvccpb__KeyValue kv;
 
 	load_row(slot, &row);

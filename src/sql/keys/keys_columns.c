@@ -16,6 +16,8 @@
 #include "postgres.h"
 
 #include "mb/pg_wchar.h"
+#include "optimizer/appendinfo.h"
+#include "optimizer/optimizer.h"
 #include "utils/rel.h"
 
 #include "util/bytes.h"
@@ -117,6 +119,30 @@ shows(const KeysAssignment *assignment, KeysColumn column,
 	return json != NULL && compareJsonbContainers(&json->root, &given->root) == 0;
 }
 
+/*
+ * A column that cannot show the bytes is NULL, and an object mapper writes that
+ * back.  But value || 'x' is NULL too, and was meant as a change.
+ */
+static void
+refuse_computed_null(const KeysAssignment *assignment, const KeysColumn *forms)
+{
+	for (const KeysColumn *form = forms; *form != 0; form++)
+	{
+		if (assignment->row->isnull[*form - 1] &&
+			list_member_int(assignment->computed, (int) *form))
+			ereport(ERROR,
+					(errcode(ERRCODE_NOT_NULL_VIOLATION),
+					 errmsg("null value in column \"%s\" of quorum.keys",
+							name_of(assignment, *form)),
+					 errdetail("The column was null before, because the stored bytes are not %s.",
+							   *form == KEYS_VALUE_JSON ? "JSON" : "text"),
+					 errhint("Change %s, or skip such rows with %s IS NOT NULL.",
+							 name_of(assignment, forms[0]),
+							 name_of(assignment, *form)),
+					 errtablecol(assignment->table, *form)));
+	}
+}
+
 /* The bytes that the row has in these columns */
 static ProtobufCBinaryData
 bytes_in(const KeysAssignment *assignment, const KeysColumn *forms)
@@ -148,7 +174,10 @@ bytes_in(const KeysAssignment *assignment, const KeysColumn *forms)
 					 errhint("Assign only one of them.  In an object mapper, map only one.")));
 	}
 	if (!changed)
+	{
+		refuse_computed_null(assignment, forms);
 		return bytes_of_datum(assignment->old->values[forms[0] - 1]);
+	}
 	if (source == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_NOT_NULL_VIOLATION),
@@ -187,4 +216,44 @@ keys_from_columns(const KeysAssignment *assignment, Mvccpb__KeyValue *kv)
 	kv->value = bytes_in(assignment, value_forms);
 	kv->lease = row->isnull[KEYS_LEASE - 1] ? 0 :
 		DatumGetInt64(row->values[KEYS_LEASE - 1]);
+}
+
+/* Bulk updates keep some rows as they are by CASE or COALESCE */
+static bool
+is_computed_from(Expr *expression, Index relid, const KeysColumn *forms)
+{
+	Bitmapset  *columns = NULL;
+
+	while (IsA(expression, RelabelType))
+		expression = ((RelabelType *) expression)->arg;
+	if (IsA(expression, Var) || IsA(expression, CaseExpr) ||
+		IsA(expression, CoalesceExpr))
+		return false;
+	pull_varattnos((Node *) expression, relid, &columns);
+	for (const KeysColumn *form = forms; *form != 0; form++)
+	{
+		if (bms_is_member(KEYS_COLUMN_BIT(*form), columns))
+			return true;
+	}
+	return false;
+}
+
+List *
+keys_plan_computed(PlannerInfo *root, ModifyTable *plan, Index relid, int index)
+{
+	List	   *entries = plan->onConflictSet;
+	List	   *columns = plan->onConflictCols;
+	List	   *computed = NIL;
+
+	if (plan->operation == CMD_UPDATE)
+		get_translated_update_targetlist(root, relid, &entries, &columns);
+	for (int i = 0; i < list_length(columns); i++)
+	{
+		int			column = list_nth_int(columns, i);
+
+		if (is_computed_from(list_nth_node(TargetEntry, entries, i)->expr, relid,
+							 column == KEYS_KEY ? key_forms : value_forms))
+			computed = lappend_int(computed, column);
+	}
+	return computed;
 }

@@ -551,6 +551,7 @@ begin_modify(ModifyTableState *node, ResultRelInfo *target, List *private,
 	modify->uses_ctid =
 		bms_is_member(KEYS_COLUMN_BIT(SelfItemPointerAttributeNumber), columns);
 	modify->assigned = ExecGetUpdatedCols(target, estate);
+	modify->computed = private;
 	modify->blind = !has_triggers_or_checks(target) &&
 		reads_only_keys(target, estate);
 	modify->on_conflict = ((ModifyTable *) node->ps.plan)->onConflictAction;
@@ -628,6 +629,7 @@ void
 keys_add_modify_routines(FdwRoutine *routine)
 {
 	routine->AddForeignUpdateTargets = add_old_row;
+	routine->PlanForeignModify = keys_plan_computed;
 	routine->BeginForeignModify = begin_modify;
 	routine->ExecForeignInsert = insert_row;
 	routine->ExecForeignUpdate = update_row;

@@ -46,6 +46,7 @@ typedef struct KeysModify
 	ModifyTableState *node;
 	ResultRelInfo *target;
 	const Bitmapset *assigned;
+	const List *computed;		/* see keys_plan_computed() */
 	OnConflictAction on_conflict;
 	bool		blind;			/* it uses only the keys of the old rows */
 	bool		uses_ctid;		/* of the rows that it changes */
@@ -187,6 +188,7 @@ typedef struct KeysAssignment
 	const KeysRow *row;
 	const KeysRow *old;			/* NULL for INSERT */
 	const Bitmapset *assigned;	/* see ExecGetUpdatedCols() */
+	const List *computed;		/* see keys_plan_computed() */
 	int			encoding;		/* of the text in the store */
 } KeysAssignment;
 
@@ -196,6 +198,13 @@ typedef struct KeysAssignment
  */
 extern void keys_from_columns(const KeysAssignment *assignment,
 							  Mvccpb__KeyValue *kv);
+
+/*
+ * keys_columns.c, PlanForeignModify: the columns to which the statement assigns
+ * a function of the key or value that they replace
+ */
+extern List *keys_plan_computed(PlannerInfo *root, ModifyTable *plan,
+								Index relid, int index);
 
 /*
  * keys_write.c
