@@ -81,6 +81,18 @@ SELECT count(name) OVER () FROM unnest('{a,b,c}'::text[]) AS name LIMIT 1;
 SQL
 
 	run("SELECT quorum.put('c/1', 'v'), quorum.put('c/2', 'v')", $database);
+	my $hidden = 'SET search_path = quorum, pg_catalog;';
+	my $names = "FROM (VALUES ('c/1'::text), ('c/2')) t (name)";
+	is(run("$hidden $_", $database), '42725', "$database: the aggregate is hidden in $_")
+	  for "SELECT count(name) $names", "SELECT (SELECT COUNT (name) $names WHERE false)",
+	  qq{CREATE TEMP VIEW v AS SELECT "count"(name) $names},
+	  "CREATE TEMP TABLE t AS SELECT count(name) $names",
+	  "DO \$\$ BEGIN PERFORM count(name) $names; END \$\$";
+	is( run("$hidden SELECT quorum.count('c/1'), count(key => 'c/1'), count('c/', 'd'), count(*), pg_catalog.count(name) $names",
+			$database),
+		'1|1|2|2|2',
+		"$database: calls that can mean only one of the two");
+
 	my %calls = (
 		"'c/1'" => 1,
 		"key => 'c/1'" => 1,

@@ -6,7 +6,8 @@
  * With quorum in the search path, count(column) must stay PostgreSQL's
  * aggregate.  That takes "any", so a function for text would be the better
  * match.  But of two with the same types, the one in pg_catalog hides the other.
- * So the only form that can be called with one argument takes "any" too.
+ * So the only form that can be called with one argument takes "any" too.  If
+ * quorum comes first in the path, such a call needs its schema.
  *
  * All other forms need a second argument, and there is one for each that can
  * come next by name.  They give their type to a parameter that has none.
@@ -22,11 +23,14 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/analyze.h"
 #include "parser/parse_coerce.h"
+#include "parser/scansup.h"
+#include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -101,59 +105,88 @@ quorum_count_short(PG_FUNCTION_ARGS)
 	return quorum_count_form(fcinfo);
 }
 
-/* Make text of the parameter in quorum.count($1), which "any" leaves unknown */
+/* Is the function at this place of a statement count(), without a schema? */
 static bool
-resolve_parameters(Node *node, void *parser)
+is_bare_count(const char *text, int location)
+{
+	if (location < 0)
+		return false;
+	text += location;
+	text += *text == '"';
+	if (pg_strncasecmp(text, "count", strlen("count")) != 0)
+		return false;
+	text += strlen("count");
+	text += *text == '"';
+	while (scanner_isspace(*text))
+		text++;
+	return *text == '(';
+}
+
+/* For a call with one argument */
+static void
+check_call(ParseState *parser, const FuncExpr *call)
+{
+	Node	   *key = linitial(call->args);
+
+	if (IsA(key, NamedArgExpr))
+		key = (Node *) ((NamedArgExpr *) key)->arg;
+	else if (is_bare_count(parser->p_sourcetext, call->location) &&
+			 (function_traits(call->funcid) & FN_ONCE))
+		ereport(ERROR,
+				(errcode(ERRCODE_AMBIGUOUS_FUNCTION),
+				 errreason("invalid_argument"),
+				 errmsg("quorum.count() hides the aggregate count()"),
+				 errhint("Let pg_catalog come before quorum in the search path, or name the schema of the function."),
+				 parser_errposition(parser, call->location)));
+
+	/* "any" leaves the parameter in quorum.count($1) unknown */
+	if (IsA(key, Param) && exprType(key) == UNKNOWNOID &&
+		parser->p_coerce_param_hook != NULL &&
+		(function_traits(call->funcid) & FN_ONCE))
+		(void) parser->p_coerce_param_hook(parser, (Param *) key, TEXTOID, -1,
+										   -1);
+}
+
+static bool
+check_calls(Node *node, void *parser)
 {
 	if (node == NULL)
 		return false;
+	if (IsA(node, Query) && ((Query *) node)->utilityStmt != NULL)
+		return check_calls((Node *) UtilityContainsQuery(((Query *) node)->utilityStmt),
+						   parser);
 	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, pgq_walker(resolve_parameters),
+		return query_tree_walker((Query *) node, pgq_walker(check_calls),
 								 parser, 0);
 	if (IsA(node, FuncExpr) && list_length(((FuncExpr *) node)->args) == 1)
-	{
-		FuncExpr   *call = (FuncExpr *) node;
-		Node	   *key = linitial(call->args);
-
-		if (IsA(key, NamedArgExpr))
-			key = (Node *) ((NamedArgExpr *) key)->arg;
-		if (IsA(key, Param) && exprType(key) == UNKNOWNOID &&
-			(function_traits(call->funcid) & FN_ONCE))
-			(void) ((ParseState *) parser)->p_coerce_param_hook(parser,
-																(Param *) key,
-																TEXTOID, -1, -1);
-	}
-	return expression_tree_walker(node, pgq_walker(resolve_parameters), parser);
+		check_call(parser, (FuncExpr *) node);
+	return expression_tree_walker(node, pgq_walker(check_calls), parser);
 }
 
-/* Spares most statements the walk */
+/* Is the word in the text, in any case?  It must begin with c. */
 static bool
-mentions_count(const char *text)
+mentions(const char *text, const char *word)
 {
 	for (; (text = strpbrk(text, "cC")) != NULL; text++)
 	{
-		if (pg_strncasecmp(text, "count", strlen("count")) == 0)
+		if (pg_strncasecmp(text, word, strlen(word)) == 0)
 			return true;
 	}
 	return false;
 }
 
-static pg_noinline void
-after_parameters(ParseState *parser, Query *query, PgqJumbleState *jumble)
-{
-	if (parser->p_sourcetext != NULL && mentions_count(parser->p_sourcetext))
-		(void) resolve_parameters((Node *) query, parser);
-	if (previous_hook != NULL)
-		previous_hook(parser, query, jumble);
-}
-
-/* Every statement passes here, so it only makes tail calls */
+/*
+ * Every statement passes here, and most are spared the walk.  pg_catalog comes
+ * first unless the path names it.
+ */
 static void
 after_analysis(ParseState *parser, Query *query, PgqJumbleState *jumble)
 {
-	if (parser->p_coerce_param_hook != NULL)
-		after_parameters(parser, query, jumble);
-	else if (previous_hook != NULL)
+	if ((parser->p_coerce_param_hook != NULL ||
+		 mentions(namespace_search_path, "catalog")) &&
+		parser->p_sourcetext != NULL && mentions(parser->p_sourcetext, "count"))
+		(void) check_calls((Node *) query, parser);
+	if (previous_hook != NULL)
 		previous_hook(parser, query, jumble);
 }
 
