@@ -18,7 +18,9 @@
 
 #include <math.h>
 
+#include "catalog/pg_type.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/timestamp.h"
 
 #include "util/bytes.h"
@@ -127,6 +129,27 @@ sql_arg_string(FunctionCallInfo fcinfo, int argno)
 		text_to_cstring(PG_GETARG_TEXT_PP(argno));
 }
 
+/*
+ * A boolean that was meant for "prefix" arrives as text from drivers that send
+ * no types.  delete('cache/', 'true') would remove the keys of others.
+ */
+static void
+refuse_boolean_end(FunctionCallInfo fcinfo, int argno, ProtobufCBinaryData end)
+{
+	Oid		   *types;
+	int			count;
+
+	if (!bytes_same(end, bytes_of_string("true")) &&
+		!bytes_same(end, bytes_of_string("false")))
+		return;
+	(void) get_func_signature(fcinfo->flinfo->fn_oid, &types, &count);
+	if (types[argno] == TEXTOID)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("range_end must not be a boolean"),
+				 errhint("Write prefix => true for the keys with a prefix.  For a range that ends at this key, pass both keys as bytea.")));
+}
+
 /* Read a range without a prefix, and at most max_len bytes of each end */
 static void
 read_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
@@ -151,6 +174,7 @@ read_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("range_end must not be empty"),
 					 errhint("Leave range_end out for the key alone; in the bytea form '\\x00' is a range without end.")));
+		refuse_boolean_end(fcinfo, end_argno, *range_end);
 	}
 	else if (prefix && key->len == 0)
 	{

@@ -113,6 +113,8 @@ SQL
 		"'c/1'::bytea, revision => 1" => 0,
 		"'c/1', serializable => true" => 1,
 		"'c/1', max_staleness => NULL" => 1,
+		"'c/', 'true'" => 22023,
+		"'c/'::bytea, 'true'" => 2,
 		'NULL' => 22023,
 		'5' => 42883,
 		"'c/1', serializable => true, max_staleness => '1h'" => 22023,
@@ -136,6 +138,9 @@ SQL
 			$database),
 		'1 1 1 1 1 1 1',
 		"$database: with a parameter that has no type");
+	is(run("SELECT quorum.$_; SELECT quorum.count('c/', prefix => true)", $database),
+		'2 22023', "$database: $_ takes no boolean for the end of a range")
+	  for "delete('c/', 'true')", "delete_returning('c/1', false::text)", "op_delete('c/', 'true')";
 }
 
 # ---------------------------------------------------------------------------
