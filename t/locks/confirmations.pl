@@ -37,6 +37,9 @@ is(late('largest', 5), '', 'the largest revision can be confirmed');
 my $token = sql("SELECT quorum.acquire('both', 'a', '1h')");
 sql("SELECT quorum.confirm('both', 'a', 1, '1h'), quorum.release('both', $token)");
 is(late('both', 5), 'a', 'a subscriber does not share its lease with a holder of the same name');
+sql("SELECT quorum.put('settings/max', '9999999999'), quorum.put('settings/port', '5432', lease => quorum.lease_grant('1h'))");
+is(($cluster->sql_error(1, "SELECT quorum.wait_confirmed('settings', 5, '0')"))[0], '55000', 'other keys with numbers confirm nothing');
+is(late('settings', 6000), 'port', 'and one that is behind is named');
 
 $cluster->node(1)->pgbench('--no-vacuum --client=8 --transactions=100 --define=n=0', 0, [qr{processed: 800/800}], [qr/^$/],
 	'many confirmations at a time',

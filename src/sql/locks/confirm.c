@@ -145,7 +145,9 @@ visit_subscriber(const Mvccpb__KeyValue *kv, void *arg)
 	bool		isnull = false;
 
 	CHECK_FOR_INTERRUPTS();
-	scan->subscribed = true;
+	/* a number in a key without a lease of its own is no confirmation */
+	if (kv->lease < 0)
+		scan->subscribed = true;
 	if (confirmed_revision(&kv->value) >= scan->revision)
 		return true;
 	scan->late = true;
@@ -231,7 +233,7 @@ SQL_FUNCTION(quorum_wait_confirmed)
 		scan.sink = &sink;
 		(void) scan_subscribers(prefix, &scan);
 	}
-	if (!scan.subscribed)
+	if (!scan.subscribed && !scan.late)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("no_subscribers"),
