@@ -205,9 +205,11 @@ def with_routing(stack: ExitStack, second: str) -> Transaction:
         stack.callback(use_both_connections)  # after the commit
     stack.enter_context(session.begin())
     if second == "reads":
-        other().exec_driver_sql("SELECT 1")
+        other().exec_driver_sql("SELECT quorum.get('unfenced')")
     if second == "writes before":
         other().exec_driver_sql("CREATE TEMPORARY TABLE written () ON COMMIT DROP")
+    if second == "writes keys":
+        other().exec_driver_sql("SELECT quorum.put('unfenced', '')")
     given = [session, other()] if second == "is fenced" else session
     writer = other if second in ("writes", "is fenced") else session.connection
     return given, lambda sql: writer().exec_driver_sql(sql)
@@ -354,7 +356,7 @@ THREADS_UNFIT = [
     partial(with_django, depth=0),
     *pairwise(with_sqlalchemy, options=[AUTOCOMMIT], target=SQLALCHEMY_TARGETS),
     *pairwise(with_sqlalchemy, target=["engine"]),
-    *pairwise(with_routing, second=["writes before", "writes"]),
+    *pairwise(with_routing, second=["writes before", "writes", "writes keys"]),
     partial(with_wrapper, autocommit=True),
 ]
 ASYNC_CURSORS = [psycopg.AsyncCursor, psycopg.AsyncClientCursor, psycopg.AsyncRawCursor]

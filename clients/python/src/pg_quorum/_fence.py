@@ -12,6 +12,7 @@ import inspect
 import weakref
 from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 from typing import Any
 
 from ._errors import QuorumError
@@ -21,6 +22,14 @@ NO_ACTIVE_TRANSACTION = "25P01"
 # These fail outside of a transaction.  They follow the fence, unless the driver knows that one is open.
 REQUIRE_TRANSACTION_SQL = ("SAVEPOINT pg_quorum", "RELEASE pg_quorum")
 HAS_WRITTEN_SQL = "SELECT pg_catalog.txid_current_if_assigned() IS NOT NULL"
+HAS_EXTENSION_SQL = "SELECT pg_catalog.to_regnamespace('quorum') IS NOT NULL"
+# Pending writes of keys give their transaction no id, and show only in this error.  The block then assigns one.
+MARK_PENDING_SQL = """DO $$DECLARE reason text; BEGIN
+    PERFORM quorum.last_commit_revision();
+EXCEPTION WHEN OTHERS THEN
+    GET STACKED DIAGNOSTICS reason = CONSTRAINT_NAME;
+    PERFORM pg_catalog.txid_current() WHERE reason = 'pending_write';
+END$$"""
 
 # Options of SQLAlchemy.  With a cursor on the server, it would only declare a statement, and not run it.
 NO_SERVER_CURSOR = {"stream_results": False, "yield_per": None}
@@ -235,10 +244,11 @@ def _refuse_unfenced_writes(session: Any) -> None:
 
 
 def _may_have_written(connection: Any) -> bool:
-    """Return False only if the transaction of a Connection of SQLAlchemy has certainly changed no table."""
+    """Return False only if the transaction of a Connection of SQLAlchemy has certainly changed nothing."""
     if connection.dialect.name == "postgresql":
-        return bool(
-            connection.exec_driver_sql(HAS_WRITTEN_SQL, execution_options=NO_SERVER_CURSOR).scalar()
-        )
+        execute = partial(connection.exec_driver_sql, execution_options=NO_SERVER_CURSOR)
+        if execute(HAS_EXTENSION_SQL).scalar():
+            execute(MARK_PENDING_SQL)
+        return bool(execute(HAS_WRITTEN_SQL).scalar())
     # SQLite begins its transaction with the first write.  Other drivers lack the attribute.
     return getattr(connection.connection.driver_connection, "in_transaction", True)
