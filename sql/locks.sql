@@ -95,8 +95,8 @@ SELECT name, waiters FROM quorum.locks;
 SELECT quorum.unlock('a'::bytea);
 
 -- Held by another: of whoever has the lowest create revision below name/
-SELECT quorum.lease_grant('1h') AS lease \gset
-SELECT quorum.put('b/other', 'x', lease => :lease) AS other \gset
+SELECT count(quorum.lease_grant('1h', id => i)) FROM generate_series(1, 3) AS i;
+SELECT quorum.put('b/1', 'x', lease => 1) AS other \gset
 SELECT quorum.try_lock('b'), quorum.try_lock('b'::bytea);
 SELECT state, message, detail, hint FROM error_of($$SELECT quorum.lock('b', timeout => '20ms')$$);
 SELECT state, message FROM error_of($$SELECT quorum.lock('b', timeout => '0')$$);
@@ -108,7 +108,7 @@ SELECT quorum.revision() + 4 AS due \gset
 SET LOCAL statement_timeout = '50ms' \; SELECT quorum.lock('b');
 SET LOCAL statement_timeout = '50ms' \; SELECT quorum.campaign('b', 'v');
 \set VERBOSITY default
-SELECT count(quorum.put('b/other', 'x', lease => :lease)) AS made_up FROM generate_series(quorum.revision() + 1, :due) \gset
+SELECT count(quorum.put('b/1', 'x', lease => 1)) AS made_up FROM generate_series(quorum.revision() + 1, :due) \gset
 SELECT quorum.assert_token('b', :other);
 -- nobody was left in the queue
 SELECT key FROM quorum.range('b/', prefix => true);
@@ -154,7 +154,7 @@ CALL quorum.wait_semaphore('p'::bytea, capacity => 3) \gset
 SELECT quorum.assert_token('p', :token, capacity => 1), quorum.semaphore_release('p');
 CALL quorum.wait_lock('b', timeout => '20ms');
 SELECT key FROM quorum.range('b/', prefix => true);
-SELECT quorum.delete('b/other');
+SELECT quorum.delete('b/1');
 SELECT quorum.lock('b') > :other AS locked, quorum.unlock('b');
 CALL quorum.wait_lock(NULL);
 BEGIN;
@@ -194,9 +194,9 @@ SELECT value FROM quorum.leader('f');
 SELECT state, message FROM error_of($$SELECT quorum.proclaim('f', 'v')$$);
 
 -- Semaphores: who is ahead takes what his value says, and everything if it names no capacity
-SELECT quorum.put('s/1', '{"permits": 2, "capacity": 6}', lease => :lease),
-	quorum.put('s/2', '{"permits": 2, "capacity": 5}', lease => :lease) AS second,
-	quorum.put('s/3', '1', lease => :lease) \gset
+SELECT quorum.put('s/1', '{"permits": 2, "capacity": 6}', lease => 1),
+	quorum.put('s/2', '{"permits": 2, "capacity": 5}', lease => 2) AS second,
+	quorum.put('s/3', '1', lease => 3) \gset
 SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 100, timeout => '20ms')$$);
 SELECT quorum.delete('s/3');
 SELECT state, message FROM error_of($$SELECT quorum.semaphore_acquire('s', 4, timeout => '20ms')$$);
@@ -211,6 +211,7 @@ SELECT state FROM error_of($$SELECT quorum.semaphore_acquire('s', 1, timeout => 
 SELECT quorum.assert_token('s', :s, capacity => 5) = :s AS own;
 SELECT quorum.semaphore_release('s'), quorum.semaphore_release('s'::bytea);
 SELECT quorum.semaphore_acquire('t'::bytea, 1000000000, 1000000000) > 0 AS all, quorum.semaphore_release('t');
+SELECT quorum.delete('s/', prefix => true);
 
 -- A session without locks goes on after the loss of its lease
 SELECT quorum.lease_revoke(quorum.session_lease());

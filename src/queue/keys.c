@@ -33,22 +33,33 @@ queue_key(ProtobufCBinaryData prefix, int64 lease)
 	return bytes_concat(prefix, digits, len);
 }
 
+size_t
+queue_key_prefix_len(ProtobufCBinaryData key, int64 lease)
+{
+	char		digits[32];
+	size_t		len = snprintf(digits, sizeof(digits), "/%lld",
+							   (long long) lease);
+
+	if (!store_queue_key_is_of(key, lease) &&
+		(key.len < len || memcmp(key.data + key.len - len, digits, len) != 0))
+		return 0;
+	len = key.len;
+	while (key.data[len - 1] != '/')
+		len--;
+	return len;
+}
+
 QueueKeyKind
 queue_key_kind(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
 {
+	size_t		prefix_len;
+
 	if (kv->lease == 0)
 		return QUEUE_KEY_UNLEASED;
-
-	/*
-	 * A negative id is that of a lease which belongs to one key.  Of such
-	 * keys, only those of acquire() are named after their lease.
-	 */
-	if (kv->lease < 0 && !store_queue_key_is_of(kv->key, kv->lease))
-		return QUEUE_KEY_MARKER;
-
-	/* a key that is not named after its lease can be an etcd client's place */
-	if (memchr(kv->key.data + prefix.len, '/', kv->key.len - prefix.len) &&
-		store_queue_key_is_of(kv->key, kv->lease))
+	prefix_len = queue_key_prefix_len(kv->key, kv->lease);
+	if (prefix_len == 0)
+		return QUEUE_KEY_STRAY;
+	if (prefix_len > prefix.len)
 		return QUEUE_KEY_NESTED;
 	return QUEUE_KEY_REGULAR;
 }

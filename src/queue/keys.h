@@ -28,7 +28,7 @@ typedef enum QueueKeyKind
 {
 	QUEUE_KEY_REGULAR,
 	QUEUE_KEY_UNLEASED,			/* foreign: it has no lease */
-	QUEUE_KEY_MARKER,			/* foreign: of once() or confirm() */
+	QUEUE_KEY_STRAY,			/* foreign: it is not named after its lease */
 	QUEUE_KEY_NESTED			/* foreign: of a lock "a/b" in the queue of
 								 * "a" */
 } QueueKeyKind;
@@ -37,7 +37,7 @@ typedef enum QueueKeyKind
 typedef struct QueueForeignKeys
 {
 	ProtobufCBinaryData unleased;
-	ProtobufCBinaryData marker;
+	ProtobufCBinaryData stray;
 	ProtobufCBinaryData nested;
 } QueueForeignKeys;
 
@@ -46,6 +46,13 @@ extern ProtobufCBinaryData queue_end(ProtobufCBinaryData prefix);
 
 /* The key of a lease in the queue with this prefix; palloc'd */
 extern ProtobufCBinaryData queue_key(ProtobufCBinaryData prefix, int64 lease);
+
+/*
+ * The length of the prefix of the queue in which this key is a place, or 0 if it
+ * is none.  A place ends in the id of its lease: in hexadecimal, or in decimal
+ * as in the elections of Node's etcd3.
+ */
+extern size_t queue_key_prefix_len(ProtobufCBinaryData key, int64 lease);
 
 /* Classify a key that was found in the queue with this prefix. */
 extern QueueKeyKind queue_key_kind(ProtobufCBinaryData prefix,

@@ -90,8 +90,8 @@ add_older_key(QueueScan *scan, const Mvccpb__KeyValue *kv)
 	}
 	if (kind == QUEUE_KEY_UNLEASED && seen->foreign.unleased.len == 0)
 		save_bytes(scan, &seen->foreign.unleased, kv->key);
-	if (kind == QUEUE_KEY_MARKER && seen->foreign.marker.len == 0)
-		save_bytes(scan, &seen->foreign.marker, kv->key);
+	if (kind == QUEUE_KEY_STRAY && seen->foreign.stray.len == 0)
+		save_bytes(scan, &seen->foreign.stray, kv->key);
 	if (kind == QUEUE_KEY_NESTED && seen->foreign.nested.len == 0)
 		save_bytes(scan, &seen->foreign.nested, kv->key);
 }
@@ -118,7 +118,7 @@ reset_summary(QueueSummary *seen)
 	free_bytes(&seen->first);
 	free_bytes(&seen->last);
 	free_bytes(&seen->foreign.unleased);
-	free_bytes(&seen->foreign.marker);
+	free_bytes(&seen->foreign.stray);
 	free_bytes(&seen->foreign.nested);
 	memset(seen, 0, sizeof(QueueSummary));
 }

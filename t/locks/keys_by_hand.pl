@@ -44,23 +44,33 @@ like(error_of("SELECT quorum.assert_token('a', $inner)"), qr/is not that of the 
 is($cluster->try_sql(1, "SELECT quorum.renew('a', $inner), quorum.release('a', $inner)"), '|f', 'nor renews or releases it');
 is($cluster->sql(1, "SELECT quorum.release('a/b', $inner), quorum.release('a', $inner)"), 't|f', 'it has kept its holder');
 
-# The clients of etcd do not all name a key after its lease.
-for my $key (qw(odd/17 deep/host/17))
+# Go's client and the services name a place after its lease in hexadecimal, Node's etcd3 in decimal.
+$cluster->sql(1, "SELECT quorum.lease_grant('1h', id => 4711)");
+for my $key (qw(hexadecimal/1267 decimal/4711))
 {
 	my $name = $key =~ s{/.*}{}r;
-	my $id = $cluster->sql(1, "SELECT quorum.lease_grant('1h')");
-	my $held = $cluster->sql(1, "SELECT quorum.put('$key', '', lease => $id)");
+	my $held = $cluster->sql(1, "SELECT quorum.put('$key', '', lease => 4711)");
 	is($cluster->sql(1, "SELECT quorum.acquire('$name', 'w'), quorum.assert_token('$name', $held)"), "|$held", "$key holds its lock");
-	$cluster->sql(1, "SELECT quorum.lease_revoke($id)");
+	is($cluster->sql(1, "SELECT token FROM quorum.locks WHERE name = '$name'"), $held, 'which quorum.locks shows');
 }
+for my $key (qw(workers/17 deep/host/17 longer/14711 empty/))
+{
+	my $name = $key =~ s{/.*}{}r;
+	$cluster->sql(1, "SELECT quorum.put('$key', '', lease => 4711)");
+	like(error_of("SELECT quorum.$_"), qr/blocked by the key "$key", which belongs to no lock/, "$_ names a key with a lease")
+	  for "acquire('$name', 'w')", "try_lock('$name')", "campaign('$name', 'v', timeout => '1s')";
+}
+$cluster->sql(1, "SELECT quorum.put('outer/inner/4711', '', lease => 4711)");
+like(error_of("SELECT quorum.acquire('outer', 'w')"), qr/belongs to another lock/, 'a place in decimal can be nested too');
+$cluster->sql(1, 'SELECT quorum.lease_revoke(4711)');
 
 # Behind a key that has all permits, the deletion of each other key wakes a waiter in vain.
-my $lease = $cluster->sql(1, "SELECT quorum.lease_grant('10min')");
-$cluster->sql(1, "SELECT quorum.put('woken/all', '${\ terms(50) }', lease => $lease);"
-	  . "SELECT quorum.put('woken/' || i, '${\ terms(1) }', lease => $lease) FROM generate_series(1, 25) i");
+$cluster->sql(1, "SELECT quorum.lease_grant('10min', id => i) FROM generate_series(1, 26) i");
+$cluster->sql(1, "SELECT quorum.put('woken/26', '${\ terms(50) }', lease => 26);"
+	  . "SELECT quorum.put('woken/' || i, '${\ terms(1) }', lease => i) FROM generate_series(1, 25) i");
 my $woken = $cluster->session(1);
 $cluster->send_to($woken, "SELECT quorum.acquire('woken', 'w', ttl => '1h', capacity => 50, timeout => '30s');");
-my $place = "SELECT create_revision FROM quorum.range('woken/', prefix => true) WHERE lease <> $lease";
+my $place = "SELECT create_revision FROM quorum.range('woken/', prefix => true) WHERE lease < 0";
 my $token;
 $cluster->wait_until('the wait', sub { $token = $cluster->sql(1, $place) }) or die 'no place';
 my $pid = $cluster->sql(1, "SELECT pid FROM pg_stat_activity WHERE query ^@ 'SELECT quorum.acquire(''woken'");

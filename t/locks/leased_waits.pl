@@ -49,8 +49,9 @@ sub await_sleep
 }
 
 my $lease = sql("SELECT quorum.lease_grant('1h')");
+sql("SELECT quorum.lease_grant('1h', id => i) FROM generate_series(1, 601) i");
 sub fill { my ($name, $n) = @_; sql("SET pg_quorum.commit_mode = immediate;
-	SELECT count(quorum.put('$name/' || i, '', lease => $lease)) FROM generate_series(1, $n) i"); return }
+	SELECT count(quorum.put('$name/' || i, '', lease => i)) FROM generate_series(1, $n) i"); return }
 
 # Of the keys that the waiter has seen before its own, only the one in the middle stays.
 for my $n (3, 601)
@@ -58,7 +59,7 @@ for my $n (3, 601)
 	fill("middle$n", $n);
 	my $waiter = calling("quorum.acquire('middle$n', 'w', '1h', timeout => '30s')");
 	has_places("middle$n", $n + 1);
-	sql("DELETE FROM quorum.keys WHERE key ^@ 'middle$n/' AND lease = $lease AND key <> 'middle$n/' || $n / 2 + 1");
+	sql("DELETE FROM quorum.keys WHERE key ^@ 'middle$n/' AND lease > 0 AND key <> 'middle$n/' || $n / 2 + 1");
 	await_sleep($waiter);
 	sql("SELECT pg_cancel_backend($waiter->{pid})");
 	ok(result_of($waiter) =~ /canceling/ && has_places("middle$n", 1), "a waiter behind $n keys is cancelled: it leaves no place");

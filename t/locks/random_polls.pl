@@ -37,6 +37,7 @@ my %capacity = (one => 1, two => 1, three => 3);
 my %queue = map { $_ => [] } keys %capacity;
 my (%store, %loaded, @changes, @events, @late, @wrong, %happened);
 my ($ids, $seen, $server) = (2, 0, 0);
+my $lease = sql("SELECT quorum.lease_grant('1h')");
 my $watch = { id => 1, watch => { key => b('c/'), prefix => \1, since => 0 } };
 my $config = { id => 2, watch => { key => b('c/'), prefix => \1, latest => \1 } };
 
@@ -86,7 +87,7 @@ sub send_poll
 }
 
 # The answers to these items, in their order
-sub poll
+sub answers
 {
 	my (@items) = @_;
 	my ($bulk, %answer) = pick(\0, \0, \1);
@@ -101,8 +102,16 @@ sub poll
 			$answer{ $_->{id} } = $_ for @{ $response->{items} };
 			return keys %answer == @items;
 		}) or croak 'an item gets no answer';
-	push @wrong, map { text($_->{error}{message}) } grep { $_->{error} } values %answer;
 	return @answer{ map { $_->{id} } @items };
+}
+
+# The same for items that must not fail
+sub poll
+{
+	my (@items) = @_;
+	my @answers = answers(@items);
+	push @wrong, map { text($_->{error}{message}) } grep { $_->{error} } @answers;
+	return @answers;
 }
 
 sub new_place
@@ -238,8 +247,36 @@ sub look
 	return;
 }
 
+# Another lock or a key with a lease lies below the name.  That refuses only those who come later.
+sub obstruct
+{
+	my ($name) = @_;
+	my $key = "$name/" . pick('', 'in/') . 'x' . ++$ids;
+	my $item = pick(
+		undef,
+		{ id => $ids, key => b($key), ttl_ms => 3_600_000 },
+		{ %{ new_place($name) }, lock => b($key) });
+	if ($item)
+	{
+		my ($answer) = poll($item);
+		expect($answer->{admitted} // 0, 1, "the lock below $name") if $item->{lock};
+	}
+	else
+	{
+		sql("SELECT quorum.put('$key', '', lease => $lease)");
+	}
+	look($name) if @{ $queue{$name} };
+
+	my $place = new_place($name);
+	my ($answer) = answers({ %$place, try => pick(\0, \1) });
+	expect($answer->{error}{reason} // 'none', 'lock_blocked', "the error behind $key");
+	sql("SELECT quorum.delete('$key')") unless $item;
+	poll(map { +{ %$_, leave => \1 } } $place, $item // ());
+	return;
+}
+
 my @steps = (
-	\&try_to_enter, \&overtake,
+	\&try_to_enter, \&overtake, \&obstruct,
 	(\&enter, \&arrive_late) x 2,
 	(\&leave, \&change, sub { follow(pick($watch, $config)) }) x 4);
 for my $round (1 .. ($ENV{PGQ_SOAK} ? 30 : 3))
@@ -258,6 +295,7 @@ for my $round (1 .. ($ENV{PGQ_SOAK} ? 30 : 3))
 	compact();
 }
 1 while follow($config);
+sql("SELECT quorum.lease_revoke($lease)");
 note( ($happened{'+'} // 0)
 	. ' pages ended within a revision, '
 	  . ($happened{':'} // 0)

@@ -30,7 +30,6 @@ note 'seed ' . srand(fault_seed());
 my $cluster =
   QuorumCluster->new('woken', members => 1, conf => "pg_quorum.request_timeout = '120s'")->start;
 my $writer = IdleSession->new($cluster, 1);
-my $lease = $writer->sql("SELECT quorum.lease_grant('1h')");
 my %capacity = (lock => 1, semaphore => 3);
 my %queues =
   map { $_ => [] } keys %capacity;    # of { token, permits, capacity, key if no client has it }
@@ -198,11 +197,15 @@ sub put_place
 {
 	my $name = pick(sort keys %queues);
 	my $place = pick(undef, grep { $_->{key} } @{ $queues{$name} });
-	push @{ $queues{$name} },
-	  $place = { key => "p/$name/x" . ++$ids, permits => 3, capacity => pick(1, 2, 3, 3, 4) }
-	  unless $place;
+	if (!$place)
+	{
+		my $lease = $writer->sql("SELECT quorum.lease_grant('1h')");
+		$place = { key => "p/$name/$lease", permits => 3, capacity => pick(1, 2, 3, 3, 4) };
+		push @{ $queues{$name} }, $place;
+	}
 	$place->{permits} = pick(1 .. $place->{permits});
 	my $value = qq({"permits": $place->{permits}, "capacity": $place->{capacity}});
+	my ($lease) = $place->{key} =~ /(\d+)$/;
 	my $revision = $writer->sql("SELECT quorum.put('$place->{key}', '$value', lease => $lease)");
 	return $place->{token} //= $revision;
 }

@@ -213,7 +213,7 @@ my @places = map {
 my $lease = $admin->sql("SELECT quorum.lease_grant('1h')");
 $admin->sql(
 	"SET pg_quorum.commit_mode = immediate;
-		SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/holder', '', lease => $lease)))
+		SELECT quorum.txn('{}', array_agg(quorum.op_put('lock' || n || '/$lease', '', lease => $lease)))
 	FROM generate_series(1, ${\ MANY}) n GROUP BY n / 100");
 for (my @new = @places; @new;)
 {
@@ -223,7 +223,7 @@ for (my @new = @places; @new;)
 subscribe($session, @places);
 for my $id (MANY, 1)
 {
-	$admin->sql("SELECT quorum.delete('lock$id/holder')");
+	$admin->sql("SELECT quorum.delete('lock$id/$lease')");
 	is_deeply(
 		$session->hear,
 		{

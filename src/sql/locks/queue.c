@@ -156,8 +156,8 @@ queue_key_for_message(ProtobufCBinaryData key)
  * ERROR if a key before the place has no lease.  A session or an etcd client
  * that waits in a queue always has one, since otherwise its key would remain
  * after a failure.  So this key is not a lock, and waiting for it could last
- * for ever.  A key of once() or confirm() is no lock either, and can last days.
- * Behind the key of another lock, a caller would take its own for held.
+ * for ever.  A key that is not named after its lease is no lock either.  Behind
+ * that, or the key of another lock, a caller would take its own for held.
  */
 void
 queue_require_leases(const QueueForeignKeys *foreign, const char *what)
@@ -170,12 +170,12 @@ queue_require_leases(const QueueForeignKeys *foreign, const char *what)
 						what, queue_key_for_message(foreign->unleased)),
 				 errdetail("Every key below the name has a place in the queue.  A key without a lease keeps it until the key is deleted."),
 				 errhint("Use a name that has no other keys below it.")));
-	if (foreign->marker.len > 0)
+	if (foreign->stray.len > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errreason("lock_blocked"),
-				 errmsg("%s is blocked by the key \"%s\", which belongs to once() or confirm()",
-						what, queue_key_for_message(foreign->marker)),
+				 errmsg("%s is blocked by the key \"%s\", which belongs to no lock",
+						what, queue_key_for_message(foreign->stray)),
 				 errdetail("Every key below the name has a place in the queue."),
 				 errhint("Use a name that has no other keys below it.")));
 	if (foreign->nested.len > 0)

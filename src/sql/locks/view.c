@@ -47,8 +47,6 @@ typedef struct LockScan
 	Relation	store;
 	ProtobufCBinaryData prefix; /* of the session */
 	int64		lease;			/* lease whose keys are visited */
-	char		suffix[32];		/* slash and id of that lease */
-	uint32		suffix_len;
 	int64	   *leases;
 	Size		nleases;
 	Size		max_leases;
@@ -81,11 +79,11 @@ add_key(const char *key, uint32 key_len, void *arg)
 	Mvccpb__KeyValue *kv = NULL;
 	StoreRangeInfo info = {0};
 	LockEntry  *entry;
+	size_t		prefix_len = queue_key_prefix_len(bytes_of(key, key_len),
+												  scan->lease);
 
-	if (key_len <= scan->suffix_len ||
-		memcmp(key + key_len - scan->suffix_len, scan->suffix,
-			   scan->suffix_len) != 0 ||
-		!prefix_covers(scan->prefix, bytes_of(key, key_len - scan->suffix_len)))
+	if (prefix_len <= 1 ||
+		!prefix_covers(scan->prefix, bytes_of(key, prefix_len - 1)))
 		return true;
 	/* the key may have been changed since the lease was read */
 	sql_check(store_get(scan->store, NULL, key, key_len, 0, &kv, &info), &info);
@@ -99,7 +97,7 @@ add_key(const char *key, uint32 key_len, void *arg)
 									  scan->max_entries * sizeof(LockEntry));
 	}
 	entry = &scan->entries[scan->nentries++];
-	entry->name.len = key_len - scan->suffix_len;
+	entry->name.len = prefix_len - 1;
 	entry->name.data = memcpy(palloc(entry->name.len), key, entry->name.len);
 	entry->token = kv->create_revision;
 	entry->lease = scan->lease;
@@ -158,8 +156,6 @@ SQL_FUNCTION(quorum_scan_locks)
 	{
 		CHECK_FOR_INTERRUPTS();
 		scan.lease = scan.leases[i];
-		scan.suffix_len = snprintf(scan.suffix, sizeof(scan.suffix), "/%llx",
-									 (unsigned long long) scan.lease);
 		sql_check(store_lease_keys(scan.store, NULL, scan.lease, add_key,
 								   &scan), &(StoreRangeInfo) {0});
 	}
