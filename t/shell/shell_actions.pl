@@ -212,17 +212,50 @@ subtest 'once' => sub {
 		qr{\Adaily/\d{4}-\d\d-\d\d\|t\z},
 		'adds the date, and --keep sets the lease');
 
-	local $ENV{TZ} = 'CET-1CEST,M3.5.0,M10.5.0/3';
 	local @ENV{qw(LD_PRELOAD PGQ_TIMEOFDAY)} = ('', '');
 	use_own_time_of_day();
-	for my $hour (0, 1)
+	my %zones = (utc => 'UTC0', east => 'CET-1CEST,M3.5.0,M10.5.0/3', west => 'EST5');
+	my $set_hour =
+	  sub { advance_time_of_day(int(timegm(0, 17, $_[0], 31, 9, 2027) - time_of_day())) };
+	my $runs = sub {
+		my ($period, $key, $zone) = @_;
+		return outcome(shell("TZ=$zones{$zone} run once --per $period $key echo $zone")) =~
+		  s/^0: |\n//gr;
+	};
+
+	# In the east, summer time ends at 01:00 UTC, so two hours have the name that the third has in UTC.
+	my @turns = ([qw(east utc west)], [qw(east utc)], [qw(utc east)]);
+	for my $hour (keys @turns)
 	{
-		advance_time_of_day(int(timegm(0, 17, $hour, 31, 9, 2027) - time_of_day()));
-		status(shell("run once --per $_ autumn true")) for qw(hour day);
+		$set_hour->($hour);
+		is(join('', map { $runs->('hour', 'hourly', $_) } @{ $turns[$hour] }),
+			$turns[$hour][0], "hour $hour runs once in all zones");
 	}
-	is( sql(q{SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key ^@ 'autumn'}),
-		'autumn/2027-10-31 autumn/2027-10-31T02 autumn/2027-10-31T02+0100',
-		'only an hour that is repeated has the offset');
+	is( sql(q{SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key ^@ 'hourly' AND lease = 0}
+		),
+		'hourly/2027-10-31T00Z hourly/2027-10-31T01Z hourly/2027-10-31T02Z',
+		'and one key stays for each');
+	is(join(' ', map { $runs->('day', 'dated', $_) } qw(west east utc)),
+		'west east ', 'each local date runs once');
+	is($runs->('minute', 'often', 'east'), 'east', 'a minute runs');
+	like(
+		sql(q{SELECT key FROM quorum.keys WHERE key ^@ 'often' AND lease = 0}),
+		qr{\Aoften/2027-10-31T02:\d\dZ\z},
+		'under its name in UTC');
+
+	# Release 1.4.0 takes the local name.  It is first in one hour, and second in the next.
+	my %local = (
+		utc => [qw(31T10 31T11)],
+		east => [qw(31T11 31T12)],
+		west => [qw(31T05 31T06)]);
+	my $old_runs = sub { sql("SELECT quorum.once('$_[0]/2027-10-$local{$_[0]}[$_[1]]')") };
+	$set_hour->(10);
+	is($old_runs->($_, 0) . $runs->('hour', $_, $_), 't', "$_: the hour of 1.4.0 is not repeated")
+	  for sort keys %local;
+	$set_hour->(11);
+	is($runs->('hour', $_, $_) . $old_runs->($_, 1),
+		"${_}f", "$_: the next one runs, but not there")
+	  for sort keys %local;
 };
 
 subtest 'watch' => sub {

@@ -45,7 +45,8 @@ Options of lock:
   --ttl=TIME             how long the lock outlasts a failed machine (15s)
 
 Options of once:
-  --per=minute|hour|day  add the local date and time to the key
+  --per=minute|hour|day  add the minute or hour of UTC, or the local date, to
+                         the key
   --keep=TIME            how long the key stays (for ever)
   -E, --conflict-exit-code=NUMBER
                          the exit status if another caller was first (0)
