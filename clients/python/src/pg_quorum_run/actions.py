@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import time
 from datetime import datetime, timedelta
 
@@ -12,9 +13,10 @@ from .arguments import PERIOD_FORMATS, Arguments
 from .command import Command, fits_variable
 from .guard import Front
 from .job import Job
-from .messages import CANNOT_EXECUTE, LOCK_LOST, Failure, say
+from .messages import CANNOT_EXECUTE, LOCK_LOST, Failure, say, warn
 
 LOCAL_KEY_TTL = timedelta(hours=2)  # outlasts the longest period that needs it
+ESCAPED_BYTE = re.compile("[\udc80-\udcff]")
 
 
 def _conclude(job: Job) -> int:
@@ -137,8 +139,13 @@ def follow(quorum: Quorum, arguments: Arguments, command: Command, front: Front)
     config = quorum.config(arguments.name)
     snapshot = config.snapshot()
     while True:
+        for key, value in snapshot.items():
+            # Many readers of JSON replace such bytes in silence.
+            if ESCAPED_BYTE.search(key + value):
+                warn(f"the name or value of {arguments.name + key!r} is not UTF-8")
         # Unlike a pipe, a file takes all of it although the command does not read.
-        with open(os.memfd_create("keys"), "w+", encoding="utf-8") as keys:
+        file = os.memfd_create("keys")
+        with open(file, "w+", encoding="utf-8", errors="backslashreplace") as keys:
             print(json.dumps(dict(snapshot), ensure_ascii=False, sort_keys=True), file=keys)
             keys.seek(0)
             revision = str(snapshot.revision)
