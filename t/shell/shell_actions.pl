@@ -231,31 +231,16 @@ subtest 'once' => sub {
 		is(join('', map { $runs->('hour', 'hourly', $_) } @{ $turns[$hour] }),
 			$turns[$hour][0], "hour $hour runs once in all zones");
 	}
-	is( sql(q{SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key ^@ 'hourly' AND lease = 0}
-		),
-		'hourly/2027-10-31T00Z hourly/2027-10-31T01Z hourly/2027-10-31T02Z',
-		'and one key stays for each');
+	is( sql(q{SELECT string_agg(key, ' ' ORDER BY key) FROM quorum.keys WHERE key ^@ 'hourly'}),
+		'hourly/2027-10-31T00 hourly/2027-10-31T01 hourly/2027-10-31T02',
+		'under the names of UTC');
 	is(join(' ', map { $runs->('day', 'dated', $_) } qw(west east utc)),
 		'west east ', 'each local date runs once');
 	is($runs->('minute', 'often', 'east'), 'east', 'a minute runs');
 	like(
-		sql(q{SELECT key FROM quorum.keys WHERE key ^@ 'often' AND lease = 0}),
-		qr{\Aoften/2027-10-31T02:\d\dZ\z},
+		sql(q{SELECT key FROM quorum.keys WHERE key ^@ 'often'}),
+		qr{\Aoften/2027-10-31T02:\d\d\z},
 		'under its name in UTC');
-
-	# Release 1.4.0 takes the local name.  It is first in one hour, and second in the next.
-	my %local = (
-		utc => [qw(31T10 31T11)],
-		east => [qw(31T11 31T12)],
-		west => [qw(31T05 31T06)]);
-	my $old_runs = sub { sql("SELECT quorum.once('$_[0]/2027-10-$local{$_[0]}[$_[1]]')") };
-	$set_hour->(10);
-	is($old_runs->($_, 0) . $runs->('hour', $_, $_), 't', "$_: the hour of 1.4.0 is not repeated")
-	  for sort keys %local;
-	$set_hour->(11);
-	is($runs->('hour', $_, $_) . $old_runs->($_, 1),
-		"${_}f", "$_: the next one runs, but not there")
-	  for sort keys %local;
 };
 
 subtest 'watch' => sub {

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import time
-from datetime import datetime, timedelta
 
 from pg_quorum import LockLost, LockTimeout, Quorum
 
@@ -15,7 +14,6 @@ from .guard import Front
 from .job import Job
 from .messages import CANNOT_EXECUTE, LOCK_LOST, Failure, say, warn
 
-LOCAL_KEY_TTL = timedelta(hours=2)  # outlasts the longest period that needs it
 ESCAPED_BYTE = re.compile("[\udc80-\udcff]")
 
 
@@ -56,33 +54,21 @@ def lock(quorum: Quorum, arguments: Arguments, command: Command, front: Front) -
     return _conclude(job)
 
 
-def _is_first_in_period(quorum: Quorum, arguments: Arguments, period_format: str) -> bool:
-    """Take the key of the present minute, hour or day, and return whether nobody else has had it."""
-    now = time.time()
-    local_key = f"{arguments.name}/{time.strftime(period_format, time.localtime(now))}"
+def _period(period_format: str) -> str:
+    """Return the name of the present minute, hour or day."""
+    # A day of UTC can have two runs of a nightly job, or none, when the clocks change.
     if period_format == PERIOD_FORMATS["day"]:
-        # A day of UTC can have two runs of a nightly job, or none, when the clocks change.
-        return quorum.once(local_key, keep=arguments.keep)
-
-    key = f"{arguments.name}/{time.strftime(period_format, time.gmtime(now))}Z"
-    if not quorum.once(key, keep=arguments.keep):
-        return False
-
-    # Release 1.4.0 takes only the local key, so the job would run there too.  But if that key has a mark, a caller
-    # in another time zone has taken it for another period.
-    if datetime.fromtimestamp(now).fold:  # the clocks were put back
-        local_key += time.strftime("%z", time.localtime(now))
-    has_mark = not quorum.once(f"{local_key}~", keep=2 * LOCAL_KEY_TTL)
-    return has_mark or quorum.once(local_key, keep=LOCAL_KEY_TTL)
+        return time.strftime(period_format, time.localtime(time.time()))
+    # With local names, a job would run once in each time zone.
+    return time.strftime(period_format, time.gmtime(time.time()))
 
 
 def once(quorum: Quorum, arguments: Arguments, command: Command) -> int:
     """Become the command, if no other caller has had the key."""
+    key = arguments.name
     if arguments.period_format:
-        is_first = _is_first_in_period(quorum, arguments, arguments.period_format)
-    else:
-        is_first = quorum.once(arguments.name, keep=arguments.keep)
-    if not is_first:
+        key += "/" + _period(arguments.period_format)
+    if not quorum.once(key, keep=arguments.keep):
         return arguments.conflict_status
     quorum.close()
     command.replace_process()
