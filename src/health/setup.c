@@ -131,9 +131,8 @@ static void
 examine_forced_start(Diagnosis *d)
 {
 	if (setting_force_new_cluster)
-		finding_add(d, "force-new-cluster",
-					d->nmembers > 1 ? SEVERITY_WARNING : SEVERITY_ADVICE,
-					"Each start of this member removes all others.  Take \"%s\" out of its configuration, and restart it.",
+		finding_add(d, "force-new-cluster", SEVERITY_ADVICE,
+					"Take \"%s\" out of this member's configuration.  For another recovery, the member must first start once without it.",
 					d->tool == TOOL_ETCD ? "force-new-cluster" :
 					"pg_quorum.force_new_cluster");
 }

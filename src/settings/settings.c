@@ -603,7 +603,7 @@ settings_define(void)
 							 founding_quorums, fixed, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("pg_quorum.force_new_cluster",
 							 "Removes all other members when the server starts.",
-							 "The cluster and this member keep their ids.",
+							 "The cluster and this member keep their ids.  It removes later members only after a start without it.",
 							 &setting_force_new_cluster, false,
 							 fixed, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("pg_quorum.keep_revisions",

@@ -199,12 +199,7 @@ sub start_new_cluster
 sub start_by_force
 {
 	lose_identity();
-	start_with('force_new_cluster');
-	await_leader();
-
-	# No member can join until a start without the setting.
-	command(qw(stop --yes));
-	return command('start');
+	return start_with('force_new_cluster');
 }
 
 # A second member joins and dies, which takes the majority away.

@@ -95,6 +95,10 @@ unlike(
 	substr($unit->output, $own_from),
 	qr/"pg_quorum \w+".* exited with/,
 	'and no worker takes it for its own');
+
+# The flag acts again only after a start without it.
+start({});
+$unit->control('stop');
 $peer->stop;
 
 start({ ETCD_FORCE_NEW_CLUSTER => 'true' });

@@ -126,14 +126,6 @@ $cluster->sql($_, 'SET pg_quorum.allow_drop = on; DROP EXTENSION pg_quorum') for
 
 restart(1);
 has(1, 'of one', 'a second start with the setting does no harm');
-$cluster->node(1)->psql(
-	'postgres',
-	"SELECT quorum.member_add('n4', 'host=127.0.0.1 port=" . $cluster->port(2) . "')",
-	stderr => \my $refusal);
-like(
-	$refusal,
-	qr/while pg_quorum.force_new_cluster is on/,
-	'no member is added that the next start would remove');
 
 # etcd's procedures add members before they take the option out.
 my $addition = { peerURLs => [ 'http://127.0.0.1:' . $cluster->port(2) ] };
@@ -148,9 +140,29 @@ $cluster->worker_came_back(1, 'pg_quorum raft', $pid);
 put(1, 'last');
 is($cluster->sql(1, 'SELECT count(*) FROM quorum.members'),
 	2, 'a restart of the worker removes no member');
-is(causes('force-new-cluster', $cluster->sql(1, 'SELECT quorum.diagnose()'))->{severity},
-	'warning', 'but the next start would');
-$cluster->change_members(1, "quorum.member_remove(id) FROM quorum.members WHERE is_learner");
+$logged = -s $cluster->node(1)->logfile;
+restart(1);
+has(1, 'last', 'the member starts with the setting once more');
+is($cluster->sql(1, 'SELECT count(*) FROM quorum.members'), 2, 'which has acted already');
+like(
+	slurp_file($cluster->node(1)->logfile, $logged),
+	qr/WARNING: .*force_new_cluster is ignored.*HINT: .*once without it/s,
+	'the log says how to recover again');
+like(
+	causes('force-new-cluster', $cluster->sql(1, 'SELECT quorum.diagnose()'))->{text},
+	qr/once without it/,
+	'and so does the doctor');
+
+# A member that takes no part must note the start without the setting too.
+unlink($cluster->node(1)->data_dir . '/pg_quorum.identity');
+restart(1);
+says(1, qr/identity is missing/, 'the forgotten setting ends no quarantine');
+$logged = -s $cluster->node(1)->logfile;
+restart(1, 'force_new_cluster = off');
+$cluster->node(1)->wait_for_log(qr/member is quarantined/, $logged);
+restart(1, 'force_new_cluster = on');
+has(1, 'last', 'after a start without the setting');
+is($cluster->sql(1, 'SELECT count(*) FROM quorum.members'), 1, 'it acts again');
 
 # --- The only member is moved
 

@@ -246,6 +246,15 @@ my @runbooks = (
 		stop($first);
 		start($first, '--force-new-cluster', '--initial-cluster', list_of($first));
 		add_others('rm -r $DATA/member');
+		return $value if $is_etcd;
+
+		# The flag is forgotten at first.  etcd would lose this write.
+		stop($first);
+		ctl($others[0], qw(put k), $value = ++$writes);
+		start($first, '--force-new-cluster');
+		is(ctl($first, qw(get k --print-value-only)), $value, 'the flag acts only once');
+		stop($first);
+		start($first);
 		return $value;
 	},
 	'OpenShift: restore on one member' => sub {

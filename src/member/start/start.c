@@ -160,6 +160,18 @@ examine_files(const char **reason)
 }
 
 /*
+ * Is pg_quorum.force_new_cluster merely left over from the last start?  To act
+ * again would split the cluster that has grown since, and lose its writes.
+ */
+static bool
+force_is_left_over(StoredRole role)
+{
+	return worker->meta.forced_at != 0 &&
+		(role == STORED_MEMBER || role == STORED_JOINING ||
+		 role == STORED_REJOINING);
+}
+
+/*
  * Read all that start_decide() needs, and with it worker->meta.  What cannot be
  * read, or does not exist yet, stays zero.  Sets *files_reason like
  * examine_files().
@@ -182,9 +194,17 @@ gather_facts(const char **files_reason)
 		ereport(ERROR,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("relation \"quorum.raft_log\" has a member state of another version")));
+	facts.role = examine_role(facts.first_start);
 	if (worker->meta.forced_at == launcher_start_time())
 		facts.forced = false;
-	facts.role = examine_role(facts.first_start);
+	else if (facts.forced && force_is_left_over(facts.role))
+	{
+		facts.forced = false;
+		ereport(WARNING,
+				(errmsg("pg_quorum.force_new_cluster is ignored, because the last start had it too"),
+				 errdetail("This member stays in its cluster with the other members."),
+				 errhint("Take it out of the configuration.  If the others are lost for good, start this member once without it, and then with it again.")));
+	}
 	facts.quarantine = examine_quarantine();
 	facts.files = examine_files(files_reason);
 	if (facts.role == STORED_OBSOLETE || facts.damage == EXTENT_TOTAL)
@@ -239,16 +259,27 @@ jump_target(bool may_lack_writes)
 	return revision;
 }
 
+/* Store whether this start has pg_quorum.force_new_cluster */
+static void
+note_force(void)
+{
+	if (worker->handicap == HANDICAP_STOPPED)
+		return;
+
+	/* it is written with the request for a new cluster, and never before */
+	if (setting_force_new_cluster)
+		worker->meta.forced_at = launcher_start_time();
+	else if (worker->meta.forced_at != 0 && worker->takeover == NULL)
+	{
+		/* a forced takeover needs the note until it has loaded etcd's files */
+		worker->meta.forced_at = 0;
+		identity_write_meta();
+	}
+}
+
 static void
 recover(Recovery recovery, bool may_lack_writes)
 {
-	/*
-	 * pg_quorum.force_new_cluster acts at most once for each start by the
-	 * operator.  So a restart after a failure keeps the members added since.
-	 */
-	if (setting_force_new_cluster && worker->handicap != HANDICAP_STOPPED)
-		worker->meta.forced_at = launcher_start_time();
-
 	switch (recovery)
 	{
 		case RECOVER_NOTHING:
@@ -258,7 +289,7 @@ recover(Recovery recovery, bool may_lack_writes)
 		case RECOVER_FORCED:
 			ereport(LOG,
 					(errmsg("removing all other members, because pg_quorum.force_new_cluster is on"),
-					 errhint("Turn it off and restart before you add members.")));
+					 errhint("Take it out of the configuration before the next start.")));
 			break;
 		case RECOVER_MOVED:
 			ereport(LOG,
@@ -298,6 +329,7 @@ start_member(void)
 
 	create(decision.creation, facts.first_start);
 	takeover_continue_term();
+	note_force();
 	recover(decision.recovery, decision.may_lack_writes);
 
 	switch (decision.outcome)

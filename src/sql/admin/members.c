@@ -133,16 +133,6 @@ SQL_FUNCTION_WITH_SECRET(quorum_member_add, "SELECT quorum.member_add(...)")
 	request.name = arg_name(fcinfo, 0);
 	request.conninfo = sql_arg_conninfo(fcinfo, 1);
 	request.learner = sql_arg_bool(fcinfo, 2);
-
-	/* etcd's API allows it, because etcd's procedures rely on that */
-	if (setting_force_new_cluster)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errreason("wrong_state"),
-				 errmsg("cannot add a member while pg_quorum.force_new_cluster is on"),
-				 errdetail("The next start of member \"%s\" would make a second cluster.",
-						   setting_member_name),
-				 errhint("Take the setting out of that member's configuration, and restart it.")));
 	PG_RETURN_INT64((int64) change(&request));
 }
 
