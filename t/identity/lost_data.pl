@@ -119,6 +119,37 @@ loses_its_data(
 		$cluster->start_member(3);
 	});
 
+# The member shows at intervals how far it has written, so a whole one must pass after the copy.
+loses_its_data(
+	'copy of the running member, copied over the files',
+	sub {
+		Damage->new($cluster)->snapshot(3, $saved);
+		my %identities;
+		$cluster->wait_until(
+			'later writes',
+			sub {
+				$cluster->sql(3, "SELECT quorum.put('later', 'write')");
+				$identities{ slurp_file("$data/pg_quorum.identity") } = 1;
+				return keys %identities > 2;
+			});
+	},
+	sub {
+		$node->stop('fast');
+		system_or_bail('cp', '-a', "$saved/.", $data);
+		$cluster->start_member(3);
+	});
+
+# What it flushes after a crash is beyond the end of that recovery, and no sign of a copy.
+$node->stop('immediate');
+$cluster->start_member(3);
+$cluster->leader;
+$cluster->sql(3, "SELECT quorum.put('after', 'the crash')");
+my $pid = $cluster->worker_pid(3, 'pg_quorum raft');
+$cluster->sql(3, "SELECT pg_terminate_backend($pid)");
+$cluster->worker_came_back(3, 'pg_quorum raft', $pid);
+is($cluster->current_sql(3, "SELECT quorum.get('after')"),
+	'the crash', 'a crash and a restart of the worker quarantine nobody');
+
 # t/identity/reset_wal.pl has this loss too.
 loses_its_data(
 	'reset WAL',

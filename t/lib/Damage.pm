@@ -91,8 +91,8 @@ sub snapshot
 	return;
 }
 
-# Roll the volume of a stopped member back to a snapshot.  Files that exist keep
-# their inode numbers.
+# Roll the volume of a stopped member back to a snapshot.  That resets the extended
+# attributes of pg_quorum.identity too, which a copy into the file would leave.
 sub roll_back
 {
 	my ($self, $i, $from) = @_;
@@ -102,7 +102,9 @@ sub roll_back
 	finddepth({ no_chdir => 1, wanted => sub {
 		return if $seen{ substr($_, length($to)) };
 		-d $_ && !-l $_ ? rmdir($_) : unlink($_) } }, $to);
+	unlink("$to/pg_quorum.identity");
 	system_or_bail('cp', '-a', "$from/.", $to);
+	fit_identity($to);
 	return;
 }
 

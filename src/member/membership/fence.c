@@ -22,6 +22,11 @@
  * to backup_label.old.  That may be years old, so the file has the checksum of
  * the one that was there when the member started.
  *
+ * A plain copy that is written into the existing files leaves no label.  But it
+ * leaves the file's extended attributes of other names than its own.  So the
+ * name of one says how far the WAL was flushed.  No crash makes recovery end
+ * before that, whichever of these names has reached the disk.
+ *
  * Times of change prove nothing: chown and chmod set them too.
  *
  * pg_resetwal discards WAL that was flushed but not replayed, and with it what
@@ -44,9 +49,11 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
+#include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
@@ -72,6 +79,13 @@
 #define ADVANCE_OFFSET	92
 #define CLOSED_WORD		"end"	/* in place of "wal" */
 #define ADVANCE_LINE	"wal %016llx\n"
+
+/*
+ * The name of the attribute is followed by the position.  Its value is where
+ * the recovery of the server that has set it had ended.
+ */
+#define FLUSHED_PREFIX	"user.flushed."
+#define NAMES_SIZE		1024
 
 #define REASON_RESTORED \
 	"The server has recovered from a backup or run as a standby: votes and acknowledged writes may be lost."
@@ -181,12 +195,68 @@ fence_create(uint64 fence)
 	write_file(fence);
 }
 
+/* The position in the name of an attribute; 0 if it is not one of ours */
+static XLogRecPtr
+flushed_position(const char *name)
+{
+	unsigned long long lsn;
+
+	return sscanf(name, FLUSHED_PREFIX "%llx", &lsn) == 1 ? lsn : 0;
+}
+
+/* Replace the attribute.  Not every file system has them. */
+static void
+note_flushed(int fd, XLogRecPtr lsn)
+{
+	XLogRecPtr	recovered = GetXLogReplayRecPtr(NULL);
+	char		names[NAMES_SIZE];
+	ssize_t		len = flistxattr(fd, names, sizeof(names));
+
+	/* first, because two would not fit into an inode of ext4 */
+	for (ssize_t at = 0; at < len; at += (ssize_t) strlen(names + at) + 1)
+	{
+		if (flushed_position(names + at) != 0)
+			(void) fremovexattr(fd, names + at);
+	}
+
+	/* without fsync, a loss of power would look like a copy */
+	if (!enableFsync)
+		return;
+	snprintf(names, sizeof(names), FLUSHED_PREFIX "%llx",
+			 (unsigned long long) lsn);
+	(void) fsetxattr(fd, names, &recovered, sizeof(recovered), 0);
+}
+
+/* Has this server's recovery ended before WAL that an earlier one flushed? */
+static bool
+lacks_flushed_wal(void)
+{
+	XLogRecPtr	recovered = GetXLogReplayRecPtr(NULL);
+	char		names[NAMES_SIZE];
+	ssize_t		len;
+
+	if (recovered == InvalidXLogRecPtr)
+		return false;
+	len = listxattr(FENCE_FILE, names, sizeof(names));
+	for (ssize_t at = 0; at < len; at += (ssize_t) strlen(names + at) + 1)
+	{
+		XLogRecPtr	recovered_then;
+
+		if (flushed_position(names + at) > recovered &&
+			getxattr(FENCE_FILE, names + at, &recovered_then,
+					 sizeof(recovered_then)) == sizeof(recovered_then) &&
+			recovered_then != recovered)
+			return true;
+	}
+	return false;
+}
+
 /*
- * fence_advance() -- the member has written WAL up to here: make the file
- * differ from all earlier copies of it.
+ * fence_advance() -- the member has flushed WAL up to here, which is the end of
+ * a record: make the file differ from all earlier copies of it.
  *
- * Nothing reads what is written, so it need not be durable, and a failure is no
- * reason to stop.
+ * If this is lost, a copy may merely go unnoticed.  So it need not be durable,
+ * and a failure is no reason to stop.
  */
 void
 fence_advance(XLogRecPtr lsn)
@@ -205,9 +275,12 @@ fence_advance(XLogRecPtr lsn)
 	fd = BasicOpenFile(FENCE_FILE, O_WRONLY | PG_BINARY);
 	if (fd < 0 || pwrite(fd, line, len, ADVANCE_OFFSET) != len)
 		elog(DEBUG1, "could not write file \"%s\": %m", FENCE_FILE);
-	pgstat_report_wait_end();
 	if (fd >= 0)
+	{
+		note_flushed(fd, lsn);
 		close(fd);
+	}
+	pgstat_report_wait_end();
 }
 
 /*
@@ -350,6 +423,11 @@ fence_check(uint64 fence, uint64 fence_before, uint64 *found,
 	else if (is_copy(inode, birth))
 	{
 		*reason = "The file pg_quorum.identity is a copy: this data directory was copied or restored from a backup.";
+		return FENCE_COPIED;
+	}
+	else if (lacks_flushed_wal())
+	{
+		*reason = "The WAL lacks what this member had flushed: an older copy was written over its files, or its disk has lost writes.";
 		return FENCE_COPIED;
 	}
 	else
