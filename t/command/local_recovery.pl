@@ -1,4 +1,4 @@
-# "rejoin" and "recover" on two members of one machine.  command_repair.pl has more cases, on hosts.
+# "rejoin", "recover" and "replace" on one machine.  command_repair.pl has more cases, on hosts.
 #
 # Tier: default
 # Needs: nothing
@@ -13,9 +13,11 @@ use warnings;
 use FindBin;
 use lib "$FindBin::RealBin/../lib";
 use LocalMembers;
+use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Programs qw(start has_ended output status);
 use Test::More;
+use Text::ParseWords 'shellwords';
 use Timeout 'wait_until';
 
 my $members = LocalMembers->new;
@@ -54,5 +56,26 @@ is($members->sql(n1 => "SELECT mod_revision FROM quorum.get_kv('last')"),
 	$revision, 'with the last write');
 cmp_ok($members->sql(n1 => "SELECT quorum.put('next', 'write')") - $revision,
 	'>=', 1_000_000_000, 'and skips revisions, which the other may use in a recovery of its own');
+
+# Applications look for the successor of a member at the same ports.
+my $url = 'http://127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port();
+my $record = "SELECT conninfo, client_urls FROM quorum.members WHERE name = 'n3'";
+sub has_url { return index($members->sql(n1 => $record), $url) >= 0 }
+$members->new_token('n1');
+like($members->join_to(qw(n3 n1 --learner --client-url), $url), qr/\A0: /, 'another member');
+wait_until('its URL', \&has_url);
+my $old_record = $members->sql(n1 => $record);
+system_or_bail(qw(pg_ctl stop -m immediate -D), $members->home('n3') . '/n3/data');
+my $id = $members->sql(n1 => "SELECT id FROM quorum.members WHERE name = 'n3'");
+my ($join, $repeated) =
+  map { $members->command(qw(n1 replace --yes), $id) =~ /^  pg_quorum (join .*)/m } 1, 2;
+is($repeated, $join, 'a repeated "replace" prints the same command');
+my ($bin) = run_command([qw(pg_config --bindir)]);
+my @join = (shellwords($join =~ s/ADDRESS/127.0.0.1/gr), '--bin', $bin);
+like($join, qr/--port ${\ $members->port('n3')} /, 'which has the port') or die "no port\n";
+like($members->command_with_input($members->new_token('n1'), 'successor', @join),
+	qr/\A0: /, 'and makes a member');
+wait_until('the URL of that', \&has_url);
+is($members->sql(n1 => $record), $old_record, 'where the old one was');
 
 done_testing();

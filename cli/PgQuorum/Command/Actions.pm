@@ -63,10 +63,10 @@ sub must_take_part
 }
 
 # Make a token, and print it with the "join" command that other machines have to run.  With
-# $new_name, the text is for the one machine that is to get this name.
+# $successor, the text is for one machine, and has these options in place of a name and an address.
 sub invite
 {
-	my ($member, $option, $new_name) = @_;
+	my ($member, $option, $successor) = @_;
 	if (defined(my $file = $option->{'token-file'}))
 	{
 		PgQuorum::Cluster::Others::write_token($file,
@@ -86,7 +86,7 @@ sub invite
 	# The shell would take the brackets of an IPv6 address for a pattern.
 	$address = "'$address'" if $address =~ /\[/;
 
-	if (defined $new_name)
+	if (defined $successor)
 	{
 		say_line('Run this on the new machine within an hour, with its address:');
 	}
@@ -95,8 +95,8 @@ sub invite
 		say_line(
 			'Run this on the other machines within an hour, each with its own name and address:');
 	}
-	my $shown_name = $new_name // 'NAME';
-	say_line("  pg_quorum join --name $shown_name --address ADDRESS $address");
+	my $options = $successor // '--name NAME --address ADDRESS';
+	say_line("  pg_quorum join $options $address");
 	say_line('It asks for this token:');
 	say_line("  $token");
 	return;

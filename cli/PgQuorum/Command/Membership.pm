@@ -20,15 +20,19 @@ use strict;
 use warnings;
 use JSON::PP;
 use List::Util qw(any first);
+use PgQuorum::Base::Address;
+use PgQuorum::Base::ClientUrl;
 use PgQuorum::Base::Common;
 use PgQuorum::Base::Error;
 use PgQuorum::Base::Pem;
+use PgQuorum::Base::Quoting;
 use PgQuorum::Cluster::Judge;
 use PgQuorum::Cluster::Majority;
 use PgQuorum::Cluster::Peers;
 use PgQuorum::Cluster::Registry;
 use PgQuorum::Command::Actions;
 use PgQuorum::Command::Departure;
+use PgQuorum::Member;
 use PgQuorum::Member::Certificates;
 
 # How long the leader may take to notice that a member is dead, a learner to catch up, and the
@@ -279,6 +283,31 @@ sub confirm_replacement
 	return;
 }
 
+# The text of a client URL of a member at $host, with ADDRESS in place of that.  What only its own
+# machine could reach stays so.
+sub url_of_successor
+{
+	my ($url, $host) = @_;
+	return $url->{text} if lc($url->{host} // '') ne lc($host);
+	return $url->{text} if PgQuorum::Base::ClientUrl::is_local($url);
+	return $url->{text} =~ s{//\[?\K\Q$url->{host}\E}{ADDRESS}ir;
+}
+
+# The options of "join" for a member that applications find where they found the target
+sub options_of_successor
+{
+	my ($target) = @_;
+	my ($host, $port) = PgQuorum::Base::Address::of_conninfo($target->{conninfo} // '');
+	my @options = ('--name', $target->{name}, qw(--address ADDRESS));
+	return "@options" if !defined $host;
+
+	push(@options, '--port', $port) if $port != PgQuorum::Member::DEFAULT_PORT;
+	my @urls = map { PgQuorum::Base::ClientUrl::of_setting($_) } @{ $target->{client_urls} // [] };
+	my $urls = join(',', map { url_of_successor($_, $host) } @urls);
+	push(@options, '--client-url', PgQuorum::Base::Quoting::for_shell($urls)) if @urls;
+	return "@options";
+}
+
 # "pg_quorum replace NAME": remove a dead member, and print the command with which a new one
 # joins under its name.  Can be repeated after an interruption.
 sub replace
@@ -287,31 +316,30 @@ sub replace
 	my @members = current_members($member);
 
 	# The file has the name that the last "replace" was given.  A repeated command can so tell
-	# a member that is removed already from a mistyped name.
+	# a member that is removed already from a mistyped name.  A second line has the options of
+	# "join", for which the cluster then has no record.
 	my $file = $member->file('replaced');
-	my $is_repeated = -e $file && read_file($file) eq "$name\n";
-	my $is_member = any { $_->{name} eq $name } @members;
-	if ($is_member || !$is_repeated)
+	my ($last_name, $successor) = -e $file ? split(/\n/, read_file($file)) : ();
+	my $is_member = any { $_->{name} eq $name || $_->{id} eq $name } @members;
+	if ($is_member || !defined $last_name || $last_name ne $name)
 	{
 		my $target = find_member($name, @members);
 		confirm_replacement($member, $option, $target, $name);
-		write_file($file, "$name\n", oct(644));
+		$successor = options_of_successor($target);
+		write_file($file, "$name\n$successor\n", oct(644));
 		remove_other_member($member, $option, $target);
 
 		# The user may have given the id.
 		$name = $target->{name};
 	}
+	$successor //= options_of_successor({ name => $name });
 
 	say_line("Member \"$name\" is removed. "
 		  . 'If its machine is used again, run "pg_quorum destroy" there first.');
 	report_access($member, $name);
-	my $urls = $member->sql('SHOW pg_quorum.listen_client_urls');
-	if ($urls ne '')
-	{
-		say_line("This member serves etcd's API at $urls. "
-			  . 'The new one serves it only if its "join" has --client-url.');
-	}
-	PgQuorum::Command::Actions::invite($member, $option, $name);
+	say_line('If it served etcd\'s API with --anonymous, give "join" that option too.')
+	  if $successor =~ / --client-url /;
+	PgQuorum::Command::Actions::invite($member, $option, $successor);
 	return;
 }
 

@@ -24,7 +24,7 @@ sub replace
 	return if !$lost->{has_lost_member};
 	my $output = $site->type($asked, "$finding->{command} --yes");
 	my ($join) = $output =~ /^ +(pg_quorum join .*)/m;
-	$join =~ s{ADDRESS}{\$ADDRESS --client-url https://\$ADDRESS:2379};
+	$join =~ s{ADDRESS(?: --client-url \S+)?}{\$ADDRESS --client-url https://\$ADDRESS:2379};
 	$site->type($lost, 'pg_quorum destroy --yes');
 	$site->type($lost, $join, stdin => $output);
 	delete $lost->{has_lost_member};
