@@ -35,6 +35,7 @@ use PgQuorum::Launcher::Directory;
 use PgQuorum::Launcher::FreePort;
 use PgQuorum::Launcher::Instance;
 use PgQuorum::Launcher::Log;
+use PgQuorum::Launcher::Overrides;
 use PgQuorum::Launcher::Process;
 use PgQuorum::Launcher::Systemd;
 use PgQuorum::Launcher::Wording;
@@ -139,6 +140,7 @@ sub set_up_instance
 			info => 'making a PostgreSQL instance in "' . $instance->shown . '"');
 		$instance->make;
 	}
+	PgQuorum::Launcher::Overrides::check($instance, $options, $settings);
 
 	my %basic_settings = $instance->basic_settings;
 	my %takeover_settings = $takeover->prepare($instance);

@@ -205,6 +205,38 @@ like(
 	qr/^1: .*^pg_quorum: [^\n]*--auth-token/ms,
 	'or if it cannot sign tokens');
 
+my $altered = '/srv/root/moved/pg_quorum/data/postgresql.auto.conf';
+my $unaltered = $host->read_file($altered);
+my @protected = (
+	@tls,
+	qw(--key-file /srv/root/one.key --client-cert-auth --trusted-ca-file /srv/root/one.crt),
+	qw(--peer-cert-file /srv/root/one.crt --peer-key-file /srv/root/one.key));
+for my $case (
+	[ "pg_quorum.client_cert_auth = 'off'", 'client-cert-auth' ],
+	[ 'PG_Quorum.Listen_Client_Urls \'http://127.0.0.1:2379\' # by hand', 'listen-client-urls' ],
+	[ "pg_quorum.peer_conninfo = 'user=quorum_peer'", 'peer-cert-file' ])
+{
+	my ($line, $flag) = @$case;
+	$host->write_file($altered, "$line\n");
+	my $started = launch(\@protected);
+	$bed->wait_until('its start', sub { !$started->is_running || $started->output =~ /ready to/ });
+	like(
+		$started->output,
+		qr/^pg_quorum: --$flag would have no effect.*\nHint: .*\Q$altered\E/m,
+		"or if ALTER SYSTEM overrides --$flag");
+	$started->stop;
+}
+$host->write_file($altered, <<'CONF');
+pg_quorum.client_cert_auth = 'off'
+pg_quorum.client_cert_auth = 'on'
+pg_quorum.cors = 'https://example.org'
+pg_quorum.max_txn_ops = '7'
+CONF
+$member = launch([ @protected, qw(--max-txn-ops 500) ])->await_ready;
+is($member->sql('SHOW pg_quorum.max_txn_ops'), 7, 'it may override other flags, and defaults');
+$member->stop;
+$host->write_file($altered, $unaltered);
+
 SKIP:
 {
 	skip 'needs a build with FAULT_POINTS=1', 2 if !$ENV{FAULT_POINTS};
