@@ -207,7 +207,7 @@ RETURNS SETOF bytea
 AS 'MODULE_PATHNAME', 'quorum_dump_rows'
 LANGUAGE C VOLATILE PARALLEL UNSAFE COST 1000 ROWS 1000;
 COMMENT ON FUNCTION pg_catalog.quorum_dump_rows
-IS 'for pg_dump: the store of a cluster of one, if the role may read it';
+IS 'for pg_dump: the store of a member, if the role may read it';
 GRANT EXECUTE ON FUNCTION pg_catalog.quorum_dump_rows TO PUBLIC;
 
 SELECT pg_extension_config_dump('information_schema.pg_quorum_store',

@@ -62,10 +62,10 @@ is($cluster->differences, '', 'all members are equal');
 $leader = $cluster->leader;
 $node = $cluster->node($leader);
 
-# A dump carries the extension and no data of ours.
+# A dump carries the extension, and no rows of its tables.
 my ($dump) = run_command([ 'pg_dump', '-d', $cluster->conninfo($leader) ]);
 like($dump, qr/CREATE EXTENSION .*pg_quorum/, 'pg_dump dumps the extension');
-unlike($dump, qr/vvvvvvvvvv/, 'and none of its data');
+unlike($dump, qr/vvvvvvvvvv/, 'and none of their rows');
 
 # Refused, each with an SQLSTATE and a hint.
 for my $command (

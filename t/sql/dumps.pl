@@ -1,4 +1,4 @@
-# pg_dump, pg_dumpall and pg_restore bring back the store of a cluster of one, or fail.  No DROP
+# pg_dump, pg_dumpall and pg_restore bring back the store of a member, or fail.  No DROP
 # discards the last copy unasked.  The schema file of Rails loads.
 #
 # Tier: ci
@@ -284,20 +284,41 @@ is( $new->safe_psql(
 	),
 	'f|f',
 	'an empty one keeps neither its owner nor its privileges');
-$_->stop for $old, $new;
+$old->stop;
 
 # --- Three members
 my $cluster = QuorumCluster->new('three');
 $cluster->start;
 my $leader = $cluster->leader;
 $cluster->sql($leader, "SELECT quorum.put('precious', 'yes'); CREATE ROLE stranger LOGIN");
-is( tool(
-		$cluster->node($leader), qw(pg_dump -f),
-		"$folder/three", '--role=stranger',
-		'-d', $cluster->conninfo($leader)),
-	'',
-	'any role dumps a member of a larger cluster');
-unlike(slurp_file("$folder/three"), qr/\\x/, 'without keys');
+
+sub on_member
+{
+	my ($i, @command) = @_;
+	return tool($cluster->node($i), @command, '-d', $cluster->conninfo($i));
+}
+
+sub restored_value
+{
+	my ($file) = @_;
+	wipe($new);
+	return restore($new, $file) || sql($new, "SELECT quorum.get('precious')");
+}
+
+my @as_stranger = (qw(pg_dump --role=stranger -f), "$folder/none");
+like(
+	on_member($leader, @as_stranger),
+	qr/permission denied to dump the store/,
+	'a role without access gets no dump of a member of three');
+is(on_member($leader, @as_stranger, $omit), '', 'unless it leaves the store out');
+my ($follower) = $cluster->followers;
+$cluster->current_sql($follower, 'SELECT');
+is(on_member($follower, qw(pg_dump -Fc -f), "$folder/three"), '', 'a superuser dumps a follower');
+is(restored_value('three'), 'yes', 'with the keys');
+like(
+	on_member($follower, qw(pg_restore --data-only), "$folder/three"),
+	qr/not empty.*HINT: +Restore it into a new cluster/s,
+	'which do not replace those of a cluster in use');
 
 my $proxy = start_instance('proxy', "pg_quorum.proxy_for = '" . $cluster->conninfo($leader) . "'");
 $proxy->safe_psql('postgres', 'CREATE ROLE stranger LOGIN; CREATE DATABASE shop');
@@ -336,6 +357,18 @@ $cluster->wait_until('the removal',
 	sub { $cluster->sql($leaving, 'SELECT role FROM quorum.status') eq 'removed' });
 is(($cluster->sql_error($leaving, 'DROP EXTENSION pg_quorum'))[1],
 	'', 'a removed member drops its copy');
+
+my ($last, $lost) = grep { $_ != $leaving } $cluster->members;
+$cluster->stop_immediately($lost);
+$cluster->wait_until('no leader',
+	sub { $cluster->sql($last, 'SELECT leader IS NULL FROM quorum.status') eq 't' });
+is(on_member($last, qw(pg_dump -Fc -f), "$folder/alone"), '', 'a dump needs no majority');
+is(restored_value('alone'), 'yes', "and has the member's own keys");
+like(
+	($cluster->node($last)->psql('postgres', 'SELECT count(*) FROM quorum_dump_rows()'))[2],
+	qr/WARNING:  the dump may lack the latest changes/,
+	'as it says');
+$new->stop;
 $cluster->stop;
 
 done_testing();

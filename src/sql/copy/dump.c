@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * dump.c
- *	  Takes the store of a cluster of one through pg_dump and pg_restore.
+ *	  Takes a member's store through pg_dump and pg_restore.
  *
  * pg_dump saves no table of an extension but its configuration tables.  Ours,
  * information_schema.pg_quorum_store, never has a row.  The query with which
@@ -11,6 +11,9 @@
  * The rows are an empty one, the chunks of a snapshot file, and NULL.  After
  * "pg_dump --inserts" each is a transaction, so the file is collected for the
  * session.
+ *
+ * Every member's dump has the store, or a job would stop saving it when a
+ * cluster of one grows.  A restore takes it only into an empty store.
  *
  * The dump of a proxy instead has a row that marks the restored database
  * (member/process/proxy_mark.c), and then one for each named watch.  Were their
@@ -43,6 +46,7 @@
 #include "declarations/table_privilege.h"
 #include "member/member.h"
 #include "member/process/proxy_mark.h"
+#include "member/reports/serving.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "settings/settings.h"
@@ -118,21 +122,31 @@ is_removed(void)
 	return status.cause == CAUSE_REMOVED;
 }
 
-/* Has this database a store that is worth saving, and no other member? */
+/* Has this database a store that is worth saving? */
 static bool
-is_whole_cluster(void)
+has_store(void)
 {
 	Relation	store;
-	bool		whole;
+	bool		is_used;
 
 	if (!last_copy_may_be_here() || is_removed())
 		return false;
 	store = member_open_store_if_any();
 	if (store == NULL)
 		return false;
-	whole = last_copy_is_used(store) && last_copy_is_alone(store);
+	is_used = last_copy_is_used(store);
 	sql_end_read(store);
-	return whole;
+	return is_used;
+}
+
+static bool
+is_alone(void)
+{
+	Relation	store = member_open_store();
+	bool		alone = last_copy_is_alone(store);
+
+	sql_end_read(store);
+	return alone;
 }
 
 /*
@@ -159,9 +173,38 @@ require_dumper(void)
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("permission denied to dump the store of pg_quorum"),
-				 errdetail("This server has its only copy, which a dump must not lack."),
+				 errdetail("This database has the store, which its dump must not lack."),
 				 errhint("Dump as a superuser, or as a role that may call quorum.export().  " OMIT_IN_DUMP)));
 	sql_end_read(store);
+}
+
+/* The errors of a read do not know how to get a dump all the same */
+static void
+name_way_out(void *arg)
+{
+	errcontext("dump of the store of pg_quorum.  " OMIT_IN_DUMP);
+}
+
+/*
+ * The only member has no stale state.  One without a quorum takes its own, since
+ * a failure would cost the dump of the tables too, when it is needed most.
+ */
+static ExportRun *
+begin_export(void)
+{
+	ErrorContextCallback callback = {error_context_stack, name_way_out, NULL};
+	bool		has_others = !is_alone();
+	bool		has_quorum = storage_preloaded() && member_serving() == SERVING;
+	ExportRun  *run;
+
+	error_context_stack = &callback;
+	run = export_begin(!has_others || !has_quorum, true);
+	error_context_stack = callback.previous;
+	if (has_others && !has_quorum)
+		ereport(WARNING,
+				(errmsg("the dump may lack the latest changes to the store of pg_quorum"),
+				 errdetail("This member is not in touch with a quorum, so the dump has its own state.")));
+	return run;
 }
 
 static ExportRun *
@@ -177,9 +220,7 @@ begin_dump(void)
 				 errdetail("The primary could remove versions of keys while they are read."),
 				 errhint("Dump the primary.  " OMIT_IN_DUMP)));
 	require_dumper();
-
-	/* the only member has no stale state */
-	run = export_begin(true, true);
+	run = begin_export();
 	require_dumper();			/* a user may have been added meanwhile */
 	return run;
 }
@@ -244,7 +285,7 @@ quorum_dump_rows(PG_FUNCTION_ARGS)
 		funcctx = SRF_FIRSTCALL_INIT();
 		old_context = MemoryContextSwitchTo(funcctx->multi_call_memory_ctx);
 		funcctx->user_fctx = dump = palloc0(sizeof(Dump));
-		if (is_whole_cluster())
+		if (has_store())
 			dump->store = begin_dump();
 		else if (is_of_proxy())
 			dump->proxy_rows = rows_of_proxy();
@@ -324,7 +365,9 @@ require_empty_store(Relation table)
 				 errreason("import_not_empty"),
 				 errmsg("cannot restore a dump into a store of pg_quorum that is not empty"),
 				 errdetail("The store stays as it is."),
-				 errhint("To replace it, run pg_restore --clean with PGOPTIONS='-c pg_quorum.allow_drop=on'.  " OMIT_IN_RESTORE)));
+				 last_copy_is_alone(store) ?
+				 errhint("To replace it, run pg_restore --clean with PGOPTIONS='-c pg_quorum.allow_drop=on'.  " OMIT_IN_RESTORE) :
+				 errhint("Restore it into a new cluster.  " OMIT_IN_RESTORE)));
 	sql_end_read(store);
 }
 
