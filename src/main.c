@@ -45,6 +45,7 @@
 #include "transaction/open_commits.h"
 #include "sql/role_prefix.h"
 #include "sql/sql.h"
+#include "sql/utility/last_copy.h"
 #include "storage/storage.h"
 #include "storage/gate.h"
 #include "sql/commit/xact_end.h"
@@ -103,10 +104,10 @@ shmem_startup(void)
 /*
  * Called by PostgreSQL when it loads the library.
  *
- * Without shared_preload_libraries only the settings and the functions that
- * decode rows are set up; the SQL functions then report that the library was
- * not preloaded.  During a binary upgrade the hooks are installed, but no
- * worker is started.
+ * Without shared_preload_libraries only the settings, the functions that decode
+ * rows and the check of a drop are set up; the SQL functions then report that
+ * the library was not preloaded.  During a binary upgrade the hooks are
+ * installed, but no worker is started.
  */
 void
 _PG_init(void)
@@ -116,6 +117,7 @@ _PG_init(void)
 	storage_register_rows(sql_raft_log_row, &store_mvcc_rows);
 	store_register_spaces();
 	storage_register_access(sql_scan_begin, sql_scan_permits);
+	last_copy_install_hook();
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 

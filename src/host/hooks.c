@@ -38,7 +38,6 @@
 #include "proxy/proxy.h"
 #include "require_leader.h"
 #include "settings/set_command.h"
-#include "sql/utility/last_copy.h"
 #include "sql/utility/own_schema.h"
 #include "sql/utility/role_statements.h"
 #include "sql/keys/keys.h"
@@ -281,7 +280,6 @@ hooks_install(void)
 	next_utility = ProcessUtility_hook ? ProcessUtility_hook :
 		standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
-	last_copy_install_hook();
 	sql_install_keys_hook();
 	system_columns_install_hook();
 	sql_install_count_hook();

@@ -284,6 +284,13 @@ is( $new->safe_psql(
 	),
 	'f|f',
 	'an empty one keeps neither its owner nor its privileges');
+
+# --- Without the preloaded library
+$old->append_conf('postgresql.conf', "shared_preload_libraries = ''");
+$old->restart;
+like(error($old, $_), $last_copy, "$_ is refused without the preloaded library too")
+  for 'DROP EXTENSION pg_quorum', 'DROP SCHEMA information_schema CASCADE';
+is(error($old, "$allow; DROP EXTENSION pg_quorum"), '', 'unless it is allowed');
 $old->stop;
 
 # --- Three members

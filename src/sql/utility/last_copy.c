@@ -6,7 +6,8 @@
  * The keys are no objects that depend on the extension, so PostgreSQL would
  * drop them without a word.  "pg_restore --clean" does that to a live store.
  * The hook for dropped objects sees every way to the store's table: DROP
- * EXTENSION, DROP OWNED, and each CASCADE.
+ * EXTENSION, DROP OWNED, and each CASCADE.  A library that is not preloaded is
+ * loaded in time, because the drop of the table's trigger opens the table.
  *
  * pg_quorum.allow_drop permits the drop, unless the next store of a cluster of
  * one would wait for other members.  The restore would then fail after the
@@ -110,9 +111,10 @@ refuse_dead_end(void)
 static void
 require_removal(void)
 {
-	MemberStatus status;
+	MemberStatus status = {0};
 
-	member_get_status(&status);
+	if (storage_preloaded())
+		member_get_status(&status);
 	if (member_role_takes_part(status.role) || status.cause != CAUSE_REMOVED)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
