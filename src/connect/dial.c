@@ -21,6 +21,7 @@
 
 #include <netdb.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include "common/pg_prng.h"
 #include "miscadmin.h"
@@ -192,14 +193,68 @@ list_servers(Dial *dial, const PQconninfoOption *options)
 	}
 }
 
+/* Would this variable choose the server, the role or the session's settings? */
+static bool
+is_for_clients(const char *variable)
+{
+	static const char *const beginnings[] = {
+		"PGHOST=", "PGHOSTADDR=", "PGPORT=", "PGDATABASE=", "PGUSER=",
+		"PGSERVICE=", "PGOPTIONS=", "PGTARGETSESSIONATTRS=",
+		"PGLOADBALANCEHOSTS="
+	};
+
+	for (size_t i = 0; i < lengthof(beginnings); i++)
+	{
+		if (strncmp(variable, beginnings[i], strlen(beginnings[i])) == 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * The environment without the variables that were meant for psql in the shell
+ * that started the server.  Those for TLS stay, since a login must not become
+ * weaker in silence.  No array is freed: a lookup's thread may be reading it.
+ */
+static char **
+environment_for_libpq(void)
+{
+	static char **kept;
+	static int	room;
+	int			n = 0;
+
+	while (environ[n] != NULL)
+		n++;
+	if (n >= room)
+	{
+		kept = MemoryContextAllocZero(TopMemoryContext, (n + 1) * sizeof(char *));
+		room = n + 1;
+	}
+	n = 0;
+	for (char **variable = environ; *variable != NULL; variable++)
+	{
+		if (!is_for_clients(*variable))
+			kept[n++] = *variable;
+	}
+	kept[n] = NULL;
+	return kept;
+}
+
 /* Let libpq begin with the options.  Returns why that has failed, or NULL. */
 static const char *
 open_connection(Dial *dial)
 {
+	char	  **whole = environ;
+	char	  **kept = environment_for_libpq();
+
 	if (!AcquireExternalFD())
 		return "too many open files; raise \"max_files_per_process\"";
+
+	/* unsetenv() would take them from dblink and postgres_fdw too */
+	environ = kept;
 	dial->conn = PQconnectStartParams(dial->keywords, dial->values,
 									  dial->expand_dbname);
+	environ = whole;
 	if (dial->conn != NULL)
 		return NULL;
 	ReleaseExternalFD();
@@ -207,9 +262,9 @@ open_connection(Dial *dial)
 }
 
 /*
- * Find the servers that the options name, perhaps through a URI, a service file
- * or the environment.  libpq combines these only when it starts to connect.  An
- * invalid sslmode stops it before it uses the network.
+ * Find the servers that the options name, perhaps through a URI or a service
+ * file.  libpq combines these only when it starts to connect.  An invalid
+ * sslmode stops it before it uses the network.
  */
 static void
 find_servers(Dial *dial)

@@ -142,6 +142,30 @@ subtest 'a password in the environment of the server' => sub {
 		'although the server has it');
 };
 
+subtest "libpq's other variables in the environment of the server" => sub {
+	my %variables = (
+		PGOPTIONS => '-c role=nobody',
+		PGSERVICE => 'of psql',
+		PGTARGETSESSIONATTRS => 'standby');
+
+	# The node's own methods would remove them.
+	$primary->stop;
+	{
+		local @ENV{ keys %variables } = values %variables;
+		system_or_bail(qw(pg_ctl -w -D), $primary->data_dir, '-l', $primary->logfile, 'start');
+	}
+	$primary->_update_pid(1);
+	reads($primary, 'do not count');
+	like(
+		$primary->safe_psql(
+			'app',
+			"CREATE TEMP TABLE seen (line text); SELECT quorum.revision(); COPY seen FROM PROGRAM 'printenv PGOPTIONS'; TABLE seen"
+		),
+		qr/role=nobody/,
+		'and stay for others');
+	$primary->restart;
+};
+
 subtest 'a planned change of the password' => sub {
 	shell('pg_quorum role shop --rotate start --driver proxy > proxy.sh');
 	reads($primary, 'the old script works meanwhile');
