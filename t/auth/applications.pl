@@ -328,10 +328,9 @@ must('backup', "$folder/open-port");
 must(qw(auth on --yes));
 like(etcdctl(qw(get shop/a)), qr/user name is empty/, '"auth on" closes it');
 is(sql_as('by_hand', q{SELECT quorum.get('a')}), 'of-shop', 'and shuts no role out');
-like(
-	must('restore', "$folder/open-port", qw(--replace --everything --yes)),
-	qr/has undone "pg_quorum auth on"/,
-	'a restore says that it has opened the port again');
+must('restore', "$folder/open-port", qw(--replace --everything --yes));
+like(etcdctl(qw(get shop/a)), qr/user name is empty/, 'an earlier backup does not open it again');
+is(sql_as('by_hand', q{SELECT quorum.get('open')}), 'yes', 'nor does it shut a role out');
 
 must(qw(auth off));
 like(

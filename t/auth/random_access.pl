@@ -345,7 +345,7 @@ sub restore
 	my ($backup) = @_;
 	my $output = change(qw(restore --replace --everything --yes), $backup->{file});
 	unlike($output, qr/has switched authentication off/, 'a restore leaves the cluster closed');
-	$has_authentication = $backup->{has_authentication};
+	$has_authentication ||= $backup->{has_authentication};
 	$_->{must_end} = 1 for grep { !$_->{is_sql} } @connections;
 	for my $name (grep { $roles{$_} ? $roles{$_}{is_imported} : !$is_dropped{$_} } qw(ann bob cy))
 	{

@@ -105,6 +105,17 @@ sub confine_restored_roles
 	return;
 }
 
+# After the restore of a backup from before "auth on", which a closed cluster does not undo.  The
+# backup lacks the users that "auth on" has given to roles, so these would be shut out.
+sub admit_roles_again
+{
+	my ($member) = @_;
+	my $outcome = 'the backup is restored, but roles that were made by hand have no users';
+	return if !is_strict($member);
+	PgQuorum::Cluster::Majority::change($member, $outcome, USERS_FOR_OTHER_ROLES_SQL);
+	return;
+}
+
 sub enables
 {
 	my ($word) = @_;

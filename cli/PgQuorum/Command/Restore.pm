@@ -33,6 +33,7 @@ use PgQuorum::Base::Error;
 use PgQuorum::Cluster::Access;
 use PgQuorum::Cluster::Majority;
 use PgQuorum::Command::Actions;
+use PgQuorum::Command::Auth;
 use PgQuorum::Command::Backup;
 use PgQuorum::Command::Choose;
 
@@ -157,7 +158,8 @@ sub describe_access_changes
 	my @sentences;
 	if ($store->{auth} xor $backup->{auth})
 	{
-		push(@sentences, 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : 'OFF.'));
+		my $off = 'OFF, but a closed cluster, as "create" makes it, keeps it and the user "root".';
+		push(@sentences, 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : $off));
 	}
 
 	for my $kind (@REPLACED_ACCESS)
@@ -299,6 +301,10 @@ sub restore
 	# The announcement goes to the standard error.
 	keep_stdout_for_data($announce);
 	load($member, $option, $file);
+	if ($option->{everything} && $store->{auth} && !$file->{contents}{auth})
+	{
+		PgQuorum::Command::Auth::admit_roles_again($member);
+	}
 	PgQuorum::Cluster::Access::verify_restore($member);
 	return;
 }

@@ -526,7 +526,7 @@ end_sending(const ImportRun *run, List *policy, bool with_logins)
 {
 	FAULT_POINT("import_policy");
 	if (!run->keys_only)
-		import_logins(policy, with_logins);
+		import_logins(policy, with_logins, run->state.auth_enabled);
 }
 
 /*

@@ -198,7 +198,7 @@ report_kept(const Quorum__Login *known, const Quorum__Login *wanted)
 
 /* Make a login so, unless it is the operator's.  False: try again. */
 static bool
-try_login(const Quorum__Login *wanted)
+try_login(const Quorum__Login *wanted, bool is_strict)
 {
 	ClusterLogins cluster = read_logins();
 	Quorum__Login *known = policy_find_login(cluster.logins, wanted->name);
@@ -224,7 +224,7 @@ try_login(const Quorum__Login *wanted)
 	command = replacement(wanted, known != NULL ? known : &none);
 	command->login->imported = true;
 	/* with etcd's authentication, the backup has the users that were meant */
-	if (cluster.meta->is_closed && !cluster.meta->auth_enabled &&
+	if (cluster.meta->is_closed && !is_strict &&
 		wanted->privileges != LOGIN_DROPPED)
 		user = sql_user_for_login();
 	if (!sql_change_login(command->login, user, cluster.meta))
@@ -243,7 +243,7 @@ try_login(const Quorum__Login *wanted)
 }
 
 void
-import_logins(List *commands, bool with_logins)
+import_logins(List *commands, bool with_logins, bool is_strict)
 {
 	List	   *wanted = NIL;
 	ListCell   *cell;
@@ -274,7 +274,7 @@ import_logins(List *commands, bool with_logins)
 	}
 	foreach(cell, wanted)
 	{
-		while (!try_login(lfirst(cell)))
+		while (!try_login(lfirst(cell), is_strict))
 			CHECK_FOR_INTERRUPTS();
 	}
 }
@@ -340,10 +340,6 @@ import_report_users(const ImportUsers *before)
 				 errdetail("Permissions on keys are no longer checked.")));
 		return;
 	}
-	if (before->meta->auth_enabled && !after->meta->auth_enabled)
-		ereport(WARNING,
-				(errmsg("the import has undone \"pg_quorum auth on\""),
-				 errdetail("A member with \"pg_quorum.anonymous\" serves everybody again.")));
 	for (int i = 0; i < after->count; i++)
 	{
 		const TreeKey *key = &after->items[i].key;

@@ -27,8 +27,11 @@ extern void import_check_logins(List *commands, bool is_first);
 /* Give what load_policy() has returned to a cluster that awaits its contents */
 extern void import_first_policy(List *commands);
 
-/* The same for any other cluster, which takes only logins, and names them */
-extern void import_logins(List *commands, bool with_logins);
+/*
+ * The same for any other cluster, which takes only logins, and names them.
+ * is_strict: the copy has etcd's authentication.
+ */
+extern void import_logins(List *commands, bool with_logins, bool is_strict);
 
 /* Before the store is replaced; and after it, to tell what differs */
 typedef struct ImportUsers ImportUsers;

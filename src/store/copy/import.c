@@ -827,6 +827,16 @@ put_rest(Store *store, int64 shift)
 	List	   *kept = application_items(store);
 	bool		had_auth = has_auth_items(store, kept);
 
+	/*
+	 * A copy must not open the anonymous ports of a closed cluster again.  So it
+	 * stays strict, which takes its user root.
+	 */
+	if (meta->is_closed && meta->auth_enabled && !auth_enabled)
+	{
+		auth_enabled = true;
+		kept = lappend(kept, auth_find(&store->auth->tables[AUTH_USERS],
+									   STORE_ROOT, strlen(STORE_ROOT)));
+	}
 	remove_auth(store, kept);
 	put_portions(store, shift, kept);
 	if (auth_enabled != (bool) meta->auth_enabled || had_auth ||
