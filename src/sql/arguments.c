@@ -25,6 +25,7 @@
 #include "member/member.h"
 #include "member/usage/timed_call.h"
 #include "sql.h"
+#include "sql/mixed_encodings.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
 
@@ -46,11 +47,21 @@ sql_require_argument(FunctionCallInfo fcinfo, int argno, const char *name)
 				 errmsg("%s must not be null", name)));
 }
 
+/* At most max_len bytes of an argument that is not null */
+static ProtobufCBinaryData
+key_head(FunctionCallInfo fcinfo, int argno, size_t max_len)
+{
+	ProtobufCBinaryData key = sql_datum_head(PG_GETARG_DATUM(argno), max_len);
+
+	text_check_argument(fcinfo, argno, key);
+	return key;
+}
+
 ProtobufCBinaryData
 sql_arg_plain_key(FunctionCallInfo fcinfo, int argno)
 {
 	sql_require_argument(fcinfo, argno, "key");
-	return bytes_of_datum(PG_GETARG_DATUM(argno));
+	return key_head(fcinfo, argno, SIZE_MAX);
 }
 
 ProtobufCBinaryData
@@ -59,8 +70,7 @@ sql_arg_key(FunctionCallInfo fcinfo, int argno)
 	ProtobufCBinaryData key;
 
 	sql_require_argument(fcinfo, argno, "key");
-	key = prefix_add(prefix_current(),
-					 sql_datum_head(PG_GETARG_DATUM(argno), KEY_BYTES_READ));
+	key = prefix_add(prefix_current(), key_head(fcinfo, argno, KEY_BYTES_READ));
 	timed_call_note_key(key);
 	return key;
 }
@@ -136,7 +146,7 @@ read_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 	bool		prefix = sql_arg_bool(fcinfo, end_argno + 1);
 
 	sql_require_argument(fcinfo, key_argno, "key");
-	*key = sql_datum_head(PG_GETARG_DATUM(key_argno), max_len);
+	*key = key_head(fcinfo, key_argno, max_len);
 	*range_end = bytes_of(NULL, 0);
 
 	if (!PG_ARGISNULL(end_argno))
@@ -145,7 +155,7 @@ read_range(FunctionCallInfo fcinfo, int key_argno, int end_argno,
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("range_end and prefix cannot be given together")));
-		*range_end = sql_datum_head(PG_GETARG_DATUM(end_argno), max_len);
+		*range_end = key_head(fcinfo, end_argno, max_len);
 		if (range_end->len == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

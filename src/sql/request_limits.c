@@ -23,6 +23,7 @@
 #include "proxy/connection.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/mixed_encodings.h"
 #include "sql/request_limits.h"
 #include "sql/sql.h"
 #include "store/mvcc/txn.h"
@@ -47,10 +48,14 @@ sql_datum_head(Datum datum, size_t max_len)
 ProtobufCBinaryData
 sql_arg_unlimited_value(FunctionCallInfo fcinfo, int argno, SqlForm form)
 {
+	ProtobufCBinaryData value;
+
 	sql_require_argument(fcinfo, argno, "value");
-	if (form == SQL_ANY)
-		return bytes_of_datum(PointerGetDatum(argument_as_text(fcinfo, argno)));
-	return bytes_of_datum(PG_GETARG_DATUM(argno));
+	value = bytes_of_datum(form == SQL_ANY ?
+						   PointerGetDatum(argument_as_text(fcinfo, argno)) :
+						   PG_GETARG_DATUM(argno));
+	text_check_argument(fcinfo, argno, value);
+	return value;
 }
 
 /* The value of an integer setting on the member that executes the request */

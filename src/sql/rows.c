@@ -23,6 +23,7 @@
 #include "json/pbjson.h"
 #include "settings/prefix.h"
 #include "sql.h"
+#include "sql/mixed_encodings.h"
 
 #include "util/compat.h"
 
@@ -37,6 +38,8 @@ sql_bytes_datum(const ProtobufCBinaryData *bytes, SqlForm form)
 				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
 				 errmsg("key or value is not text in the database encoding"),
 				 errhint("Use the form of the function that takes and returns bytea.")));
+	if (form == SQL_TEXT)
+		text_require_unambiguous(*bytes);
 	return bytes_datum(bytes->data, bytes->len);
 }
 

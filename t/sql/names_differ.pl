@@ -200,9 +200,73 @@ my $umlaut = q{quorum.acquire(U&'b\00fcro', 'w')};
 like($cluster->sql(1, "SELECT $umlaut"), qr/\A\d+\z/, 'a member with UTF8 takes any name');
 like(
 	($cluster->sql_error(4, "SELECT $umlaut"))[1],
-	qr/22P05: name must be ASCII/,
+	qr/22P05: text must be ASCII/,
 	'the other does not grant that lock again');
 like($cluster->sql(4, "SELECT quorum.acquire('office', 'w')"), qr/\A\d+\z/, 'but one in ASCII');
+
+# The same rule holds for keys and values, also through the member's other databases and proxies.
+my $cafe = q{U&'caf\00e9'};
+my $cafe_bytes = q{'\x636166c3a9'::bytea};
+$cluster->sql(1,
+	"SET quorum.prefix = ''; SELECT quorum.put('e/value', $cafe), quorum.put('e/' || $cafe, 'v')");
+$cluster->sql(4, "CREATE DATABASE utf8 TEMPLATE template0 ENCODING 'UTF8'");
+$cluster->node(4)->safe_psql('utf8', 'CREATE EXTENSION pg_quorum');
+my $proxy = $cluster->start_proxy("pg_quorum.proxy_for = '" . $cluster->conninfo(4) . "'");
+for my $case (
+	[ member => $cluster->node(4), 'postgres' ],
+	[ 'other database' => $cluster->node(4), 'utf8' ],
+	[ proxy => $proxy, 'postgres' ])
+{
+	my ($place, $node, $database) = @$case;
+	my $run = sub {
+		my (undef, @output) = $node->psql($database, "SET quorum.prefix = 'e/'; $_[0]");
+		return join('', @output);
+	};
+	like($run->($_), qr/text must be ASCII/, "$place: $_ is refused")
+	  for "SELECT quorum.get('value')",
+	  "SELECT quorum.get($cafe)",
+	  "SELECT quorum.put($cafe, 'v')",
+	  "SELECT quorum.put('k', $cafe)",
+	  "SELECT quorum.put('k', to_jsonb(${cafe}::text))",
+	  "SELECT quorum.swap('value', 'lost')",
+	  "SELECT quorum.delete($cafe, prefix => true)",
+	  "SELECT key FROM quorum.range('', prefix => true)",
+	  "SELECT quorum.txn(NULL, ARRAY[quorum.op_put('k', $cafe)])",
+	  q{SELECT quorum.txn(NULL, ARRAY['{"request_put": {"key": "\u00e9"}}'::quorum.op])},
+	  "SELECT quorum.acquire('office', $cafe)",
+	  "SELECT quorum.watch($cafe)",
+	  "SELECT value FROM quorum.keys WHERE key = 'value'",
+	  "SELECT value_json FROM quorum.keys WHERE key = 'value'",
+	  "DELETE FROM quorum.keys WHERE key = $cafe",
+	  "SELECT FROM quorum.keys WHERE key IN ('a', $cafe)",
+	  "SELECT FROM quorum.keys WHERE key ^@ $cafe",
+	  "INSERT INTO quorum.keys (key, value) VALUES ('k', $cafe)";
+	is($run->("SELECT quorum.get('value'::bytea) = $cafe_bytes, quorum.get($cafe_bytes)"),
+		't|\x76', "$place: the bytes can be read");
+	is( $run->(
+			"SELECT quorum.put('k'::bytea, $cafe_bytes) > 0; DELETE FROM quorum.keys WHERE key_bytes = 'none'"
+		),
+		't',
+		"$place: and written");
+	like($run->("SELECT quorum.txn(NULL, ARRAY[quorum.op_range('value')])"),
+		qr/base64\W+Y2Fmw6k=/, "$place: JSON has them in base64");
+
+	my $listener = $cluster->session_on($node->connstr($database));
+	$cluster->send_to($listener,
+		"SET quorum.prefix = 'e/'; SELECT quorum.watch('k');\n\\echo ready");
+	$cluster->hear($listener, qr/ready/);
+	$cluster->sql(1, "SET quorum.prefix = ''; SELECT quorum.put('e/k', $cafe)");
+	$cluster->wait_until(
+		'the event',
+		sub {
+			$cluster->send_to($listener, 'SELECT;');
+			$listener->{run}->pump_nb;
+			$listener->{out} =~ /"PUT".*received/;
+		});
+	like($listener->{out}, qr/value_base64\W+Y2Fmw6k=/, "$place: and so has a notification");
+	$cluster->close_session($listener);
+}
+$proxy->stop;
 says(1, 'prefix', 5, qr/not set on n4/);
 causes('encoding', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });
 causes('prefix', sub { $cluster->try_sql(1, 'SELECT quorum.diagnose()') });

@@ -162,6 +162,8 @@ for (
 	my ($encoding, $columns, $condition, $expected) = @$_;
 	is(rows($proxy, "SELECT $columns FROM quorum.keys WHERE $condition", $encoding), $expected, "$encoding: $columns, $condition");
 }
+like(($proxy->psql('latin1', "SELECT quorum.txn($_)"))[2], qr/would be converted as text/, "bytes are not converted: $_")
+  for q{NULL, ARRAY[quorum.op_put('b'::bytea, '\xe9'::bytea)]}, q{ARRAY[quorum.if_exists('\xe9'::bytea)], NULL};
 is( rows($proxy, <<'SQL', 'latin1'), 't t f f f', 'escapes in JSON');
 SELECT quorum.as_jsonb(convert_to(j, 'UTF8')) IS NOT NULL
 FROM unnest(ARRAY['"\u00e9"', '"\\u20ac"', '"\ud83d\ude00"', '"\ud83d"', '"\u20']) j

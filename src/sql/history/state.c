@@ -23,6 +23,7 @@
 
 #include "settings/prefix.h"
 #include "sql/history/state.h"
+#include "sql/mixed_encodings.h"
 #include "store/command.h"
 #include "util/bytes.h"
 
@@ -173,6 +174,16 @@ begin_rows(DestReceiver *self, int operation, TupleDesc desc)
 		refuse_rows("It must have two columns of type text or bytea: key and value.");
 }
 
+static ProtobufCBinaryData
+column_bytes(const TupleTableSlot *slot, int column)
+{
+	ProtobufCBinaryData bytes = bytes_of_datum(slot->tts_values[column]);
+
+	if (TupleDescAttr(slot->tts_tupleDescriptor, column)->atttypid == TEXTOID)
+		text_require_unambiguous(bytes);
+	return bytes;
+}
+
 static bool
 receive_row(TupleTableSlot *slot, DestReceiver *self)
 {
@@ -184,10 +195,10 @@ receive_row(TupleTableSlot *slot, DestReceiver *self)
 	slot_getallattrs(slot);
 	if (slot->tts_isnull[0])
 		refuse_rows("A key is null.");
-	row.key = prefix_add(prefix_current(), bytes_of_datum(slot->tts_values[0]));
+	row.key = prefix_add(prefix_current(), column_bytes(slot, 0));
 	row.is_leased = slot->tts_isnull[1];
 	if (!row.is_leased)
-		row.value = bytes_of_datum(slot->tts_values[1]);
+		row.value = column_bytes(slot, 1);
 	if (row.key.len == 0 || row.key.len > STORE_MAX_KEY_BYTES)
 		sql_raise(row.key.len == 0 ? STORE_EMPTY_KEY : STORE_KEY_TOO_LARGE, 0, 0);
 	if (!bytes_have_prefix(row.key, state->prefix))

@@ -21,6 +21,7 @@
 #include "util/bytes.h"
 #include "json/pbjson.h"
 #include "sql/keys/keys_modify.h"
+#include "sql/mixed_encodings.h"
 
 /* The columns that show the same bytes, the most exact first; 0 ends them */
 static const KeysColumn key_forms[] = {KEYS_KEY_BYTES, KEYS_KEY, 0};
@@ -93,6 +94,7 @@ stored_bytes(const KeysAssignment *assignment, KeysColumn column)
 		text = bytes_of_datum(datum);
 	if (column == KEYS_KEY_BYTES || column == KEYS_VALUE_BYTES)
 		return text;
+	text_require_unambiguous(text);
 	converted = pg_do_encoding_conversion(text.data, (int) text.len,
 										  GetDatabaseEncoding(),
 										  assignment->encoding);

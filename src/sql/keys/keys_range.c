@@ -25,7 +25,9 @@
 #include "util/recode.h"
 #include "util/secret_hash.h"
 #include "settings/prefix.h"
+#include "proxy/proxy.h"
 #include "sql/keys/keys_scan.h"
+#include "sql/mixed_encodings.h"
 
 #include "util/compat.h"
 
@@ -157,12 +159,24 @@ convert_operand(const KeysScan *scan, KeysCondition condition,
 	return true;
 }
 
+/*
+ * A proxy sends its text as bytes.  But it makes up the end of a range, which
+ * need not be ASCII although its text is.
+ */
+static void
+check_operand(bool is_text, KeysCondition condition, ProtobufCBinaryData value)
+{
+	if (is_text || (proxy_is_client() && condition != KEYS_LESS &&
+					condition != KEYS_LESS_EQUAL))
+		text_require_unambiguous(value);
+}
+
 /* The distinct elements of an array of text or bytea, in their order */
 static int
 keys_of_array(const KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys)
 {
-	bool		converts = scan->converts &&
-		getBaseType(ARR_ELEMTYPE(array)) != BYTEAOID;
+	bool		is_text = getBaseType(ARR_ELEMTYPE(array)) != BYTEAOID;
+	bool		converts = scan->converts && is_text;
 	Datum	   *elements;
 	bool	   *isnull;
 	int			nkeys = 0;
@@ -179,6 +193,7 @@ keys_of_array(const KeysScan *scan, ArrayType *array, ProtobufCBinaryData **keys
 		if (isnull[i])
 			continue;
 		key = bytes_of_datum(elements[i]);
+		check_operand(is_text, KEYS_EQUAL, key);
 		if (!converts || convert_operand(scan, KEYS_EQUAL, &key))
 			(*keys)[nkeys++] = key;
 	}
@@ -272,7 +287,7 @@ typedef struct Evaluation
 	const KeysScan *scan;
 	const KeysOperands *operands;
 	int			next;
-	bool		converts;		/* the last one */
+	bool		is_text;		/* the last one */
 } Evaluation;
 
 /* Returns false for NULL */
@@ -283,8 +298,7 @@ next_operand(Evaluation *evaluation, Datum *datum)
 	ExprState  *expression = list_nth(operands->values, evaluation->next++);
 	bool		isnull;
 
-	evaluation->converts = evaluation->scan->converts &&
-		!keys_is_bytes(expression->expr);
+	evaluation->is_text = !keys_is_bytes(expression->expr);
 	*datum = ExecEvalExpr(expression, operands->econtext, &isnull);
 	return !isnull;
 }
@@ -296,7 +310,8 @@ apply(const Evaluation *evaluation, KeysRange *range, KeysCondition condition,
 {
 	ProtobufCBinaryData value = operand_bytes(condition, operand);
 
-	if (evaluation->converts &&
+	check_operand(evaluation->is_text, condition, value);
+	if (evaluation->is_text && evaluation->scan->converts &&
 		!convert_operand(evaluation->scan, condition, &value))
 		return false;
 	return narrow(range, condition, value);

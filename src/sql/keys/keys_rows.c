@@ -21,6 +21,7 @@
 #include "util/recode.h"
 #include "settings/prefix.h"
 #include "sql/keys/keys_scan.h"
+#include "sql/mixed_encodings.h"
 #include "store/mvcc/encoding.h"
 
 /* Convert text in place; false if that is not possible */
@@ -43,6 +44,9 @@ set_string(const KeysScan *scan, ProtobufCBinaryData string, KeysRow *row,
 {
 	if (!scan->needed[as_text] && !scan->needed[as_bytes])
 		return;
+	/* a proxy makes its text from the bytes */
+	if (scan->needed[as_text] || proxy_is_client())
+		text_require_unambiguous(string);
 	row->values[as_text - 1] = row->values[as_bytes - 1] =
 		sql_bytes_datum(&string, SQL_BYTES);
 	row->isnull[as_bytes - 1] = false;
@@ -80,6 +84,8 @@ keys_set_row(const KeysScan *scan, const Mvccpb__KeyValue *kv, KeysRow *row)
 		key = prefix_remove(scan->prefix, key);
 	set_string(scan, key, row, KEYS_KEY, KEYS_KEY_BYTES);
 	set_string(scan, value, row, KEYS_VALUE, KEYS_VALUE_BYTES);
+	if (scan->needed[KEYS_VALUE_JSON])
+		text_require_unambiguous(value);
 	if (scan->needed[KEYS_VALUE_JSON] &&
 		(!scan->converts ||
 		 keys_convert(&value, scan->member_encoding, GetDatabaseEncoding())))

@@ -30,6 +30,7 @@
 #include "settings/prefix.h"
 #include "sql/keys/keys_modify.h"
 #include "sql/commit/pending.h"
+#include "sql/mixed_encodings.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
 #include "util/pbmem.h"
@@ -340,6 +341,21 @@ unpack_request(Datum argument, Quorum__KeysLocks **locks)
 	return txn;
 }
 
+/* A proxy has converted its text for this member, and sends only the bytes */
+static void
+check_text_of_proxy(const Etcdserverpb__TxnRequest *txn)
+{
+	for (size_t i = 0; i < txn->n_success; i++)
+	{
+		const Etcdserverpb__RequestOp *op = txn->success[i];
+
+		if (op->request_case != ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT)
+			continue;
+		text_require_unambiguous(op->request_put->key);
+		text_require_unambiguous(op->request_put->value);
+	}
+}
+
 /* write_keys(request, skip_existing) returns a packed Result */
 SQL_FUNCTION(quorum_write_keys)
 {
@@ -352,6 +368,8 @@ SQL_FUNCTION(quorum_write_keys)
 	sql_require_writable("write_keys");
 	sql_require_argument(fcinfo, 0, "request");
 	txn = unpack_request(PG_GETARG_DATUM(0), &locks);
+	if (proxy_is_client())
+		check_text_of_proxy(txn);
 	result = write_rows(sql_call_mode(fcinfo), txn, locks,
 						sql_arg_bool(fcinfo, 1));
 	packed = pb_pack(&result->base, &len);

@@ -32,6 +32,7 @@
 #include "util/recode.h"
 #include "sql/commit/guarded.h"
 #include "sql/kv/stand_in.h"
+#include "sql/mixed_encodings.h"
 #include "sql/sql.h"
 #include "sql/commit/pending.h"
 
@@ -213,6 +214,8 @@ quorum_recode(PG_FUNCTION_ARGS)
 
 	if (!pgq_may_execute(as_text, GetUserId()))
 		stand_in_refuse(as_text);
+	if (text_is_ambiguous(bytes))
+		PG_RETURN_NULL();
 	if (stored == own || stored == PG_SQL_ASCII || own == PG_SQL_ASCII)
 		return PG_GETARG_DATUM(0);
 	if (stored < 0 && recode_ascii_length(bytes.data, bytes.len) < bytes.len)

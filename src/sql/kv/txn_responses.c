@@ -19,6 +19,7 @@
 #include "json/pbjson.h"
 #include "sql/commit/pending.h"
 #include "sql/kv/txn_responses.h"
+#include "sql/mixed_encodings.h"
 #include "sql/sql.h"
 
 /* A number and its value, since the next key often has the same */
@@ -74,7 +75,7 @@ object_with(const char *name, JsonbValue value)
 static JsonbValue
 bytes_value(ProtobufCBinaryData bytes)
 {
-	if (pbjson_is_text(bytes.data, bytes.len))
+	if (text_is_readable(bytes))
 		return jsonb_tree_string((const char *) bytes.data, bytes.len);
 	return object_with("base64", jsonb_tree_base64(bytes));
 }

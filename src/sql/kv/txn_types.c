@@ -22,16 +22,22 @@
 
 #include "catalog/pg_type.h"
 #include "libpq/pqformat.h"
+#include "mb/pg_wchar.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
 #include "json/pbjson.h"
+#include "proxy/connection.h"
+#include "proxy/proxy.h"
+#include "sql/mixed_encodings.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 #include "sql/request_limits.h"
 #include "util/pbmem.h"
 #include "util/pbwire.h"
+#include "util/reason.h"
+#include "util/recode.h"
 
 #include "util/compat.h"
 
@@ -59,6 +65,44 @@ message_datum(const ProtobufCMessage *message)
 	SET_VARSIZE(result, size + VARHDRSZ);
 	protobuf_c_message_pack(message, (uint8_t *) VARDATA(result));
 	return PointerGetDatum(result);
+}
+
+static bool
+is_converted_for_member(ProtobufCBinaryData bytes)
+{
+	int			own = GetDatabaseEncoding();
+	int			stored;
+
+	if (own == PG_SQL_ASCII ||
+		recode_ascii_length(bytes.data, bytes.len) == bytes.len ||
+		!pbjson_is_text(bytes.data, bytes.len))
+		return false;
+	stored = proxy_known_encoding();
+	if (stored < 0)
+		stored = proxy_member_encoding();
+	return stored != own && stored != PG_SQL_ASCII;
+}
+
+/*
+ * The result of a constructor.  A proxy sends it in its text form, in which
+ * bytes that look like text would be converted to the member's encoding.
+ */
+static Datum
+constructed(FunctionCallInfo fcinfo, const ProtobufCMessage *message)
+{
+	for (int i = 0; proxy_is_on() && i < PG_NARGS(); i++)
+	{
+		if (!PG_ARGISNULL(i) &&
+			get_fn_expr_argtype(fcinfo->flinfo, i) == BYTEAOID &&
+			is_converted_for_member(bytes_of_datum(PG_GETARG_DATUM(i))))
+			ereport(ERROR,
+					(errcode(ERRCODE_UNTRANSLATABLE_CHARACTER),
+					 errreason("invalid_argument"),
+					 errmsg("these bytes cannot be part of an operation or a condition in this database"),
+					 errdetail("The store's database has another encoding, to which they would be converted as text."),
+					 errhint("Pass text, or use the form of quorum.txn() that takes jsonb.")));
+	}
+	return message_datum(message);
 }
 
 static void
@@ -96,10 +140,12 @@ message_in(FunctionCallInfo fcinfo,
 		   const ProtobufCMessageDescriptor *descriptor)
 {
 	char	   *text = PG_GETARG_CSTRING(0);
-	ProtobufCBinaryData packed = pbjson_pack_text(descriptor, text,
-												  strlen(text),
-												  PBJSON_READABLE);
-	Datum		result = bytes_datum(packed.data, packed.len);
+	ProtobufCBinaryData packed;
+	Datum		result;
+
+	text_check_json(text);
+	packed = pbjson_pack_text(descriptor, text, strlen(text), PBJSON_READABLE);
+	result = bytes_datum(packed.data, packed.len);
 
 	/* the input of an array keeps what its elements leave behind */
 	pfree(packed.data);
@@ -224,7 +270,7 @@ if_value_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__VALUE;
 	compare.target_union_case = ETCDSERVERPB__COMPARE__TARGET_UNION_VALUE;
 	compare.value = sql_arg_unlimited_value(fcinfo, 2, value_form);
-	return message_datum(&compare.base);
+	return constructed(fcinfo, &compare.base);
 }
 
 /* for text and bytea keys and values */
@@ -263,7 +309,7 @@ quorum_if_##operand(PG_FUNCTION_ARGS) \
 \
 	compare_arguments(fcinfo, #operand, &compare); \
 	sql_compare_number(&compare, target, PG_GETARG_INT64(2)); \
-	return message_datum(&compare.base); \
+	return constructed(fcinfo, &compare.base); \
 }
 
 IF_NUMBER(version, ETCDSERVERPB__COMPARE__COMPARE_TARGET__VERSION)
@@ -284,7 +330,7 @@ compare_existence(FunctionCallInfo fcinfo,
 	compare.result = result;
 	sql_compare_number(&compare, ETCDSERVERPB__COMPARE__COMPARE_TARGET__CREATE,
 					   0);
-	return message_datum(&compare.base);
+	return constructed(fcinfo, &compare.base);
 }
 
 PG_FUNCTION_INFO_V1(quorum_if_exists);
@@ -323,7 +369,7 @@ op_put_form(FunctionCallInfo fcinfo, SqlForm value_form)
 	put.prev_kv = sql_arg_bool(fcinfo, 5);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
 	op.request_put = &put;
-	return message_datum(&op.base);
+	return constructed(fcinfo, &op.base);
 }
 
 /* for text and bytea keys and values */
@@ -354,7 +400,7 @@ quorum_op_delete(PG_FUNCTION_ARGS)
 	request.prev_kv = sql_arg_bool(fcinfo, 3);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
 	op.request_delete_range = &request;
-	return message_datum(&op.base);
+	return constructed(fcinfo, &op.base);
 }
 
 /*
@@ -374,7 +420,7 @@ quorum_op_range(PG_FUNCTION_ARGS)
 	request.count_only = sql_arg_bool(fcinfo, 13);
 	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 	op.request_range = &request;
-	return message_datum(&op.base);
+	return constructed(fcinfo, &op.base);
 }
 
 /* op_txn(compare, success, failure) */

@@ -27,10 +27,10 @@
 #include "utils/wait_event.h"
 
 #include "util/clock.h"
-#include "json/pbjson.h"
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "settings/settings.h"
+#include "sql/mixed_encodings.h"
 #include "sql/sql.h"
 #include "sql/commit/pending.h"
 
@@ -51,13 +51,14 @@
 static bool
 is_text(const Mvccpb__KeyValue *kv)
 {
-	return pbjson_is_text(kv->key.data, kv->key.len) &&
-		pbjson_is_text(kv->value.data, kv->value.len);
+	return text_is_readable(kv->key) && text_is_readable(kv->value);
 }
 
 static void
 require_text(const Mvccpb__KeyValue *kv)
 {
+	text_require_unambiguous(kv->key);
+	text_require_unambiguous(kv->value);
 	if (!is_text(kv))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),

@@ -28,6 +28,7 @@
 #include "member/member.h"
 #include "proxy/proxy.h"
 #include "sql/leases/give_up.h"
+#include "sql/mixed_encodings.h"
 #include "sql/sql.h"
 #include "sql/prefixed.h"
 
@@ -181,7 +182,7 @@ add_key(const char *key, uint32 key_len, void *arg)
 {
 	ArrayBuildState **keys = arg;
 	ProtobufCBinaryData prefix = prefix_current();
-	bool		is_text = pbjson_is_text((const uint8_t *) key, key_len);
+	bool		is_text = text_is_readable(bytes_of(key, key_len));
 
 	if (!prefix_covers(prefix, bytes_of(key, key_len)))
 		return true;

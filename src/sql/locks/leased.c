@@ -29,6 +29,7 @@
 #include "utils/json.h"
 
 #include "sql/locks/leased.h"
+#include "sql/mixed_encodings.h"
 #include "sql/request_limits.h"
 #include "store/leases/admission.h"
 #include "util/reason.h"
@@ -63,6 +64,7 @@ leased_name(char *name, const char *argument)
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("%s is too long", argument),
 				 errdetail("The limit is %d bytes.", LEASED_MAX_NAME_BYTES)));
+	text_require_unambiguous(bytes_of_string(name));
 	return name;
 }
 

@@ -21,10 +21,9 @@
 
 #include "sql/leases/give_up.h"
 #include "sql/locks/queue.h"
+#include "sql/mixed_encodings.h"
 #include "member/member.h"
-#include "member/reports/naming.h"
 #include "settings/prefix.h"
-#include "storage/am.h"
 #include "store/leases/admission.h"
 #include "store/read/meta.h"
 #include "util/reason.h"
@@ -34,45 +33,6 @@ queue_arg_prefix(FunctionCallInfo fcinfo, int argno)
 {
 	sql_require_argument(fcinfo, argno, "name");
 	return queue_prefix(sql_arg_key(fcinfo, argno));
-}
-
-static bool
-is_ascii(ProtobufCBinaryData name)
-{
-	for (size_t i = 0; i < name.len; i++)
-	{
-		if (IS_HIGHBIT_SET(name.data[i]))
-			return false;
-	}
-	return true;
-}
-
-/*
- * Members do not convert text, so two with different encodings would each grant
- * a lock of one name.  Those with UTF8 go on, and those with SQL_ASCII, which
- * take the bytes of their clients.
- */
-static void
-require_common_meaning(ProtobufCBinaryData name)
-{
-	NamingDifferences differences;
-
-	if (GetDatabaseEncoding() == PG_UTF8 ||
-		GetDatabaseEncoding() == PG_SQL_ASCII || is_ascii(name) ||
-		!storage_preloaded())
-		return;
-	naming_get_differences(&differences);
-	for (int i = 0; i < differences.count; i++)
-	{
-		if (differences.items[i].kind == NAMING_KIND(ENCODING))
-			ereport(ERROR,
-					(errcode(ERRCODE_UNTRANSLATABLE_CHARACTER),
-					 errreason("invalid_argument"),
-					 errmsg("name must be ASCII while the members have different encodings"),
-					 errdetail("On this member, which has %s, it would mean another lock than on others.",
-							   GetDatabaseEncodingName()),
-					 errhint("Use a member with the encoding UTF8, and replace this one by such a member.")));
-	}
 }
 
 ProtobufCBinaryData
@@ -90,7 +50,7 @@ queue_prefix(ProtobufCBinaryData name)
 				 errdetail("The limit is %d bytes.",
 						   STORE_MAX_KEY_BYTES - 17 -
 						   (int) prefix_current().len)));
-	require_common_meaning(name);
+	text_require_unambiguous(name);
 
 	return bytes_concat(name, "/", 1);
 }

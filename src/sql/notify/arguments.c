@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "common/string.h"
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
@@ -50,6 +51,15 @@ argument_range(FunctionCallInfo fcinfo, int argno, WatchRange *range)
 	range->end_len = (uint32) end.len;
 }
 
+/* Only the member knows whether it must refuse a key (mixed_encodings.c) */
+static void
+let_member_check(const char *key, int encoding)
+{
+	if (encoding != PG_UTF8 && !pg_is_ascii(key))
+		proxy_execute("SELECT quorum.count($1::text, serializable => true)",
+					  1, &key, PROXY_READ, NULL, NULL);
+}
+
 /*
  * argument_range() for text on a proxy.  The relay names the range in bytes, so
  * nobody else would convert it to the encoding of the member.
@@ -70,6 +80,8 @@ converted_range(FunctionCallInfo fcinfo, int argno, WatchRange *range)
 		if (converted->args[i].isnull)
 			continue;
 		key = TextDatumGetCString(converted->args[i].value);
+		if (i == 0)
+			let_member_check(key, encoding);
 		key = pg_server_to_any(key, strlen(key), encoding);
 		converted->args[i].value = CStringGetTextDatum(key);
 	}

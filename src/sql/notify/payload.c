@@ -36,6 +36,7 @@
 #include "util/bytes.h"
 #include "json/base64.h"
 #include "json/pbjson.h"
+#include "sql/mixed_encodings.h"
 #include "sql/notify/payload.h"
 #include "util/recode.h"
 #include "store/store.h"
@@ -61,7 +62,8 @@ static int	member_encoding = -1;
 bool
 payload_set_encoding(int encoding)
 {
-	member_encoding = encoding;
+	/* a member's other databases share its feed */
+	member_encoding = text_is_only_ascii(encoding) ? PG_SQL_ASCII : encoding;
 	return encoding != PG_UTF8 || GetDatabaseEncoding() != PG_UTF8;
 }
 
@@ -102,7 +104,8 @@ payload_is_text(const char *bytes, Size len)
 			if (IS_HIGHBIT_SET(bytes[i]))
 				return false;
 	}
-	return pbjson_is_text(bytes, len) && !is_untranslatable(bytes, len);
+	return text_is_readable(bytes_of(bytes, len)) &&
+		!is_untranslatable(bytes, len);
 }
 
 /*

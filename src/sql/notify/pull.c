@@ -23,6 +23,7 @@
 
 #include "member/member.h"
 #include "proxy/proxy.h"
+#include "sql/mixed_encodings.h"
 #include "sql/notify/payload.h"
 #include "sql/notify/permit.h"
 #include "pull.pb-c.h"
@@ -392,7 +393,11 @@ look(bool barrier, WatchSource *source, Quorum__PullResponse *response)
 	response->revision = source->revision;
 	response->compacted_revision = source->compacted;
 	response->rights = source->rights;
-	response->encoding = unconstify(char *, GetDatabaseEncodingName());
+
+	/* a proxy converts nothing from SQL_ASCII */
+	response->encoding =
+		unconstify(char *, text_is_only_ascii(GetDatabaseEncoding()) ?
+				   "SQL_ASCII" : GetDatabaseEncodingName());
 }
 
 /* pull(request) */

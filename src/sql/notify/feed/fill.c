@@ -396,11 +396,12 @@ fill_from_member(uint64 new_id)
 	if (filler.source.revision == 0 || relay_is_outdated(&filler.source) ||
 		registry_counts().followed == 0)
 		relay_look(&filler.source);
-	filler.encoding = proxy_known_encoding();
+	filler.encoding = relay_encoding();
 	check_watches(new_id);
 	publish_if_whole();
 
 	page = pull_page();
+	filler.encoding = relay_encoding();
 	StartTransactionCommand();
 	note_definitions(NULL);
 	CommitTransactionCommand();

@@ -15,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/shmem.h"
 #include "storage/spin.h"
@@ -47,6 +48,9 @@ static SharedMark *shared = NULL;
 
 /* The epoch of the last response to this process */
 static uint32 heard_epoch = 0;
+
+/* The encoding that it has named */
+static int	heard_encoding = PG_SQL_ASCII;
 
 Size
 relay_shmem_size(void)
@@ -134,6 +138,7 @@ ask(Quorum__PullRequest *request, WatchSource *source)
 		response = proxy_pull(request);
 	} while (!note_cluster(&mark, response));
 	heard_epoch = mark.epoch;
+	heard_encoding = pg_char_to_encoding(response->encoding);
 
 	/* in a member's other databases, only the notifier knows the history */
 	*source = (WatchSource) {
@@ -179,6 +184,12 @@ bool
 relay_is_outdated(const WatchSource *source)
 {
 	return source->history.epoch != read_mark().epoch;
+}
+
+int
+relay_encoding(void)
+{
+	return heard_encoding;
 }
 
 Quorum__PullRange *

@@ -31,6 +31,9 @@ extern StoreError relay_check(WatchSource *source, const WatchRange *range);
 /* Has another process of this server met another history since that look? */
 extern bool relay_is_outdated(const WatchSource *source);
 
+/* The encoding of the text in the last response to this process; -1: unknown */
+extern int	relay_encoding(void);
+
 /* The Quorum__PullRange for a watch, with copies of its bytes */
 extern Quorum__PullRange *relay_range(const WatchNode *watch);
 
