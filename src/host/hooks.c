@@ -47,6 +47,7 @@
 #include "sql/sql.h"
 #include "storage/storage.h"
 #include "sql/commit/guarded.h"
+#include "sql/commit/pending.h"
 #include "vacate.h"
 
 #include "util/compat.h"
@@ -182,6 +183,7 @@ run_discard(UTILITY_PARAMETERS)
 	else
 		(void) member_end_session_lease();
 	notify_unlisten(NULL);
+	pending_forget_revision();
 }
 
 /* Any statement that may concern our tables or the store's database */

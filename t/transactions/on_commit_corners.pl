@@ -97,6 +97,7 @@ sub test_revisions
 	is(attempt($s, "quorum.cas('k', $old, '3'), quorum.cas('k', 0, '3'), quorum.put_if_absent('k', '3')"), 'f|f|f', "$where: the key has changed, and exists");
 	is(ask($s, "SELECT quorum.delete('k'), quorum.cas('k', 0, '4'); COMMIT;"), '1|t', "$where: a deleted key has revision 0");
 	is(ask($s, "SELECT create_revision, version FROM quorum.get_kv('k');"), "$old|2", "$where: the cluster gets only the last write of a key");
+	is(ask($s, 'DISCARD ALL; SELECT quorum.last_commit_revision();'), '55000', "$where: the next client of a pool has no revision");
 	take_keys();
 	return;
 }

@@ -93,6 +93,12 @@ pending_last_revision(void)
 }
 
 void
+pending_forget_revision(void)
+{
+	last_revision = 0;
+}
+
+void
 pending_refuse_revision(void)
 {
 	if (wrote_in != InvalidSubTransactionId)

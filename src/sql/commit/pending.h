@@ -67,6 +67,7 @@ extern Quorum__Result *pending_execute(WriteMode mode, Quorum__Command *command,
 
 /* The revision of this session's last write that has changed a key, or 0 */
 extern int64 pending_last_revision(void);
+extern void pending_forget_revision(void);
 
 /* ERROR if writes are pending: that revision would be taken for theirs */
 extern void pending_refuse_revision(void);
