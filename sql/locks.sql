@@ -190,7 +190,7 @@ SELECT value FROM quorum.leader('\xfe'::bytea);
 SELECT quorum.resign('\xfe'::bytea), quorum.campaign('\xfe'::bytea, '[]'::jsonb) > 0 AS leads;
 SELECT quorum.proclaim('\xfe'::bytea, '[1]'::jsonb), quorum.resign('\xfe'::bytea);
 SELECT quorum.put('f/other', 'x') > 0;
-SELECT value FROM quorum.leader('f');
+SELECT state, message FROM error_of($$SELECT quorum.leader('f')$$);
 SELECT state, message FROM error_of($$SELECT quorum.proclaim('f', 'v')$$);
 
 -- Semaphores: who is ahead takes what his value says, and everything if it names no capacity
@@ -246,7 +246,7 @@ COMMIT;
 -- Privileges
 SET ROLE quorum_reader;
 SELECT name FROM quorum.locks;
-SELECT quorum.leader('f');
+SELECT quorum.leader('nobody');
 SELECT quorum.lock('x');
 SELECT quorum.campaign('x', 'v');
 SELECT quorum.semaphore_acquire('x', 1);

@@ -88,8 +88,8 @@ END $$;
 -- More deletions than a session applies to its copy of a queue
 SELECT count(quorum.txn('{}', array(SELECT quorum.op_put(format('long/gone/%s/%s', i, k), 'first')
     FROM generate_series(1, 100) AS k))) FROM generate_series(1, 3) AS i;
-SELECT quorum.put('long/stays', 'last') > 0;
-SELECT ask('"leader": <long>') ~ '<first>';
+SELECT quorum.put('long/' || id, 'last', id) IS NOT NULL FROM quorum.lease_grant('1h') AS id;
+SELECT ask('"leader": <long>') ~ 'lock_blocked';
 SELECT quorum.delete('long/gone/', prefix => true);
 SELECT ask('"leader": <long>') ~ '<last>';
 

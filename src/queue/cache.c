@@ -391,12 +391,8 @@ cached_queue_is_blocked(const CachedQueue *queue, int64 token,
 	if (key == NULL || key->token >= token)
 		return false;
 	memset(foreign, 0, sizeof(QueueForeignKeys));
-	if (key->kind == QUEUE_KEY_UNLEASED)
-		foreign->unleased = bytes_copy(key->key.data, key->key.len);
-	else if (key->kind == QUEUE_KEY_STRAY)
-		foreign->stray = bytes_copy(key->key.data, key->key.len);
-	else
-		foreign->nested = bytes_copy(key->key.data, key->key.len);
+	queue_note_foreign(foreign, key->kind,
+					   bytes_copy(key->key.data, key->key.len));
 	return true;
 }
 

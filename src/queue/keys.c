@@ -63,3 +63,15 @@ queue_key_kind(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *kv)
 		return QUEUE_KEY_NESTED;
 	return QUEUE_KEY_REGULAR;
 }
+
+void
+queue_note_foreign(QueueForeignKeys *foreign, QueueKeyKind kind,
+				   ProtobufCBinaryData key)
+{
+	if (kind == QUEUE_KEY_UNLEASED)
+		foreign->unleased = key;
+	else if (kind == QUEUE_KEY_STRAY)
+		foreign->stray = key;
+	else if (kind == QUEUE_KEY_NESTED)
+		foreign->nested = key;
+}

@@ -54,6 +54,10 @@ extern ProtobufCBinaryData queue_key(ProtobufCBinaryData prefix, int64 lease);
  */
 extern size_t queue_key_prefix_len(ProtobufCBinaryData key, int64 lease);
 
+/* Note a key of this kind, without a copy, unless it is regular. */
+extern void queue_note_foreign(QueueForeignKeys *foreign, QueueKeyKind kind,
+							   ProtobufCBinaryData key);
+
 /* Classify a key that was found in the queue with this prefix. */
 extern QueueKeyKind queue_key_kind(ProtobufCBinaryData prefix,
 								   const Mvccpb__KeyValue *kv);

@@ -124,6 +124,7 @@ leader_form(FunctionCallInfo fcinfo, SqlForm form)
 
 	if (kv == NULL)
 		PG_RETURN_NULL();
+	queue_require_leader(prefix, kv);
 	return sql_kv_datum(fcinfo, kv, form);
 }
 

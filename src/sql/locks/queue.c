@@ -148,6 +148,15 @@ queue_require_leases(const QueueForeignKeys *foreign, const char *what)
 				 errhint("Use names that do not lie below one another, such as \"a/all\" and \"a/b\".")));
 }
 
+void
+queue_require_leader(ProtobufCBinaryData prefix, const Mvccpb__KeyValue *first)
+{
+	QueueForeignKeys foreign = {0};
+
+	queue_note_foreign(&foreign, queue_key_kind(prefix, first), first->key);
+	queue_require_leases(&foreign, "election");
+}
+
 Mvccpb__KeyValue *
 queue_get(ProtobufCBinaryData key)
 {

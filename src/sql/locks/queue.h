@@ -88,6 +88,10 @@ extern bool queue_has_room(ProtobufCBinaryData prefix, int64 capacity);
 extern void queue_require_leases(const QueueForeignKeys *foreign,
 								 const char *what);
 
+/* The same for the first key of a queue, which would pass for the leader's */
+extern void queue_require_leader(ProtobufCBinaryData prefix,
+								 const Mvccpb__KeyValue *first);
+
 /* A key for a message: as text if it is valid text, otherwise as bytea */
 extern char *queue_key_for_message(ProtobufCBinaryData key);
 

@@ -102,7 +102,10 @@ leader_item_answer(Poll *poll, PollItem *item)
 	if (!poll_check_read(read_leader(poll, prefix, &leader)))
 		return;
 	if (leader != NULL)
+	{
+		queue_require_leader(prefix, leader);
 		describe_leader(&item->answer, leader);
+	}
 	item->answered = true;
 	await_change(poll, item, prefix);
 }
