@@ -158,7 +158,8 @@ sub describe_access_changes
 	my @sentences;
 	if ($store->{auth} xor $backup->{auth})
 	{
-		my $off = 'OFF, but a closed cluster, as "create" makes it, keeps it and the user "root".';
+		my $off = 'OFF, unless the cluster is closed, as "create" makes it. '
+		  . 'Then "root" and the users of its roles stay, even if they are listed below.';
 		push(@sentences, 'A restore switches authentication ' . ($backup->{auth} ? 'on.' : $off));
 	}
 
