@@ -339,13 +339,13 @@ like(
 	qr/permission denied to restore the watch "local"/,
 	'a restore takes the privilege to create it');
 like(
-	error($proxy, 'SET ROLE stranger; SELECT quorum_dump_rows()'),
-	qr/WARNING:  the dump lacks 1 named watch/,
-	'a role that may not see it is told so');
-is(dump_to($proxy, 'proxy', -U => 'stranger'), '', 'any role dumps a proxy');
+	dump_to($proxy, 'proxy', -U => 'stranger'),
+	qr/permission denied to dump a named watch/,
+	'a role that may not see it gets no dump without it');
+sql($proxy, "SELECT quorum.drop_watch('local')");
+is(dump_to($proxy, 'proxy', -U => 'stranger'), '', 'any role dumps a proxy that has none');
 is(restore($proxy, 'proxy', '--clean'), '', 'pg_restore --clean works there');
 is(sql($proxy, "SELECT quorum.get('through')"), 'proxy', 'and leaves the keys alone');
-is(sql($proxy, $rows), '', 'that dump has not revealed the watch');
 is(restore($proxy, 'watches', '--clean'), '', "a superuser's dump is restored");
 is(sql($proxy, $rows), $watches, 'with the watch');
 $proxy->stop;
@@ -369,12 +369,15 @@ my ($last, $lost) = grep { $_ != $leaving } $cluster->members;
 $cluster->stop_immediately($lost);
 $cluster->wait_until('no leader',
 	sub { $cluster->sql($last, 'SELECT leader IS NULL FROM quorum.status') eq 't' });
-is(on_member($last, qw(pg_dump -Fc -f), "$folder/alone"), '', 'a dump needs no majority');
-is(restored_value('alone'), 'yes', "and has the member's own keys");
 like(
-	($cluster->node($last)->psql('postgres', 'SELECT count(*) FROM quorum_dump_rows()'))[2],
-	qr/WARNING:  the dump may lack the latest changes/,
-	'as it says');
+	on_member($last, qw(pg_dump -Fc -f), "$folder/alone"),
+	qr/ERROR.*keys_consistency=serializable/s,
+	'without a majority, a dump fails rather than save an old state');
+{
+	local $ENV{PGOPTIONS} = '-c pg_quorum.keys_consistency=serializable';
+	is(on_member($last, qw(pg_dump -Fc -f), "$folder/alone"), '', 'unless that will do');
+}
+is(restored_value('alone'), 'yes', "it then has the member's own keys");
 $new->stop;
 $cluster->stop;
 

@@ -238,9 +238,10 @@ step (severity, problem, remedy) AS (
 
 	UNION ALL
 	SELECT 'advice',
-		format('Roles that LISTEN to the named watch "%s" need the right to read its keys.  Grant them quorum_reader.', channel),
+		format('Roles that LISTEN to the named watch "%s"%s need the right to read its keys.  Grant them quorum_reader.',
+			channel, CASE WHEN is_proxy THEN ', or that dump this database,' END),
 		NULL
-	FROM quorum.named_watch WHERE payload <> 'revision'
+	FROM here, quorum.named_watch WHERE is_proxy OR payload <> 'revision'
 
 	UNION ALL
 	SELECT 'advice',

@@ -46,7 +46,6 @@
 #include "declarations/table_privilege.h"
 #include "member/member.h"
 #include "member/process/proxy_mark.h"
-#include "member/reports/serving.h"
 #include "proxy/proxy.h"
 #include "settings/prefix.h"
 #include "settings/settings.h"
@@ -182,28 +181,25 @@ require_dumper(void)
 static void
 name_way_out(void *arg)
 {
-	errcontext("dump of the store of pg_quorum.  " OMIT_IN_DUMP);
+	errcontext("dump of the store of pg_quorum.  For this member's own state, which may be old, set PGOPTIONS='-c pg_quorum.keys_consistency=serializable'.  " OMIT_IN_DUMP);
 }
 
 /*
- * The only member has no stale state.  One without a quorum takes its own, since
- * a failure would cost the dump of the tables too, when it is needed most.
+ * The only member has no stale state.  Any other fails without a quorum, since
+ * pg_dump would not show a warning.
  */
 static ExportRun *
 begin_export(void)
 {
 	ErrorContextCallback callback = {error_context_stack, name_way_out, NULL};
-	bool		has_others = !is_alone();
-	bool		has_quorum = storage_preloaded() && member_serving() == SERVING;
+	bool		serializable = is_alone() ||
+		setting_keys_consistency != KEYS_LINEARIZABLE;
 	ExportRun  *run;
 
-	error_context_stack = &callback;
-	run = export_begin(!has_others || !has_quorum, true);
+	if (!serializable)
+		error_context_stack = &callback;
+	run = export_begin(serializable, true);
 	error_context_stack = callback.previous;
-	if (has_others && !has_quorum)
-		ereport(WARNING,
-				(errmsg("the dump may lack the latest changes to the store of pg_quorum"),
-				 errdetail("This member is not in touch with a quorum, so the dump has its own state.")));
 	return run;
 }
 
@@ -241,24 +237,19 @@ static List *
 rows_of_proxy(void)
 {
 	List	   *rows = list_make1(cstring_to_text(PROXY_ROW));
-	int			hidden = 0;
 	ListCell   *cell;
 
 	foreach(cell, named_table_read(NULL))
 	{
 		if (!named_watch_is_valid(lfirst(cell)))
 			continue;
-		if (may_handle_watch(lfirst(cell), "scan_watches"))
-			rows = lappend(rows, watch_row(lfirst(cell)));
-		else
-			hidden++;
+		if (!may_handle_watch(lfirst(cell), "scan_watches"))
+			ereport(ERROR,
+					(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+					 errmsg("permission denied to dump a named watch of pg_quorum"),
+					 errhint("Dump as a superuser, or as a role with quorum_reader whose prefix has the watched keys.")));
+		rows = lappend(rows, watch_row(lfirst(cell)));
 	}
-	if (hidden > 0)
-		ereport(WARNING,
-				(errmsg_plural("the dump lacks %d named watch of pg_quorum, which this role may not see",
-							   "the dump lacks %d named watches of pg_quorum, which this role may not see",
-							   hidden, hidden),
-				 errhint("Dump as a superuser, or as a role with quorum_reader and without a prefix.")));
 	return rows;
 }
 
