@@ -578,14 +578,15 @@ test_minimal()
 test_ddl()
 {
 	local space=$base/space statement parallel file seed
-	fresh_primary >"$base/out" 2>&1 &&
-		sql "$port" "SELECT quorum.tree_model(3, 100, 'mixed')" "SELECT quorum.log_model(3, 100)" >>"$base/out" 2>&1 ||
-		{ fail "ddl: cannot start"; return; }
+	fresh_primary >"$base/out" 2>&1 || { fail "ddl: cannot start"; return; }
 	# The model can end with a removal of all items, and some statements fail only at a row
-	for seed in 4 5 6 7 8; do
+	for seed in 3 4 5 6 7 8; do
 		[ "$(sql "$port" "SELECT count(*) FROM quorum.mvcc")" -lt 100 ] || break
-		sql "$port" "SELECT quorum.tree_model($seed, 100, 'mixed')" >>"$base/out" 2>&1
+		sql "$port" "SELECT quorum.tree_model($seed, 100, 'mixed')" >>"$base/out" 2>&1 ||
+			{ fail "ddl: cannot fill the tree"; return; }
 	done
+	# The tree's model can empty the log
+	sql "$port" "SELECT quorum.log_model(3, 100)" >>"$base/out" 2>&1 || { fail "ddl: cannot fill the log"; return; }
 	contents "$port" >"$base/contents"
 	rm -rf "$space"
 	mkdir -p "$space"
