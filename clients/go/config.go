@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"sync"
 	"time"
+	"unicode/utf8"
 )
 
 const confirmationTTL = 30 * time.Second
@@ -169,15 +170,20 @@ func (cfg *configState) publish(revision int64) {
 	}
 }
 
-// applyEvents changes a map, whose keys lack the prefix.
+// applyEvents changes a map, whose keys lack the prefix.  A key or value that is not UTF-8 counts as absent.
 func (cfg *configState) applyEvents(values map[string]string, events []wireEvent) {
 	prefixLength := len(cfg.item.Watch.Key)
 	for _, event := range events {
 		name := string(event.KV.Key[prefixLength:])
-		if event.Type == EventDelete {
+		isText := utf8.ValidString(name) && utf8.Valid(event.KV.Value)
+		switch {
+		case event.Type == EventDelete:
 			delete(values, name)
-		} else {
+		case isText:
 			values[name] = string(event.KV.Value)
+		default:
+			delete(values, name)
+			cfg.item.client.warn("a key is left out, because its name or value is not UTF-8", "key", string(event.KV.Key))
 		}
 	}
 }

@@ -335,12 +335,14 @@ ends(
 
 # Configuration
 sql(q{SELECT quorum.put('flags/a', 0), quorum.put('flags/b', 0), quorum.put('flags/gone', 'é'), quorum.put('flags/empty', ''),
-	quorum.put('flagship', 'x')}
+	quorum.put('flags/binary', 'text'), quorum.put('flags/\377'::bytea, 'x'::bytea), quorum.put('flagship', 'x')}
 );
 my @configs = map { start($_, 'config', 'flags/', 'seen') } @workers;
-is(hear($_, 'has') =~ s/^\d+ //r, 'a=0,b=0,empty=,gone=é', "$_->{name}has the flags from the start")
-  for @configs;
-sql(q{SELECT quorum.delete('flags/gone'), quorum.delete('flags/empty')});
+is( hear($_, 'has') =~ s/^\d+ //r,
+	'a=0,b=0,binary=text,empty=,gone=é',
+	"$_->{name}has the flags from the start") for @configs;
+sql(q{SELECT quorum.delete('flags/gone'), quorum.delete('flags/empty'), quorum.put('flags/binary', '\xff'::bytea)}
+);
 my $revision;
 $revision = set_flags($_) for 1 .. 20;
 have('a=20,b=20', 'follows changes and deletions', @configs);

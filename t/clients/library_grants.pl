@@ -100,6 +100,10 @@ sub configurations
 	my $confirmed =
 	  "SELECT count(*) FROM quorum.range('seen/', prefix => true) WHERE value::bigint >= $revision";
 	ok($team->await('confirmations', sub { sql($confirmed) == @drivers }), 'and confirms');
+	sql(q{SELECT quorum.put('flags/latin'::bytea, '\xe4'), quorum.put('flags/odd\344'::bytea, 'x')}
+	);
+	$team->warns(qr{^(?=.*not UTF-8).*flags/$_}m, "it names the key $_, which it leaves out")
+	  for qw(latin odd);
 	$team->ends(
 		'\w+ 42501',
 		'which allows no other value',

@@ -295,13 +295,9 @@ subtest 'follow' => sub {
 	prints($follower, qr/^\{"b": "2"\}\n\z/m, 'and after changes during its run');
 	stop($follower);
 
-	sql(q{SELECT quorum.put('f/latin'::bytea, '\xe4'), quorum.put('f/odd\344'::bytea, 'x')});
-	$follower = shell('exec pg_quorum_run follow f/ cat');
-	prints(
-		$follower,
-		qr/^\Q{"b": "2", "latin": "\E\\udce4", "odd\\udce4": "x"\}$/m,
-		'bytes that are not UTF-8 are escaped');
-	prints($follower, qr{warning: .*'f/$_.*not UTF-8}, "and the key $_ is named") for qw(latin odd);
+	sql(q{SELECT quorum.put('f/latin'::bytea, '\xe4')});
+	$follower = shell('exec pg_quorum_run follow f/ true');
+	prints($follower, qr{warning: 'f/latin' .*not UTF-8}, 'a key that is left out is named');
 	stop($follower);
 
 	script('restart', <<'SH');

@@ -32,15 +32,9 @@ interface PendingChanges {
     values: Map<string, string | undefined>;
 }
 
-/**
- * If the bytes are not UTF-8, each one above 0x7f becomes a lone surrogate. With U+FFFD in its place,
- * two keys could get one name, and a change of a value could go unnoticed.
- */
-function textOf(bytes: Buffer): string {
-    if (isUtf8(bytes)) return bytes.toString();
-    return bytes
-        .toString('latin1')
-        .replace(/[\x80-\xff]/g, (byte) => String.fromCharCode(0xdc00 + byte.charCodeAt(0)));
+/** Returns undefined for bytes that are not UTF-8. Such a key or value counts as absent. */
+function textOf(bytes: Buffer): string | undefined {
+    return isUtf8(bytes) ? bytes.toString() : undefined;
 }
 
 function haveSameContent(a: Snapshot, b: Snapshot): boolean {
@@ -179,12 +173,13 @@ export class Config {
         const prefixLength = Buffer.byteLength(this.prefix);
         const key = textOf(decode(kv.key).subarray(prefixLength));
         const value = type === 'DELETE' ? undefined : textOf(decode(kv.value));
-        // Node replaces lone surrogates in silence when it writes them.
-        if (value !== undefined && !(key + value).isWellFormed()) {
-            const name = JSON.stringify(this.prefix + key);
-            this.poller.caller.warn(new QuorumError(`the name or value of ${name} is not UTF-8`));
+        if (type !== 'DELETE' && (key === undefined || value === undefined)) {
+            const name = JSON.stringify(decode(kv.key).toString());
+            this.poller.caller.warn(
+                new QuorumError(`${name} is left out, because its name or value is not UTF-8`),
+            );
         }
-        this.pending.values.set(key, value);
+        if (key !== undefined) this.pending.values.set(key, value);
     }
 
     /** Makes the collected pages the current state, and confirms its revision. */

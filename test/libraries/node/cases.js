@@ -226,34 +226,6 @@ const cases = {
         await quorum.close();
     },
 
-    async 'a configuration keeps bytes that are not UTF-8, and names their keys'() {
-        const put = (key, value) =>
-            sql(
-                'SELECT quorum.put($1::bytea, $2::bytea)',
-                Buffer.from(key, 'latin1'),
-                Buffer.from(value, 'latin1'),
-            );
-        await put('bytes/\xfe', 'a');
-        await put('bytes/\xff', 'b');
-        const warnings = [];
-        const quorum = new Quorum(undefined, {
-            timeoutMs: 120_000,
-            onError: (error) => warnings.push(error.message),
-        });
-        try {
-            const config = await quorum.config('bytes/');
-            const seen = config.snapshot();
-            assert.deepEqual(Object.fromEntries(seen), { '\udcfe': 'a', '\udcff': 'b' });
-            await put('bytes/latin', 'M\xfcller');
-            await config.changed(seen);
-            assert.equal(config.get('latin'), 'M\udcfcller');
-            assert.equal(Buffer.from(config.get('latin'), 'latin1')[1], 0xfc);
-            await waitUntil(() => warnings.some((text) => /bytes\/latin.*not UTF-8/.test(text)));
-        } finally {
-            await quorum.close();
-        }
-    },
-
     async 'a wrong type or option is named'(quorum) {
         const callsAndMessages = [
             [quorum.put('typed', ['a']), /^value /],

@@ -23,17 +23,6 @@ HOUR = timedelta(hours=1)
 quorum = Quorum(timeout=HOUR)
 
 
-def test_config_has_any_bytes() -> None:
-    quorum.put("bytes/\udcfe", "a")
-    with quorum.config("bytes/") as config:
-        seen = config.snapshot()
-        quorum.put("bytes/latin", "M\udcfcller")
-        assert config.changed(seen, timeout=timedelta(minutes=1)) == {
-            "\udcfe": "a",
-            "latin": "M\udcfcller",
-        }
-
-
 def test_keys() -> None:
     odd = "é'\0\udcff"
     revision = quorum.put(f"k/{odd}", odd)

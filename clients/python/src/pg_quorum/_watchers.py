@@ -211,9 +211,20 @@ class ConfigWatcher(KeyWatcher):
         self.snapshot = self.draft
 
     def _changes_in(self, page: Json) -> dict[str, str | None]:
-        """Return the new value of each key, or None if it is gone."""
-        events = map(_to_event, page.get("events", ()))
-        return {event.key.removeprefix(self.name): event.value for event in events}
+        """Return the new value of each key, or None if it is gone.  What is not UTF-8 counts as absent."""
+        changes = {}
+        for event in page.get("events", ()):
+            key = _strict_text(event["kv"], "key")
+            is_deleted = event.get("type") == "DELETE"
+            value = None if is_deleted else _strict_text(event["kv"], "value")
+            if not is_deleted and (key is None or value is None):
+                log.warning(
+                    "%r is left out, because its name or value is not UTF-8",
+                    get_text(event["kv"], "key"),
+                )
+            if key is not None:
+                changes[key.removeprefix(self.name)] = value
+        return changes
 
     def report_progress(self) -> None:
         """Be ready once the keys are loaded and confirmed, and end with the confirmation, whose changes call this."""
@@ -234,6 +245,14 @@ class ConfigWatcher(KeyWatcher):
             self.confirmation.stop()  # when that has finished, report_progress() finishes this too
         else:
             self.finish()
+
+
+def _strict_text(kv: Json, field: str) -> str | None:
+    """Return the text in a field, or None if it is not UTF-8."""
+    try:
+        return get_text(kv, field, "strict")
+    except UnicodeDecodeError:
+        return None
 
 
 class _QueuedEvent(NamedTuple):

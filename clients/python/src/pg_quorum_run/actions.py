@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import time
 
 from pg_quorum import LockLost, LockTimeout, Quorum
@@ -12,9 +11,7 @@ from .arguments import PERIOD_FORMATS, Arguments
 from .command import Command, fits_variable
 from .guard import Front
 from .job import Job
-from .messages import CANNOT_EXECUTE, LOCK_LOST, Failure, say, warn
-
-ESCAPED_BYTE = re.compile("[\udc80-\udcff]")
+from .messages import CANNOT_EXECUTE, LOCK_LOST, Failure, say
 
 
 def _conclude(job: Job) -> int:
@@ -125,13 +122,8 @@ def follow(quorum: Quorum, arguments: Arguments, command: Command, front: Front)
     config = quorum.config(arguments.name)
     snapshot = config.snapshot()
     while True:
-        for key, value in snapshot.items():
-            # Many readers of JSON replace such bytes in silence.
-            if ESCAPED_BYTE.search(key + value):
-                warn(f"the name or value of {arguments.name + key!r} is not UTF-8")
         # Unlike a pipe, a file takes all of it although the command does not read.
-        file = os.memfd_create("keys")
-        with open(file, "w+", encoding="utf-8", errors="backslashreplace") as keys:
+        with open(os.memfd_create("keys"), "w+", encoding="utf-8") as keys:
             print(json.dumps(dict(snapshot), ensure_ascii=False, sort_keys=True), file=keys)
             keys.seek(0)
             revision = str(snapshot.revision)

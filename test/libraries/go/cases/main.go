@@ -91,9 +91,6 @@ func testKeys(q *Client) {
 	must(q.Put(ctx, "go/keys0", ""))
 	want := KeyValue{Key: key + "\x00", Value: "\xfe", CreateRevision: revision, ModRevision: revision, Version: 1}
 	is(*must(q.Get(ctx, key+"\x00")), want, "any bytes are kept")
-	config := must(q.Config(ctx, "go/keys/"))
-	is(config.Snapshot().Values, map[string]string{"\xff\x00": "\xfe"}, "also in a configuration")
-	config.Close()
 
 	compare := []Compare{
 		IfAbsent(key), IfExists("go/keys0"), IfValue("go/keys0", "=", ""), IfVersion("go/keys0", "<", 2),
