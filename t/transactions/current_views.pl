@@ -63,10 +63,11 @@ for my $place (sort keys %sessions)
 		'1 2 0 1 1',
 		"$place: the diagnosis works");
 }
+local $ENV{PGOPTIONS} = '-c pg_quorum.keys_consistency=serializable';
 command_like(
 	[ 'pg_dump', $member->connstr('postgres') ],
 	qr/CREATE EXTENSION .* pg_quorum/,
-	'and so does pg_dump');
+	"pg_dump can choose the member's own state too");
 
 $proxy->stop;
 done_testing();
